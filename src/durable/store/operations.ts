@@ -154,7 +154,10 @@ export interface Call<Name extends OperationName = OperationName> {
   readonly args: ArgumentsOf<Name>;
 }
 
-/** Returns a method for each name, which passes its call to `handle`. */
+/**
+ * Builds an object with one method for each of the operations in `names`. Each method passes its
+ * name and arguments to `handle`.
+ */
 export function methodsFor<Name extends OperationName, This>(
   names: readonly Name[],
   handle: (call: Call<Name>, receiver: This) => Promise<unknown>,

@@ -17,13 +17,19 @@ export interface Dialect {
   contains(expression: string, text: string): string;
   /** SQL for the value of an indexed field in the entity row `e`. */
   field(name: string): string;
-  /** Selects the rows `e` of `chartmesh_entity` that meet the condition, using the given index. */
+  /**
+   * SQL to follow `from`: the rows of `chartmesh_entity`, with the alias `e`, that meet the
+   * condition. They are read through the given index. The caller may append `and …`.
+   */
   entities(index: Exclude<IndexName, object>, condition: string, descending?: boolean): string;
-  /** Joins each row of `outer` with the rows `e` that `entities` would select. */
+  /**
+   * Like `entities`, but looks up the entity rows once for each row of the table expression
+   * `outer`. The condition may refer to the columns of `outer`.
+   */
   eachWith(outer: string, index: 'keys' | 'states', condition: string): string;
   /**
-   * Joins each row of `outer` with one `page` (`order by … limit …`) of rows `e` from the state
-   * index.
+   * Like `eachWith` on the index `states`, but takes only one page of entity rows for each row of
+   * `outer`. `page` is the `order by … limit …` clause that selects that page.
    */
   eachPage(outer: string, condition: string, page: string): string;
 }
@@ -37,8 +43,8 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
 
 /**
  * Builds the query that finds where a scan of `steps` index entries would stop. It returns no row
- * if the index has fewer entries. For an index in key order, the row holds the key of the last
- * scanned entry.
+ * if the index has fewer entries, and one row otherwise. That row holds the key of the last scanned
+ * entry, or an empty key for the indexes `states` and `halted`, which are not in key order.
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
@@ -63,8 +69,9 @@ export function lastKey(
 }
 
 /**
- * Builds the query for the result of a search: the matching keys, or their counts if `limit` is
- * null. It scans up to and including the key `reached`.
+ * Builds the query for the result of a search: the matching keys or, if `limit` is null, their
+ * count per state and version. The scan ends with the key `reached`, which `lastStep` has found. If
+ * `reached` is null, the scan runs to the end of the index.
  */
 export function found(search: Search, reached: string | null, to: Dialect): string {
   const { along, limit } = search;
@@ -74,17 +81,17 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
       group by 1, 2, 3`;
   }
   const key = typeof along === 'object' ? 'f.key' : 'e.key';
-  // Ordering by an expression keeps the query planner from scanning the primary key instead of the
-  // chosen index.
+  // The indexes `states` and `halted` are not in key order. Given a plain `order by key`, the
+  // planner would scan the primary key instead of them, so order by an expression.
   const order = isWhole(along) ? `${key} || ''` : key;
   return `select e.key, length(e.body) as bytes from ${rows}
     order by ${order} ${direction(search.descending)} limit ${to.number(limit)}`;
 }
 
 /**
- * SQL for the entries of a `ValueSearch`. It returns every entry that it reads, with null `bytes`
- * if the entity does not match. So the `limit` bounds the scan, and the last row shows where it
- * ended.
+ * Builds the query that scans the index entries of a sorted field. Entries whose entity does not
+ * match the conditions are returned too, with null `bytes`. That way, the `limit` counts scanned
+ * entries instead of matches, and the last row shows where the scan ended.
  */
 export function sorted(search: ValueSearch, to: Dialect): string {
   const { kind, field, descending, after, end, steps } = search;
@@ -99,7 +106,7 @@ export function sorted(search: ValueSearch, to: Dialect): string {
     limit ${to.number(steps)}`;
 }
 
-/** SQL for the rows of a `SinceSearch`. */
+/** Builds the query for the matching entities that have been in their state the longest. */
 export function oldest(search: SinceSearch, to: Dialect): string {
   const { kind, skippedStates, status, text, after, limit } = search;
   // Leave out the condition on skipped states, because `wantedStates` below already excludes them.
@@ -127,8 +134,8 @@ export function signaturesIn(
 }
 
 /**
- * SQL condition on a row `f` that holds a `SignatureNote`: the lease that wrote the note has ended
- * and owns no shard, so it cannot write again.
+ * SQL condition: the lease that wrote the `SignatureNote` in row `f` of `chartmesh_field` has ended
+ * and owns no shard, so it cannot write records again. In such a row, `key` is the lease id.
  */
 export function isGone(cluster: string): string {
   return `(f.key not in (

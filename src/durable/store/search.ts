@@ -1,13 +1,14 @@
 /**
- * The store operations behind `list` and `count`. Each call reads a bounded range of one index. The
- * node chooses the index, and makes the final decision on whether a row matches.
+ * The store operations behind `list` and `count`. Each call reads a bounded range of one index,
+ * which the calling node chooses. The results are only candidates: the node checks whether they
+ * really match the user's filter.
  */
 
 /**
  * The indexed values of an entity, by index name. Each is JSON, or null if the index function
- * returned no value. The object also has an entry for each sort of the kind (see
- * `sorted-fields.ts`). The entry with the key `NAMES` lists the names of the other entries in
- * order, joined by commas.
+ * returned no value. The object also has an entry for each order in the kind's option `sort` (see
+ * `sorted-fields.ts`). The special key `*` (`NAMES`) lists the names of all other entries, as in
+ * `{ '*': 'customer,seats', customer: '"ann"', seats: '2' }`.
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
@@ -36,12 +37,13 @@ export interface FieldChanges {
 
 /**
  * A group of entities with the same stored state, machine version and storage format. A filter on
- * the state matches either all entities of a group or none.
+ * the state can be tested once for the whole group, unless the stored state is truncated or must be
+ * migrated first.
  */
 export interface StateGroup {
   readonly state: string;
   readonly version: number;
-  /** True for a record of format 1, which stores no status. */
+  /** True for records of the old storage format 1, whose column `status` is null. */
   readonly isOld: boolean;
 }
 
@@ -50,16 +52,17 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 }
 
 /**
- * The filters of a search. They list the states to exclude, not those to include. The node builds
- * the list before the search, from the states that are in use at that time. With a list of states
- * to include, it would miss an entity that meanwhile enters a state not used before.
+ * The filters of a search. States are filtered by exclusion (`skippedStates`). The node builds that
+ * list before the search, from the states that are in use at that time. An entity may meanwhile
+ * enter a matching state that was not in use yet, and a list of states to include would miss it.
  */
 export interface Conditions {
   readonly kind: string;
   readonly skippedStates: readonly string[];
   /**
-   * Groups of entities to exclude, each given by its `stateGroupId` (version and state). This is
-   * for states that match the filter in only some machine versions.
+   * States to exclude for only some machine versions, because the filter may match a state in one
+   * version and not in another. Each is a `stateGroupId`, such as `2:paid` for the state `paid` in
+   * version 2.
    */
   readonly skippedSorts: readonly string[];
   readonly fields: readonly FieldValue[];
@@ -69,7 +72,8 @@ export interface Conditions {
    */
   readonly status: 'active' | 'done' | 'halted' | null;
   /**
-   * Only entities that entered their state before this wall-clock time in whole ms; null for all.
+   * Only entities that entered their current state before this wall-clock time, in whole ms. Null
+   * turns this filter off.
    */
   readonly before: number | null;
 }
@@ -106,22 +110,28 @@ export interface SinceSearch extends Conditions {
   readonly limit: number;
 }
 
-/** A row of `chartmesh_field` for a sort: the encoded sort value, and the entity's key. */
+/**
+ * An index entry for the kind's option `sort`, stored as a row of `chartmesh_field`. `value` is the
+ * entity's sort value, encoded as a string that sorts in the same order.
+ */
 export interface SortEntry {
   readonly value: string;
   readonly key: string;
 }
 
-/** A scan of the rows of one field, in the order of their values and then of their keys. */
+/**
+ * A search whose results are ordered by the value of one field, and then by key. It scans that
+ * field's rows in `chartmesh_field`.
+ */
 export interface ValueSearch extends Conditions {
   readonly order: 'value';
   readonly field: string;
   readonly descending: boolean;
-  /** Only rows that follow this one. */
+  /** The cursor: the scan starts after this entry. */
   readonly after: SortEntry;
   /**
-   * Where the scan ends: it returns only values below this one or, if descending, only this value
-   * and those above.
+   * The sort value at which the scan ends. An ascending scan returns values `< end`, and a
+   * descending scan returns values `>= end`.
    */
   readonly end: string;
   /** Maximum number of index rows to read. */
@@ -131,7 +141,7 @@ export interface ValueSearch extends Conditions {
 export type AnySearch = Search | SinceSearch | ValueSearch;
 
 export interface FoundEntry extends SortEntry {
-  /** The size of the record; null if it does not meet the conditions. */
+  /** The size of the entity's record in bytes; null if the entity does not meet the conditions. */
   readonly bytes: number | null;
 }
 
@@ -148,17 +158,19 @@ export interface FoundKey {
 }
 
 export interface Found {
-  /** The result of a `SinceSearch`, which leaves the other members empty. */
+  /** The result of a search by time in state (`SinceSearch`). The other fields are then empty. */
   readonly rows?: readonly FoundRow[];
-  /** The result of a `ValueSearch`, which leaves the other members empty. */
+  /** The result of a search by sort value (`ValueSearch`). The other fields are then empty. */
   readonly entries?: readonly FoundEntry[];
-  /** The matching keys, ordered by their UTF-8 bytes. */
+  /** The matching keys of a search in key order (`Search`), ordered by their UTF-8 bytes. */
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (StateGroup & { readonly count: number })[];
   /**
    * The key at which the scan stopped because it had read `steps` entries; null if it reached the
-   * end of the index. The indexes `states` and `halted` cannot be read in pages. If such an index
-   * has `steps` entries or more, it is not scanned at all, and `reached` equals `after`.
+   * end of the index.
+   *
+   * The indexes `states` and `halted` can only be read as a whole. If such an index has `steps`
+   * entries or more, the search therefore reads nothing, and `reached` equals the search's `after`.
    */
   readonly reached: string | null;
 }
@@ -173,8 +185,10 @@ export function schemaSignature({ version, status, fields }: Columns): string {
 }
 
 /**
- * A stored note that the kind may have records with a given schema signature (`shape`): a machine
- * version and a list of index names. It is a row of `chartmesh_field` with an empty field name.
+ * A stored note that the kind may have records with a given schema signature (`shape`), which is a
+ * machine version with its index names, as in `2:customer,seats`. From these notes, a query can
+ * tell without a scan whether it could miss records. A note is a row of `chartmesh_field` with an
+ * empty field name.
  */
 export interface SignatureNote {
   readonly shape: string;
@@ -192,8 +206,8 @@ export interface SignatureNotes {
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
-   * True if a node of storage format 1 may still own a shard of the kind. Such a node does not note
-   * the signatures of the records that it writes, so `notes` may be incomplete.
+   * True if `notes` may be incomplete, because a node of storage format 1 may still own a shard of
+   * the kind. Such a node writes records without storing a `SignatureNote` for them.
    */
   readonly isOpen: boolean;
 }

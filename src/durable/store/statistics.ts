@@ -22,8 +22,8 @@ export interface TroubleQuery {
   /** A message that entered the inbox before this wall-clock time (ms) counts as late. */
   readonly sentBefore: number;
   /**
-   * The maximum number of halted entities to sort into `groups`, and also the upper limit of the
-   * count `late`.
+   * Limits two results in `KindTrouble`: `groups` covers at most this many halted entities, and
+   * `late` counts no higher than this.
    */
   readonly maxRows: number;
   /**
@@ -49,8 +49,9 @@ export interface KindTrouble {
    * The number of keys with an overdue timer or inbox message. Halted and unreadable entities are
    * excluded, as are the timers of finished entities.
    *
-   * The count includes this kind's messages that plain SQL addressed to a cluster without shards in
-   * this store, such as a misspelled one. No other count would show them.
+   * The count also includes this kind's messages for any cluster that has no shards in this store,
+   * as when a plain SQL insert misspells the cluster name. No node serves such a cluster, so no
+   * other count would show them.
    */
   readonly late: number;
   /**
@@ -63,7 +64,9 @@ export interface KindTrouble {
 export interface StuckQuery {
   readonly kind: string;
   readonly states: readonly string[];
-  /** Only entities that entered their state before this wall-clock time in ms. */
+  /**
+   * An entity counts as stuck if it entered its current state before this wall-clock time in ms.
+   */
   readonly before: number;
   /**
    * An entity does not count as stuck if it is scheduled to run after this wall-clock time in ms.
@@ -76,9 +79,9 @@ export interface StuckQuery {
 
 export interface StuckCount {
   /**
-   * The number of stuck entities. It excludes those that are halted, unreadable or finished. It
-   * also excludes those that wait for a concurrency permit, and those whose running work has made
-   * progress since `before`.
+   * The number of stuck entities. An entity is not counted if it is halted, unreadable or finished,
+   * if it waits for a concurrency permit, or if its running work has made progress since
+   * `StuckQuery.before`.
    */
   readonly count: number;
   /** True if the query stopped at `maxRows`, so `count` may be too low. */
@@ -102,8 +105,8 @@ export interface VersionPage {
 
 export interface Statistics {
   /**
-   * Counts the problems of a kind. It reads only the rows of affected entities, pending messages,
-   * and an index of dead letters.
+   * Counts a kind's halted, unreadable and overdue entities, and its dead letters. It reads only
+   * the rows of those entities, pending messages, and an index of dead letters.
    */
   trouble(query: TroubleQuery): Promise<KindTrouble>;
   /** Counts stuck entities: those that have been in one of the given states for too long. */
@@ -116,7 +119,7 @@ export interface Statistics {
 }
 
 /**
- * The smallest value in the column `due` that is a real time, at which a timer fires. Lower values
- * are markers for records with unfinished work.
+ * The smallest value of the column `due` that means the time of a timer. Lower values are not
+ * times: they mark entities that have unfinished work (see `record/due-times.ts`).
  */
 export const FIRST_DELAY = 2;

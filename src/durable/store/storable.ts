@@ -301,7 +301,10 @@ function refusal(problem: string, store: string): StoreError {
   return new StoreError(store, 'refused', 'undone', { cause: new RangeError(problem) });
 }
 
-/** Clamps a time to the safe integers, so that `Infinity` is stored as about the year 287,000. */
+/**
+ * Clamps a time to the range of safe integers. `Infinity` thus becomes the largest one, which as a
+ * date is about the year 287,000.
+ */
 function timeOf(field: string, wholeMs: number, store: string): number {
   if (Number.isNaN(wholeMs)) throw refusal(`the ${field} is NaN`, store);
   return Math.max(-MAX_INTEGER, Math.min(MAX_INTEGER, wholeMs));

@@ -6,9 +6,9 @@ import type { Clock } from '../../ports.ts';
  */
 const SHARE = 1 / 20;
 /**
- * The default limit on how long a result is cached. Without it, work that was slow by accident, as
- * through a lock wait, would have its result served for minutes. The limit is high enough not to
- * affect a count of a million entities.
+ * The default limit on how long a result is cached. Without it, work that was slow by accident,
+ * such as through a lock wait, would have its result served for minutes. Normal work stays below
+ * the limit: even a count of a million entities is cached for a shorter time.
  */
 const MAX_CACHE_MS = 30_000;
 
@@ -20,7 +20,7 @@ export class CachedResult<T> {
   readonly #maxMs: number;
   #last: { readonly result: Promise<T>; until: number } | null = null;
 
-  /** A result is cached for between `leastMs` and `mostMs`, however long the work took. */
+  /** `leastMs` and `mostMs` are the lower and upper bounds on how long a result is cached. */
   constructor(clock: Clock, work: () => Promise<T>, { leastMs = 0, mostMs = MAX_CACHE_MS } = {}) {
     this.#clock = clock;
     this.#work = work;

@@ -1,14 +1,16 @@
 /**
- * The inner `Map` is replaced by a fresh copy once the number of deletions since the last copy
- * exceeds its size by this much.
+ * Controls how often the inner `Map` is replaced by a fresh copy: when the deletions since the last
+ * copy exceed `map.size + RENEW_AFTER`.
  */
 const RENEW_AFTER = 64;
 
 /**
- * An insertion-ordered map for short-lived entries. V8 rebuilds a `Map`'s hash table as entries
- * come and go. Once a `Map` is in the old generation, its discarded tables keep their entries alive
- * until a full garbage collection. So this class stores a single entry without a `Map`, and
- * regularly replaces its `Map` with a copy.
+ * An insertion-ordered map that lets short-lived entries be garbage-collected early.
+ *
+ * V8 rebuilds a `Map`'s hash table as entries come and go. Once a `Map` is old enough to be in the
+ * heap's old generation, its discarded tables keep their entries alive until a full garbage
+ * collection. This class therefore avoids having an old `Map`: it keeps the first entry in plain
+ * fields, and regularly replaces the `Map` of the other entries with a new copy.
  */
 export class ExpiringMap<Key extends string | number | object, Value> {
   #firstKey: Key | undefined;

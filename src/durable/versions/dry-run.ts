@@ -45,8 +45,9 @@ export interface DryRunResult extends Verdict {
 }
 
 /**
- * Grants no permits, which a `step()` needs in order to run. A step that a migration starts
- * therefore stays queued until a node runs it, and uses none of its attempts here.
+ * A source of concurrency permits that never grants one. A `step()` needs a permit to run, so a
+ * step that a migration starts stays queued until a node runs it. The dry run thus uses up none of
+ * the step's attempts.
  */
 const NO_PERMITS: PermitSource = {
   of: (_step, _name, clock) => new LocalPermits({ concurrency: 0 }, clock, false),
@@ -93,8 +94,8 @@ export class DryRun {
   }
 
   /**
-   * Whether a record's stored index values (`fields`) lack an entry for one of the kind's indexes
-   * or sorts.
+   * Whether a record's stored `fields` lack an entry that the kind's option `index` or `sort`
+   * defines.
    */
   lacks(fields: Fields = {}): boolean {
     return fieldNames(this.#kind).some((name) => !Object.hasOwn(fields, name));
@@ -147,10 +148,10 @@ export class DryRun {
       );
       return reconciled;
     };
-    // Always log transitions, as if the kind had a feed. A migration can cause a transition, by
-    // starting a child actor that sends to its parent. If the entity's row names a feed, that feed
-    // must get the transition. Redact every field in the history, because only running nodes know
-    // which fields are secret.
+    // A migration can cause a transition, by starting a child actor that sends to its parent. If
+    // the entity's row names a feed, that feed must get the transition, even if the kind declares
+    // no feed. So always log transitions (`feeds: 1`). For the history, treat every field as secret
+    // (`() => true`), because only running nodes know which fields must be redacted.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -162,8 +163,8 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Clear any error that is left from the previous record. It is set when a migration tries to
-    // use an actor reference, which is not possible without a node.
+    // Discard any error that the previous record has left in `#references`. Such an error is noted
+    // when a migration tries to use an actor reference, which is not possible without a node.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, reconcile });
     try {
@@ -171,8 +172,9 @@ export class DryRun {
       const written = execution.record();
       const refusal = this.#references.takeRefusal();
       if (refusal) throw refusal;
-      // Detect pending requests that the migration has dropped. A request whose `replyTo` the
-      // machine no longer holds is answered with `undefined`.
+      // Detect pending requests that the migration has dropped. When a machine no longer holds a
+      // request's `replyTo`, the execution answers that request with `undefined` (`form.nothing`).
+      // So such a reply reveals a dropped request.
       const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
       if (
         execution.nested.hasDropped ||

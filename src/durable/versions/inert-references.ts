@@ -11,8 +11,8 @@ export const NO_NODE_ID = NodeId.create('migration', 'localhost', 1);
 
 export class InertReferences implements RefHost {
   /**
-   * The error that the last use of a placeholder reference has thrown. It is kept here, because the
-   * machine may catch it.
+   * The error that the last use of a placeholder reference has thrown. It is kept here so that the
+   * dry run learns of it even if the machine catches it.
    */
   #refusal: Error | null = null;
 

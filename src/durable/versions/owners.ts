@@ -7,8 +7,8 @@ import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-
 import { pause } from '../support/timers.ts';
 
 /**
- * An id that no lease has. A renewal with this id changes nothing, and just returns the active
- * leases.
+ * An id that no lease has. `renew` also returns all active leases, so calling it with this id reads
+ * them without renewing any.
  */
 const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
@@ -67,14 +67,14 @@ export class Owners {
 
   #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
-    // The lease's `version` field holds a rank: one number that encodes both the machine version
-    // and the node's storage format (see `ranks.ts`). A node with rank 0 takes no shards of the
-    // kind.
+    // Despite its name, a lease's `version` holds a rank: one number that encodes both the machine
+    // version and the node's storage format (see `ranks.ts`). Rank 0 means that the node takes no
+    // shards of the kind, so it is also used if the lease does not list the kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A node of storage format 1 blocks the migration if it serves this kind. It also does so if it
-    // merely still owns shards of the kind. That is because the migration writes under the owner's
-    // lease. Its first write would mark all shards of that lease as format 2, including those of
-    // other kinds.
+    // A node of storage format 1 blocks the migration if it serves this kind, or if it still owns
+    // shards of it. Owning is enough because the migration writes under the owner's lease. Its
+    // first write would mark all shards of that lease as format 2, including those of the other
+    // kinds that the node serves.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -69,8 +69,8 @@ const MAX_KEYS = 10;
 const MAX_STATES = 5;
 /**
  * Maximum number of groups in a report. Entities are grouped by the name of the affected state or
- * actor, and a migration may generate a different name for each entity. Beyond this limit, they are
- * merged into one group per reason.
+ * actor, and a migration may generate a different name for each entity. Once the limit is reached,
+ * entities that would need a new group share one catch-all group per reason.
  */
 const MAX_NAMES = 1_000;
 const OTHERS = { name: '…', ofMany: 'have further findings of this sort', inside: [], state: null };

@@ -1,7 +1,8 @@
 /**
- * Writes migrated records while nodes are running. Each write uses the lease of the shard's owner,
- * and is a compare-and-swap against the record as it was read. If the owner writes the same entity
- * concurrently, only one write succeeds. The other writer reads the record again.
+ * Writes migrated records while nodes are running. The migration has no lease of its own, so each
+ * write passes the store's owner check with the lease id of the shard's owner. The write is also a
+ * compare-and-swap against the record as it was read. If the owner writes the same entity
+ * concurrently, only one write succeeds, and the loser reads the record again.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -26,8 +27,8 @@ const MAX_ROUNDS = 20;
 const DOUBT_MS = 30_000;
 /**
  * If a migration makes an entity due within this time, the entity is woken with a message. Its
- * owner might otherwise miss the new due time, because it polls only once a minute, for the
- * entities that are due in the next two minutes.
+ * owner looks for due entities only once a minute, each time two minutes ahead. So the owner may
+ * already have looked at the period into which the new due time falls.
  */
 const UNSEEN_MS = 120_000;
 
@@ -139,8 +140,9 @@ export class Rewriter {
     const { written, generation } = next;
     const { due, receipts } = written;
     const isNews = due !== null && (due !== row.due || isStopped) && halted === null;
-    // Wake the entity with a harmless message, because nodes notice a message sooner than a new due
-    // time. The message is a reply to a request that does not exist, so the entity ignores it.
+    // If the entity is due soon, wake it with a dummy message, because its owner notices a message
+    // sooner than a changed due time. The message is a reply to a request that does not exist, so
+    // the entity ignores it.
     const nobody = { kind: kind.name, key, life: '-', id: '-' };
     const isSoon = isNews && due < clock.wallNow() + UNSEEN_MS;
     const messages = [

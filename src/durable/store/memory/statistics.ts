@@ -1,5 +1,6 @@
 /**
- * Implements `Statistics` in memory. Each function takes the rows of one kind, without tombstones.
+ * Implements `Statistics` in memory. Each function takes the rows of one kind, without those of
+ * deleted entities.
  */
 
 import { isExcused } from '../../record/due-times.ts';

@@ -8,8 +8,8 @@ import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * A query that finds out whether a `tx` belongs to the memory store, which replies with a
- * `Receiver`. The query is harmless in a real database.
+ * A query that finds out whether a `tx` belongs to the memory store. The memory store's `tx`
+ * recognizes it, and returns a `Receiver` as the only row. A real database just selects 1.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

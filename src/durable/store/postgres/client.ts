@@ -107,7 +107,8 @@ export class Dialer {
       // TCP keepalive is on by default because firewalls drop idle connections after some minutes.
       keepAlive: options.keepAlive ?? true,
       keepAliveInitialDelayMillis: options.keepAliveInitialDelayMillis ?? KEEP_ALIVE_MS,
-      // The store runs one statement at a time on each connection.
+      // Turn off pipelining even if the pool has it, because the store runs one statement at a time
+      // on each connection.
       pipeline: false,
     });
     return new Client(own);
@@ -125,8 +126,9 @@ export class Dialer {
 }
 
 /**
- * Accepts only a pool of the JavaScript `pg` client. The pg-native client, which has no
- * `getStartupConf`, cannot send parse, bind and execute messages separately.
+ * Accepts only a pool of the JavaScript `pg` client. The store sends parse, bind and execute
+ * messages separately, which pg-native cannot do. The method `getStartupConf` tells the two apart,
+ * since only the JavaScript client has it.
  */
 function isPool(pool: unknown): pool is Pool {
   if (typeof pool !== 'object' || pool === null) return false;

@@ -76,10 +76,10 @@ const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutM
  * A small connection pool. Each connection is opened on demand and then kept, and runs one
  * statement at a time.
  *
- * The `max` limit also covers backends on the server. A commit that waits for a synchronous standby
- * keeps running after its timeout, and after its connection has closed. So a statement that timed
- * out counts against the limit for as long as the server runs it. It is never cancelled: cancelling
- * the wait would make a commit visible that the standby does not have.
+ * A statement can keep running on the server after it has timed out here and its connection has
+ * closed, as does a commit that waits for a synchronous standby. Such a statement counts against
+ * `max` until it ends, so that the server's backends stay within the limit too. It is never
+ * cancelled: cancelling that wait would make a commit visible that the standby does not have.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
@@ -87,8 +87,9 @@ export class Connections {
   readonly #open = new Set<Connection>();
   #idle: Connection[] = [];
   /**
-   * The connections that closed before a statement's reply arrived, each identified by the SQL
-   * comment that it put before its statements. The server may still be running those statements.
+   * The connections that closed before a statement's reply arrived, so that the server may still be
+   * running the statement. Each entry is a connection's `comment`: the unique prefix by which its
+   * statements can be found in `pg_stat_activity`.
    */
   readonly #abandoned = new Set<string>();
   /**
@@ -310,7 +311,9 @@ export class Connections {
     } catch (error) {
       const problem = StoreError.is(error) ? error : failureOf(error);
       if (problem.outcome === 'unknown') this.#abandoned.add(connection.comment);
-      // Discard a read-only connection: after a failover, a new one may reach the new primary.
+      // Close the connection if the outcome is unknown, or if its server is read-only. That server
+      // may be a primary that a failover has demoted, and a new connection may reach the new
+      // primary.
       const isUsable = problem.outcome === 'undone' && problem.reason !== 'read_only';
       if (isUsable) this.#release(connection);
       else void this.#end(connection);
@@ -350,16 +353,17 @@ export class Connections {
       isListening: null,
       expiresAt: clock.now() + dialer.lifetimeMs,
     };
-    // An idle connection can close at any time, so remove it from the pool. On a busy connection,
-    // the running statement also fails and reports the error.
+    // Remove the connection from the pool when it fails or closes, which can also happen while it
+    // is idle. The error needs no handling here: if a statement is running, that statement reports
+    // it.
     connection.client.on('error', () => this.#forget(connection));
     connection.client.on('end', () => this.#forget(connection));
     return connection;
   }
 
   /**
-   * Connects and reads the session's settings. Returns the statements of closed connections that
-   * the server is still running.
+   * Connects and reads the session's settings. It also looks up which statements of the
+   * `#abandoned` connections the server is still running, and returns a row for each.
    */
   async #handshake(connection: Connection): Promise<readonly Row[]> {
     const { dialer } = this.#options;

@@ -1,11 +1,12 @@
 /**
- * Pages through the due entities of many shards, in the order of due time, kind, shard and key. The
- * index orders each shard by due time alone, and millions of entities may be due, even at the same
- * time.
+ * Pages through the due entities of many shards, in the order of due time, kind, shard and key. No
+ * index has that order: the index on `due` orders each shard separately, and by due time alone.
+ * Millions of entities may be due, even at the same time, so sorting them all is too expensive.
  *
- * So a page first reads only a few rows of each shard, called the shard's share. It then reads more
- * rows from the shards that have filled their share. Entities with the same due time are paged
- * shard by shard, so that only one shard's entities are sorted at a time.
+ * A page therefore first reads only a few rows from each shard, called the shard's share, and
+ * merges them. If a shard's whole share lands in the page, that shard may have more, and the page
+ * is read again with a larger share for it. Entities with the same due time are paged shard by
+ * shard, so that only one shard's entities are sorted at a time.
  */
 import { compareStrings } from '../comparators.ts';
 import type { DueEntity, ShardName } from '../entity-store.ts';
@@ -15,9 +16,9 @@ import type { Row, Run } from './statement.ts';
 const COLUMNS = `kind, key, shard, due, status = 'unreadable'`;
 
 /**
- * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 describe
- * groups of shards: the group's kind, the number of rows to read per shard, and an array of shard
- * numbers.
+ * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 are
+ * parallel arrays with one element per group of shards (see `groupsOf`): the kind, the number of
+ * rows to read from each shard, and the shard numbers, such as `{3,17}`.
  */
 const EARLIEST = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) g (kind, share, shards)
@@ -30,9 +31,10 @@ cross join lateral (
 order by d.due, d.kind, d.shard, d.key limit $7::integer`;
 
 /**
- * Reads the first $6 entities with the due time $5. In each shard, it starts after the key that $4
- * gives for that shard. The lateral join runs as a nested loop, so it returns the keys in order,
- * and reads no more shards once the page is full.
+ * Reads the first $6 entities whose due time is exactly $5. $2 to $4 are parallel arrays with one
+ * element per shard: its kind, its number, and the key after which to start. The lateral join runs
+ * as a nested loop, so it returns the keys in order, and reads no more shards once the page is
+ * full.
  */
 const SIMULTANEOUS = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) with ordinality s (kind, shard, key, n)
@@ -45,8 +47,9 @@ cross join lateral (
 order by s.n limit $6::integer`;
 
 /**
- * The number of rows that the first statement reads from each shard is `SPARE_FACTOR * pageSize /
- * shardCount + SPARE_ROWS`. The surplus usually makes a second statement unnecessary.
+ * At first, a page reads `SPARE_FACTOR * pageSize / shardCount + SPARE_ROWS` rows from each shard.
+ * That is more than an even split of the page, so that a shard with more due entities than the
+ * average usually needs no second statement.
  */
 const SPARE_FACTOR = 1.5;
 const SPARE_ROWS = 8;
@@ -76,7 +79,9 @@ export async function readDue(
   const shards = given.toSorted(byShard);
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
-  // The loop runs at most twice, unless entities change between its statements.
+  // The limit may cut through the entities that share the page's last due time, and `earliest` then
+  // picks arbitrary ones. So those are dropped, and a second pass reads them in order. More passes
+  // are needed only if entities change between the statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));
@@ -129,8 +134,8 @@ async function earliest(
     Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1),
     limit,
   ].map(String);
-  // This loop ends, because the number of rows read per shard only grows, and no shard can need
-  // more than `limit`.
+  // Repeat with larger shares while some shard has used up its share. The loop ends because shares
+  // only grow, and a share of `limit` rows is always enough.
   for (;;) {
     const found = (await run(EARLIEST, [...groupsOf(shares), ...bounds])).map(parseDue);
     const lastDue = found[limit - 1]?.due ?? Number.POSITIVE_INFINITY;

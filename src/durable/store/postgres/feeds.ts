@@ -47,9 +47,11 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 
 /**
  * Removes a feed's name from the column `feeds` in one page of entities. $3 is the feed, $4 the
- * last key of the previous page, and $5 the new compare-and-swap tag. The statement returns the
- * last key of the page. If the entity's owner writes a row concurrently, the update misses that
- * row. The statement then returns $4 again, so that the caller retries the page.
+ * last key of the previous page, and $5 the new compare-and-swap tag.
+ *
+ * Normally the statement returns the last key of this page. But the update misses any row that the
+ * entity's owner writes concurrently. In that case the statement returns $4, so that the caller
+ * repeats the page.
  */
 export const END_FEED = `
 with page as (
@@ -64,8 +66,8 @@ select case when count(*) filter (where is_fed) = (select count(*) from ended) t
 from page`;
 
 /**
- * Deletes queued transitions of a feed without waiting for handlers. A row that a handler has
- * locked is either about to be deleted, or is left for a later call.
+ * Deletes queued transitions of a feed. It skips rows that a handler has locked, so that it never
+ * waits. If that handler succeeds, its transaction deletes the row. Otherwise a later call does.
  */
 export const DROP_STEPS = `
 with dropped as (
@@ -95,16 +97,16 @@ export interface FeedTarget {
  * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
  * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
  *
- * Row locks are held until the commit. So when several handler calls share a transaction, they can
- * deadlock with another transaction even if no single call could. Only the first transition may
- * therefore wait long for a lock.
+ * The row locks of earlier handler calls are held until the commit. A later call that waits for a
+ * lock can thus deadlock with another transaction, even if that call alone could not. For this
+ * reason, every transition after the first gets a short lock timeout.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
   readonly #target: FeedTarget;
   readonly #limitMs: number;
   #hasSavepoint = false;
-  /** How many transitions this transaction has taken. */
+  /** The number of transitions that `take` has returned in this transaction. */
   #taken = 0;
   hasConflict = false;
 
@@ -141,18 +143,21 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Deletes the transition's row and returns its body, or null if the row is locked or gone.
-   * Skipping a locked row is safe only because the caller then skips the entity's later
-   * transitions. Cluster, queue and key are compared too, because ids are reused after a database
-   * restore.
+   * Deletes the transition's inbox row and returns its body. Returns null if the row is gone, or if
+   * another consumer has locked it. The caller must then skip the entity's later transitions, or
+   * they would be handled out of order.
+   *
+   * The row must match in cluster, queue and key as well as in id, because ids are reused after a
+   * database restore.
    */
   async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
     const { cluster, queue, table } = this.#target;
     const release = this.#hasSavepoint ? 'release savepoint chartmesh_step;' : '';
     const timeout = this.#taken > 0 ? lockTimeout(FEEDS.conflictMs) : '';
     this.#hasSavepoint = true;
-    // Inline the values, so that all statements fit in one round trip. `is true` stops the planner
-    // from using any index other than the primary key.
+    // Inline the values, because a query with parameters cannot hold several statements, and each
+    // would need its own round trip. Wrapping the comparison in `is true` makes it unusable for an
+    // index, so the planner finds the row by its primary key.
     const [[body] = []] = await this.#run(`${release} ${timeout} savepoint chartmesh_step;
       delete from ${table} where id = (
         select id from ${table} where id = ${id}
@@ -165,8 +170,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Runs a query of the handler. The extended query protocol allows only one statement, so the
-   * handler cannot append a `commit` after a semicolon.
+   * Runs a query of the feed handler. It uses the extended query protocol, which allows only one
+   * statement per query, so that the handler cannot append a `commit` after a semicolon.
    */
   async query(
     text: string,
@@ -192,13 +197,13 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Commits. The `select` turns `synchronous_commit` on, so that the commit waits for the disk. It
-   * runs last, so that neither the server's configuration nor the handler can override that
-   * setting. The `select` also fails if the transaction was aborted, whereas `commit` alone would
-   * roll back silently.
+   * Commits, and waits for the disk. A `select` just before the `commit` turns `synchronous_commit`
+   * on, in case the server's configuration or the handler has turned it off. That `select` also
+   * fails if the transaction was aborted, whereas `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
-    // Restore the full lock timeout, which deferred constraints may need during the commit.
+    // `take` may have shortened the lock timeout. Restore it, because deferred constraints may have
+    // to wait for locks during the commit.
     const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
     await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);
     this.#connection.release(true);

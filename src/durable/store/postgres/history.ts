@@ -1,7 +1,9 @@
 /**
- * SQL for entity histories, following the conventions in `sql.ts`. The `revision` column holds the
- * `seq` of a transition. The table also stores each kind's retention period, in a row with an empty
- * `kind`. There, `key` is the kind's name and `at` is its `keepMs`.
+ * SQL for entity histories, following the conventions in `sql.ts`. The `revision` column holds a
+ * transition's sequence number (`seq`).
+ *
+ * The table also has one special row per kind, which stores how long that kind's history is kept.
+ * In that row, `kind` is empty, `key` is the kind's name, and `at` is the retention period in ms.
  */
 import { DURABLE } from '../../../limits.ts';
 import { direction } from '../search-sql.ts';
@@ -10,8 +12,9 @@ import { entityOf } from './sql.ts';
 const { maxCleaned } = DURABLE;
 
 /**
- * Reads one page of history. $4 to $7 are `after`, `since`, `limit` and `maxBytes`. `octet_length`
- * gets a body's size without loading it, so rows beyond the byte limit cost little.
+ * Reads one page of the history of kind $2 and key $3. $4 to $7 are the fields `after`, `since`,
+ * `limit` and `maxBytes` of a `HistoryQuery`. `octet_length` gets a body's size without loading it,
+ * so rows beyond the byte limit cost little.
  */
 export const readHistory = (descending = false) => `
 select revision, at, encode(body, 'base64') from (
@@ -33,8 +36,8 @@ on conflict (cluster, kind, key, born, revision) do update set at = excluded.at
 where h.at <> excluded.at`;
 
 /**
- * Deletes expired history; $2 is the current time in ms. Locked rows are skipped, because a write
- * that erases an entity may hold some of them.
+ * Deletes expired history; $2 is the current time in ms. A write that erases an entity may have
+ * locked some of the same rows, so locked rows are skipped instead of waited for.
  */
 export const CLEAN_HISTORY = `
 with removed as (

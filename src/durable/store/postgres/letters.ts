@@ -28,8 +28,9 @@ export async function post(run: Run, row: PostedRow): Promise<void> {
 }
 
 /**
- * SQL for the `event` column of the dead letter made from inbox row `i`. It embeds the idempotency
- * key, for which the dead letter table has no column.
+ * SQL for the `event` column of the dead letter made from inbox row `i`. The dead letter table has
+ * no column for the application's idempotency key (`once`), so the key is added to this JSON. In a
+ * row with a `body`, `once` is such a key only if it has the prefix `=`.
  */
 export const DEAD_LETTER_EVENT = `case
   when i.body is not null and starts_with(i.once, '=') then jsonb_build_object('${ONCE_FIELD}', i.once)
@@ -38,8 +39,9 @@ export const DEAD_LETTER_EVENT = `case
   else i.event end`;
 
 /**
- * SQL for a dead letter's idempotency key, with the prefix `=` that it has in `chartmesh_once`.
- * Messages inserted with plain SQL lack the prefix, so it is added here.
+ * SQL for a dead letter's idempotency key in the form of a receipt id, which has the prefix `=`:
+ * the key `pay-1` has the id `=pay-1`. A message that was inserted with plain SQL (it has no
+ * `body`) holds the bare key, so the prefix is added here.
  */
 export const DEAD_LETTER_RECEIPT_ID = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
 
@@ -49,7 +51,10 @@ const FOUND = `
 select ctid place, at, id, coalesce(octet_length(body), pg_column_size(event)) bytes
 from chartmesh_dead where cluster = $1 and kind = $2`;
 
-/** Builds the query for the selected dead letters of a kind, and its parameters from `$3` on. */
+/**
+ * Builds the query for a kind's dead letters: those at the positions `places`, or else those of
+ * `key`, or else all. `values` are its parameters from `$3` on.
+ */
 function deadLetterQuery({ key, places }: Pick<TakeDeadRequest, 'key' | 'places'>) {
   if (places !== undefined) {
     return {
@@ -87,8 +92,8 @@ export async function deadLetters(
     from chartmesh_dead where ctid = any (${first})`,
     [kind, ...values, `${after.at}`, `${after.id}`, `${limit}`],
   );
-  // Sort in JavaScript. With an `order by` in the query, the planner would scan an index of the
-  // whole table to avoid sorting.
+  // Sort in JavaScript. Given an `order by`, the planner would get the order by scanning an index
+  // of the whole table, because `statement.ts` disables sorts.
   return rows.map(parseDeadLetter).sort((a, b) => b.at - a.at || b.id - a.id);
 }
 

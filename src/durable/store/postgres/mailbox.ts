@@ -1,6 +1,7 @@
 /**
- * Carries the packets that nodes send each other through the store (the option `links`). They
- * travel through an unlogged table, and NOTIFY only wakes the receiver.
+ * Carries the packets that nodes send each other when the option `links` routes their traffic
+ * through the store. A packet is a row of an unlogged table. NOTIFY carries no data, and only wakes
+ * the receiver.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { DURABLE, STORE_LINKS } from '../../../limits.ts';
@@ -15,11 +16,12 @@ const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
 
 /**
  * Sends packets, notifies their receivers, and receives this process's packets, in one round trip.
- * The commit does not wait for the disk.
+ * The commit does not wait for the disk. NOTIFY makes the commit take a server-wide lock, and the
+ * lock timeout bounds the wait for that lock.
  *
- * The lower bound on the time `at` lets the index scan skip old deleted rows that vacuum has not
- * yet removed. A cursor on a serial id would not work, because it would miss rows that commit late.
- * NOTIFY makes the commit take a server-wide lock, and the lock timeout bounds that wait.
+ * Only packets sent since $2, which is shortly before the previous exchange, are read. That lets
+ * the index scan skip older deleted rows that vacuum has not yet removed. A cursor on a serial id
+ * could not replace $2, because it would miss rows that commit late.
  */
 const EXCHANGE = `
 with sent as (
@@ -66,8 +68,9 @@ export class PostgresMailbox implements Mailbox {
   }
 
   /**
-   * Whether this process can rely on NOTIFY to learn of new packets. If its own NOTIFY has failed
-   * recently, it assumes that NOTIFY fails for the senders as well.
+   * Whether this process can rely on NOTIFY to learn of new packets. This is false for a while
+   * after one of its own NOTIFY calls has failed, since those of the senders then probably fail
+   * too.
    */
   get isNotified(): boolean {
     return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;

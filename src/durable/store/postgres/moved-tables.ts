@@ -80,9 +80,10 @@ async function drawsHigherId(connections: Connections, table: string, highest: s
 const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
- * Builds a query that makes its statement fail if a waiting message has a higher id than the rows
- * in the CTE `inserted`. Otherwise it returns no row. This protects nodes that keep running while
- * the tables are moved.
+ * Builds a query to append to a statement that inserts messages in the CTE `inserted`. It fails the
+ * statement if a waiting message has a higher id than the new ones, which means that the id
+ * sequence is behind. Otherwise it returns no row. `checkSequence` makes the same check in advance;
+ * this one protects nodes that keep running while the tables are moved.
  *
  * Concurrent inserts with higher ids cause no failure: the statement took its snapshot before it
  * drew its ids, so it does not see them. The error comes from an invalid cast, since plain SQL has
@@ -94,8 +95,9 @@ export function failIfOvertaking(inserted: string): string {
 }
 
 /**
- * Rethrows the error of a write. If the cause is that the inbox's id sequence is behind, it throws
- * an error that says so. The original error would suggest that the entity's values are at fault.
+ * Rethrows the error of a write. If the inbox's id sequence has fallen behind the existing rows, it
+ * throws an error that says so instead. The original error, a duplicate key or an invalid cast,
+ * would suggest that the entity's values are at fault.
  */
 export function rethrowSequenceFailure(error: unknown): never {
   const { constraint, message } = fieldsOf(fieldsOf(error).cause);

@@ -69,7 +69,10 @@ const NAME = 'postgres';
 const UNKNOWN_SIZE_TIMEOUT_MS = timeoutForSizeMs(DURABLE.maxBodyBytes, 0);
 
 export interface SessionConnections {
-  /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
+  /**
+   * Used to poll for messages and due entities. These queries are kept apart from the others
+   * because they can become slow, when an old snapshot keeps vacuum from removing dead rows.
+   */
   readonly leases: Connections;
   /**
    * Used to poll for messages and due entities. These queries become slow while an old snapshot
@@ -119,8 +122,8 @@ export class PostgresSession extends CheckedSession {
 }
 
 /**
- * Runs the SQL of each store operation. Only `read` and `write` validate their arguments here;
- * `CheckedSession` validates the others.
+ * Runs the SQL of each store operation. `read` and `write` validate their own arguments. The
+ * arguments of all other operations have already been validated by `CheckedSession`.
  */
 class Statements implements Omit<StoreSession, 'list'> {
   readonly id: string;
@@ -226,8 +229,9 @@ class Statements implements Omit<StoreSession, 'list'> {
       beat: Number(beat),
       serves: parseServed(serves ?? '[]'),
     }));
-    // If the renewal failed, omit this lease: the statement's snapshot may still show it as active
-    // although another node has just ended it.
+    // If the update found no active lease to renew, remove this lease from the list too. The list
+    // comes from the statement's snapshot, which may still show the lease as active although
+    // another node has just ended it.
     return { isMine, lives: isMine ? lives : lives.filter((row) => row.life !== life) };
   }
 
@@ -480,9 +484,11 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   /**
-   * Checks again that the store belongs to this node's environment, since a restore may replace the
-   * tables under a running node. For entities, a check before each `join` is enough: a restore
-   * removes the node's lease, so the node must join again. Feeds run without a lease, so each feed
+   * Checks again that the environment name in the store equals this node's option `environment`. A
+   * restore may put the tables of another environment under a running node.
+   *
+   * For entities, a check before each `join` (which creates a lease) is enough: a restore removes
+   * the node's lease, so the node must join again. Feeds run without a lease, so each feed
    * transaction needs its own check.
    */
   async #checkEnvironment(connections: Connections): Promise<void> {

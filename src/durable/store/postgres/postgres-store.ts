@@ -28,7 +28,10 @@ export interface PostgresStoreOptions {
  * statements use the same connections.
  */
 const RECORD_CONNECTIONS = 3;
-/** PostgreSQL truncates longer identifiers, so two different names could mean the same schema. */
+/**
+ * The maximum length of a schema name. PostgreSQL truncates longer identifiers, so two different
+ * names could otherwise mean the same schema.
+ */
 const MAX_NAME_BYTES = 63;
 
 type StoresBySchema = Map<string | null, EntityStore>;
@@ -139,10 +142,12 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 }
 
 /**
- * Finds entities that an earlier release stored in another schema. A `connect` listener of the pool
- * may select a schema, but releases with storage format 1 did not call those listeners. If their
- * tables are therefore in a different schema, this returns that schema, so that the existing
- * entities do not start again from scratch. Otherwise it returns null.
+ * Returns the schema in which an earlier release stored its entities, if the pool now leads to
+ * another schema. Otherwise it returns null.
+ *
+ * The two can differ because a `connect` listener of the pool may set the `search_path`, and
+ * releases with storage format 1 did not call those listeners. The store then keeps using the old
+ * schema, or the existing entities would start again from scratch.
  */
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;

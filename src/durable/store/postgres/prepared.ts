@@ -19,7 +19,10 @@ export class PreparedStatements {
   readonly #prefix: string;
   readonly #byText = new Map<string, Prepared>();
 
-  /** `id` is unique to the connection, so that statement names never collide behind a pooler. */
+  /**
+   * `id` is unique to the connection, and is part of each statement name. Names thus cannot collide
+   * even if a pooler lets several connections share one backend.
+   */
   constructor(id: string) {
     this.#prefix = `chartmesh ${id}`;
   }

@@ -33,7 +33,10 @@ export class Reads {
   readonly #medium: BatchQueue<Attempt, Found>;
   readonly #large: BatchQueue<Attempt, Found>;
 
-  /** `runSlow` runs the large reads. It occupies only one connection, so the others stay free. */
+  /**
+   * `runSlow` runs the large reads and `run` all others. `runSlow` uses only one connection at a
+   * time, so that large reads leave the other connections free.
+   */
   constructor(cluster: string, clock: Clock, run: Run, runSlow: Run) {
     const queue = (size: number, by: Run, budgetOf: (attempts: readonly Attempt[]) => number) =>
       new BatchQueue<Attempt, Found>({

@@ -24,9 +24,10 @@ function escaped(text: string): string {
 }
 
 /**
- * Makes a message that is relayed from another store acceptable to the PostgreSQL inbox. If `jsonb`
- * cannot store its event, the JSON string is moved to the message body. The receiver cannot decode
- * that body, and keeps the message as a dead letter.
+ * Makes a message that is relayed from another store acceptable to the PostgreSQL inbox. If the
+ * `jsonb` column `event` cannot hold the message's JSON, that JSON goes into the binary column
+ * `body` instead. The receiving entity cannot decode such a body, so the message ends up as a dead
+ * letter instead of blocking its batch.
  */
 export function storableRelayRow(row: RelayRow): RelayRow {
   if (row.event === null || isEvent(row.event)) return row;

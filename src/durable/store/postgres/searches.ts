@@ -27,8 +27,8 @@ const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
  * conditions from making the planner choose another index.
  */
 const along = (index: keyof typeof ORDERS, condition: string, descending = false) => {
-  // Replace `=` with `between`. With `=`, the planner would see that the key is constant, ignore
-  // the `order by` on it, and could pick any index.
+  // Write the equality on the key as `between`. With `=`, the planner would treat the key as a
+  // constant and drop `order by e.key`, which is what makes it choose the primary key.
   const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
   const order = `${ORDERS[index]} ${sql.direction(descending)}`;
   return `(select * from chartmesh_entity e where ${ranged} order by ${order} offset 0) e`;

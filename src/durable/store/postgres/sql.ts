@@ -11,7 +11,10 @@ import { DURABLE, LISTING } from '../../../limits.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
-/** Builds a subquery that looks up one entity by its primary key. */
+/**
+ * Builds a subquery that looks up one entity by its primary key. The comment at the top of this
+ * file explains why it uses `between` instead of `=`.
+ */
 export const entityOf = (columns: string, kind: string, key: string) => `
   select ${columns} from chartmesh_entity e
   where e.cluster = $1 and e.kind = ${kind} and e.key between ${key} and ${key}
@@ -108,8 +111,9 @@ export const CLAIM = hand(`and not exists (
   )`);
 
 /**
- * Hands shards over to a lease. No owner check is needed: a shard moves only if the caller passes
- * its current epoch (the fencing token), which a former owner does not have.
+ * Hands shards over to a lease, without checking who owns them. The epoch (the fencing token) makes
+ * that safe: a shard moves only if the caller passes its current epoch. Each move increments the
+ * epoch, so the epoch of a former owner no longer matches.
  */
 export const GIVE = hand('');
 
@@ -138,9 +142,10 @@ select kind, parked, bool_or(packed) from (
 ) k group by kind, parked`;
 
 /**
- * Skip-scans the inbox index for keys with waiting messages. Each result row is one jump: to the
- * next key, or past a shard that another node owns. $4 lists this node's shards, and ($5, $6) is
- * the cursor to continue from.
+ * Finds the keys that have waiting messages, with a skip scan of the inbox index. From a row in one
+ * of this node's shards ($4), the scan jumps to the next key. From a row in any other shard, it
+ * jumps to the next shard. Each jump gives one result row. The scan starts after shard $5 and key
+ * $6.
  */
 export const WAITING = `
 with recursive walk (shard, key, step) as (
@@ -163,8 +168,9 @@ select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
 from walk where step > 0 order by step`;
 
 /**
- * Marks the messages of the given keys as parked, so that the regular poll skips them. It skips
- * locked rows, so it never waits for a write.
+ * Marks the messages of the given keys as parked, which makes the frequent inbox poll ignore them.
+ * This is done for halted entities. Locked rows stay unmarked, so that the statement never waits
+ * for a write.
  */
 export const PARK = `
 with parked as (
@@ -179,25 +185,31 @@ with parked as (
 )
 select count(*) from parked`;
 
-/** Creates the relay row, whose row lock serializes concurrent `CREATE_BATCH` statements. */
+/**
+ * Creates the kind's row in `chartmesh_relay` if it is missing. `CREATE_BATCH` locks that row, so
+ * that concurrent calls run one after the other.
+ */
 export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a batch that is relayed to another store. The origin is a string that
- * distinguishes these tables from any copy of them, even a copy of the whole server. It changes
- * when the server restarts. That is harmless: the receiving store just gets one more row in
- * `chartmesh_relay` for the kind.
+ * SQL for the origin of a batch that is relayed to another store: a string that identifies the
+ * sender. It distinguishes these tables from any copy of them, even a copy of the whole server, by
+ * including the server's start time. A restart therefore changes the origin. That is harmless: the
+ * receiving store just gets one more row in `chartmesh_relay` for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
 
 /**
- * Moves the next inbox rows into a relay batch for another store. $3 is the number of the last
- * batch that has arrived there, $4 the minimum number for the next batch, and $5 the store id. The
- * batch is stored in the `cargo` column. Batches go in rounds, and a round takes only the rows that
- * existed at its start. So the batch also records the highest inbox id of its round (see
- * `StoreSession.pack`).
+ * Moves the next inbox rows into a batch for another store, and saves that batch in
+ * `chartmesh_relay.cargo`. $3 is the number of the last batch that the other store has received, $4
+ * the minimum number for the new batch, and $5 this store's id.
+ *
+ * Rows are taken in key order, so new rows with low keys could starve the others. To prevent that,
+ * rows are relayed in rounds, each of which takes only the rows that existed at its start. The
+ * batch records the highest id of those rows (`last_id`), so that the next batch can continue the
+ * round.
  */
 export const CREATE_BATCH = `
 with relay as (
@@ -260,9 +272,11 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state; the row with a null state counts the halted ones. The counts come from
- * the index on `state` alone, except for the state `forgotten`. Deleted entities have that state,
- * but so may a live one whose machine uses the name, so `body` must be checked.
+ * Counts entities per state. An extra row with a null state counts the halted entities.
+ *
+ * A deleted entity leaves a row with the state `forgotten` and no `body`. A user's machine may also
+ * have a state of that name, so those rows are counted separately, with a check of `body`. All
+ * other states are counted from the index on `state` alone.
  */
 export const COUNT = `
 select state, count(*), min(since) from chartmesh_entity
@@ -275,8 +289,8 @@ select null, count(*), null from chartmesh_entity
 where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 
 /**
- * Deletes expired rows. $2 is the cutoff time for the tombstones of deleted entities and for
- * receipts (stored replies). $3 is the cutoff time for dead letters.
+ * Deletes expired rows. $2 is the cutoff time for receipts (stored replies), and for the rows
+ * without a `body` that deleted entities leave behind. $3 is the cutoff time for dead letters.
  */
 export const CLEAN = `
 with recursive forgotten as (
@@ -315,13 +329,13 @@ select (select count(*) from forgotten) + (select count(*) from answers)
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 
 /**
- * Builds the CTEs that erase the data of the deleted entities listed in the CTE `job`. They blank
- * the stored replies and delete the history, at most `maxCleaned` rows per table and entity. The
- * CTE `erased` has one row, naming the entity, for each affected row.
+ * Builds the CTEs that erase the data of the deleted entities listed in the CTE `job`. They empty
+ * the stored replies and delete the history, at most `maxCleaned` rows per table and entity. For
+ * each row that they change, the CTE `erased` has a row that names the table and the entity.
  *
- * `limit` bounds the rows of all entities together. `isOwn` is the SQL condition that a row belongs
- * to the deleted entity, by its generation id (`born`). `spared` is an extra condition that a
- * stored reply must meet to be erased.
+ * `limit` is the maximum number of rows per table for all entities together. `isOwn` is a SQL
+ * condition that tells whether a row belongs to the deleted entity, such as a comparison of the
+ * generation id `born`. `spared` is an optional `and …` clause that exempts some replies.
  */
 export function erasing(limit: string, isOwn: string, spared = ''): string {
   // Each `order by` matches an index, so that the planner uses that index.
@@ -347,9 +361,10 @@ export function erasing(limit: string, isOwn: string, spared = ''): string {
 }
 
 /**
- * Erases the history and stored replies that the deletion of an entity has left behind. Each job is
- * a row of `chartmesh_erase`. If fewer than `maxCleaned` rows are found in each of the two tables,
- * nothing is left to erase, and the jobs are deleted.
+ * Erases the history and stored replies that remain of deleted entities. Each row of
+ * `chartmesh_erase` is a job that names one such entity. One run erases at most `maxCleaned`
+ * history rows and `maxCleaned` replies. If it stays below both limits, nothing is left to erase,
+ * so it also deletes the jobs that it has read.
  */
 export const ERASE = `
 with job as (

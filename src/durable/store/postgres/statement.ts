@@ -54,10 +54,12 @@ export const DURABLE_COMMIT = `set_config('synchronous_commit', case current_set
  * Commits wait for the disk even if the application has turned `synchronous_commit` off.
  *
  * Sequential scans, bitmap scans and sorts are disabled, which forces the planner to use the index
- * that matches the statement's `order by`. Its statistics are always wrong for a queue, a new
- * table, or a new cluster in a large table. Left to itself, it would read a whole kind to find one
- * key. JIT is off because a sort that cannot be avoided now gets a huge cost estimate, which would
- * trigger compilation.
+ * that matches the statement's `order by`. The planner cannot be left to choose, because its
+ * statistics are always wrong for a queue, a new table, or a new cluster in a large table. It would
+ * then read a whole kind to find one key.
+ *
+ * JIT is off as a consequence. With sorts disabled, an unavoidable sort gets a huge cost estimate,
+ * which would trigger JIT compilation.
  */
 export const SETTINGS = `
 select current_setting('transaction_read_only'), set_config('statement_timeout', $1, true),
@@ -67,10 +69,11 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
   set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 
 /**
- * The settings for prepared statements, which add a forced generic plan. Otherwise the server would
- * replan every small batch, because it overestimates the length of an unknown array. Keeping a plan
- * is safe: `SETTINGS` forces the choice of index, so a plan made for an empty table is also right
- * for a full one.
+ * The settings for prepared statements. They also force a generic plan, which is made once and
+ * reused. By default the server would replan every small batch: it overestimates the length of an
+ * array parameter, so the generic plan looks too expensive. Reusing a plan is safe, because
+ * `SETTINGS` forces the choice of index. A plan made for an empty table is also right for a full
+ * one.
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
@@ -83,9 +86,9 @@ const READ_COMMITTED = `set transaction_isolation = 'read committed'`;
 
 /**
  * An autocommitted statement with a server-side timeout, to be passed to `client.query()` of `pg`.
- * The settings and the statement are sent together as one transaction, so they cost one round trip,
- * and a paused process holds no locks. Columns arrive as strings, so the application's type parsers
- * have no effect.
+ * The settings and the statement are sent together as one transaction, which costs one round trip.
+ * The server commits without waiting for the client again, so no locks stay held if this process is
+ * paused. Columns arrive as strings, so the application's type parsers have no effect.
  */
 export class LimitedStatement {
   readonly #statement: Statement;

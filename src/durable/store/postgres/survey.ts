@@ -18,7 +18,10 @@ const OF_KIND = 'cluster = $1 and kind = $2';
 const IS_ACTIVE = `halted is null and status is distinct from 'done' and body is not null`;
 const STOPPED = `from chartmesh_entity where ${OF_KIND} and halted is not null`;
 
-/** Finds overdue delays. It queries each shard, because the due-time index is ordered by shard. */
+/**
+ * Finds entities with an overdue timer (a delayed event). It queries each shard separately, because
+ * the index on `due` is ordered by shard first.
+ */
 const LATE_DELAYS = `
 select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s cross join lateral (
   select key, due from chartmesh_entity
@@ -28,8 +31,9 @@ select d.key, d.due from (select shard from chartmesh_shard where ${OF_KIND}) s 
 ) d limit $4::integer`;
 
 /**
- * Lists the clusters whose overdue inbox messages this node reports: its own, and every cluster
- * that has no shards. Such a cluster has no node that could report its messages.
+ * Lists the clusters whose overdue inbox messages this node reports: its own, and any cluster that
+ * has messages but no shards, such as a misspelled name in a plain SQL insert. No node serves such
+ * a cluster, so its messages would otherwise go unreported.
  */
 const CLUSTERS = `
 with recursive found (name) as (

@@ -106,7 +106,7 @@ export async function schemaOfFormat1(connections: Connections): Promise<string 
     const [, , isUpgraded] = await storeRow(connections);
     return isUpgraded === 't' ? found.schema : null;
   } catch (error) {
-    // Tables that this role cannot read belong to another application.
+    // This role may not read the tables, so assume that they belong to another application.
     if (StoreError.is(error) && error.reason === 'permission') return null;
     throw error;
   }
@@ -125,8 +125,8 @@ export async function find(connections: Connections): Promise<Found | null> {
  */
 export async function checkUsable(connections: Connections): Promise<void> {
   const [[hidden] = []] = await query(connections, HIDDEN);
-  // Provoke an error that names the cause: with `row_security` off, the server rejects the query
-  // instead of returning no rows.
+  // A table is hidden by row-level security, so make the server raise an error that says so. With
+  // `row_security` off, it rejects a query on that table instead of returning no rows.
   if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);
   const [[format] = []] = await query(connections, FORMAT);
   if (Number(format ?? 0) <= POSTGRES_FORMAT) return;

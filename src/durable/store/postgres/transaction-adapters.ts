@@ -1,14 +1,15 @@
 /**
- * Turns the PostgreSQL transactions of query libraries into a `tx`. The parameter types name only
- * the public methods that are called, so that chartmesh depends on none of these libraries.
+ * Adapts the PostgreSQL transactions of query libraries, such as Prisma, to the `Transaction` that
+ * `post` takes as `tx`. The parameter types name only the public methods that are called, so that
+ * chartmesh depends on none of these libraries.
  */
 import { TransactionError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * Caches one adapter per transaction. Calls of `post` keep their order only if they are given the
- * same `tx` object.
+ * Caches the adapter of each transaction, so that adapting it twice returns the same object. That
+ * matters because calls of `post` keep their order only if they are given the same `tx` object.
  */
 const adapters = new WeakMap<object, Transaction>();
 

@@ -9,10 +9,12 @@ import { stateOf } from './failure.ts';
 const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
 
 /**
- * Builds a query that detects problems in advance, because a failed insert would abort the
- * application's transaction. The query also sets a transaction-local marker, unless `isMarked` says
- * that it is already set. The insert checks the marker, to verify that it runs in the same
- * transaction.
+ * Builds a query that checks the database and the privileges before the insert, because a failed
+ * insert would abort the application's transaction.
+ *
+ * The query also sets a marker that lasts until the transaction ends, unless `isMarked` says that
+ * the marker is already set. If the insert does not find the marker, it is not running in the same
+ * transaction as the query that set it, and inserts nothing.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case
@@ -30,8 +32,10 @@ where n.nspname = $2::name and c.relname in ('chartmesh_inbox', 'chartmesh_store
  * Builds the insert. Table names are schema-qualified, because the application's `search_path` may
  * point anywhere. All parameters are strings, which every driver passes on unchanged.
  *
- * The statement returns any problem in the column `problem`. If the caller cannot read results, it
- * passes `fail` as `$9`. On a problem, the statement then fails by inserting a null cluster.
+ * Normally a problem is returned in the column `problem`, and nothing is inserted. If the results
+ * of `tx` are not in the format of `pg`, the caller cannot read that column, and passes `fail` as
+ * `$9`. A problem then raises an error: the statement inserts null into the not-null column
+ * `cluster`.
  */
 const insert = (schema: string, isSure: boolean) => `
 with checked as (
@@ -57,8 +61,8 @@ const shardOfKind = (schema: string) =>
 const REFUSED = ['23502', '42P01', '3F000'];
 
 /**
- * Sets a transaction-local marker. A later insert with `isMarked` checks it, and so succeeds only
- * within this same transaction.
+ * Sets a marker that lasts until the end of the transaction. If `insertWithPostgres` is then called
+ * with `isMarked`, it requires that marker, so it cannot insert in any other transaction.
  */
 export async function markTransaction(tx: Transaction): Promise<void> {
   await tx.query(`select ${MARK}`);
@@ -88,8 +92,9 @@ export async function insertWithPostgres(
 }
 
 /**
- * Throws if the result reports a problem. Returns false if the result cannot be read because it is
- * not in the format of `pg`.
+ * Reads the column `problem` from the result of a check or an insert. Throws if it names a problem,
+ * and returns true if there is none. Returns false if the result cannot be read, because it is not
+ * in the format of `pg`.
  *
  * @throws TransactionError
  */

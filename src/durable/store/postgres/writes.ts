@@ -21,8 +21,9 @@ import { entityOf, erasing } from './sql.ts';
 type Part = (writes: readonly WriteRequest[], to: Parameters) => string | null;
 
 /**
- * SQL condition: the write to which row `p` belongs has succeeded. `is true` forces a hashed
- * lookup; as a join, the condition might compare all pairs of rows.
+ * SQL condition on a row `p`, such as a message or a history row: the write that it belongs to has
+ * succeeded. `is true` makes the planner look the tag up in a hash table. Otherwise it could turn
+ * the `in` into a join that compares all pairs of rows.
  */
 const IS_STORED = '(p.tag in (select tag from stored)) is true';
 
@@ -44,9 +45,12 @@ updated as (
 ), stored as (select tag from updated union all select tag from inserted)`;
 
 /**
- * SQL condition on a write `w`: the inbox rows that it consumes still exist. Returns an empty
- * string if no write of the batch consumes any. Insert times are compared as `float8`, because a
- * row inserted with plain SQL may have a time that a JavaScript number cannot hold exactly.
+ * SQL condition on a write `w`: the inbox rows from which it was computed still exist. Returns an
+ * empty string if no write of the batch has such rows.
+ *
+ * A row must also match in its insert time `at`. That is compared as `float8`, the precision of a
+ * JavaScript number, because a row inserted with plain SQL may have a `bigint` time that was
+ * rounded when it was read.
  */
 function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
   const rows = writes.flatMap((write) => (write.consumed ?? []).map((row) => ({ write, row })));
@@ -145,8 +149,9 @@ history as (
 };
 
 /**
- * Deletes processed and refused messages from the inbox. Rows are found by id, because an update
- * changes their `ctid`. The entity must match too, because ids are reused after a database restore.
+ * Deletes processed and refused messages from the inbox. Rows are found by id and not by `ctid`,
+ * which changes when a row is updated. A row's cluster, kind and key must match too, because ids
+ * are reused after a database restore.
  */
 const taken: Part = (writes, to) => {
   const rows = writes.flatMap((write) => {
@@ -165,8 +170,9 @@ taken as (
 };
 
 /**
- * Copies refused messages from the inbox to the dead letters. The CTE `taken` deletes the same
- * inbox rows, but this CTE sees them because all CTEs share one snapshot.
+ * Copies refused messages from the inbox to the dead letters. The CTE `taken` above deletes those
+ * inbox rows in the same statement. They can still be read here, because all CTEs of a statement
+ * see the tables as they were before it.
  */
 const refused: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.refused ?? []).map((row) => ({ write, row })));
@@ -192,7 +198,8 @@ refused as (
 
 /**
  * Deletes dead letters whose idempotency key has since been processed. For an entity without dead
- * letters this costs one index lookup. It does not see the rows that `refused` inserts.
+ * letters this costs one index lookup. Dead letters that this same statement inserts (in the CTE
+ * `refused`) are not visible here, and so remain.
  */
 const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));
@@ -218,7 +225,8 @@ const erased: Part = (writes, to) => {
     ...entityColumns(rows, to),
     born: to.numbers(rows, ({ write }) => write.erases ?? null),
   };
-  // Skip the receipts that the CTE `answered` replaces: a statement may change a row only once.
+  // Do not erase the receipts that this same statement overwrites in the CTE `answered`, because a
+  // statement may change a row only once.
   const spared = rows.some(({ write }) => write.once.length > 0)
     ? 'and ((kind, key, id) in (select kind, key, id from answers)) is false'
     : '';
@@ -268,8 +276,9 @@ function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Pa
 }
 
 /**
- * The CTE builders. A statement omits those without rows, because each CTE takes time to run and,
- * behind a pooler, to plan.
+ * The functions that build the CTEs of a write statement. A CTE for which the batch has no rows is
+ * left out, because even an empty one takes time to run. Behind a pooler, where statements are not
+ * prepared, it also takes time to plan on every call.
  */
 const PARTS = [
   records,

@@ -45,8 +45,9 @@ export class Connection {
 
   static open({ name, Database }: Driver, file: string): Connection {
     if (name !== 'libsql') return new Connection(new Database(file), 'main', false);
-    // `libsql` keeps its main file open until all statements have been garbage-collected. Attach
-    // the file instead, because an attached file can be closed immediately.
+    // `libsql` keeps its main file open even after `close`, until all statements have been
+    // garbage-collected. So use an in-memory main database and attach the file to it: `detach`
+    // closes an attached file immediately.
     const connection = new Connection(new Database(':memory:'), 'entities', false);
     try {
       connection.run('attach :file as entities', { file });

@@ -1,6 +1,9 @@
 import { MissingPackageError } from '../../../errors/sharding.ts';
 
-/** Named parameter values, keyed without the colon. `better-sqlite3` has no numbered parameters. */
+/**
+ * The values of named parameters, keyed without the colon: `{ key }` for `:key`. The store names
+ * its parameters because `better-sqlite3` does not support numbered ones.
+ */
 export type SqliteValues = Readonly<Record<string, string | number | bigint | null | Uint8Array>>;
 
 /** The statement API that `node:sqlite`, `better-sqlite3` and `libsql` have in common. */

@@ -13,10 +13,14 @@ export class FileWatch {
   readonly #connection: Connection;
   readonly #file: string;
   /**
-   * The device and inode of each file at startup. An inode is not reused while its file is open.
+   * The device and inode of each file at startup, by path. An inode is not reused while its file is
+   * open, so a file that replaces it always has a different identity.
    */
   readonly #identities: ReadonlyMap<string, string | null>;
-  /** The highest value of the commit counter that this session has seen. */
+  /**
+   * The highest value that this session has seen in `chartmesh_store.commits`, which counts write
+   * transactions. If a later read finds a lower value, commits were lost.
+   */
   #commits = 0;
   #problem: Error | null = null;
 

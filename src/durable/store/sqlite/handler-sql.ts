@@ -11,8 +11,9 @@ const TOKENS =
 const TRIGGER = /^\s*create\s+(?:temp\w*\s+)?trigger\b/i;
 
 /**
- * Rewrites a statement to use named parameters, the only kind that all drivers accept in any order.
- * `?`, `?1` and `$1` are numbered as in SQLite and PostgreSQL.
+ * Rewrites the positional parameters `?`, `?1` and `$1` to named ones such as `:p1`, because only
+ * named parameters work in any order with all drivers. As in SQLite, a bare `?` gets the number
+ * after the highest one so far.
  *
  * @throws TypeError
  */

@@ -31,9 +31,11 @@ export function hasTable(connection: Connection, name: string): boolean {
 }
 
 /**
- * The tables of format 1; `postgres/schema.ts` documents the columns. Tables with bodies keep their
- * rowid, because `without rowid` is slow for large rows. In files from earlier releases the
- * due-time index lacks `key`, so paging through due entities needs a sort in those files.
+ * The tables of storage format 1; `postgres/schema.ts` documents the columns. Tables with a `body`
+ * column are ordinary rowid tables, because `without rowid` is slow for large rows.
+ *
+ * Earlier releases created the index `chartmesh_entity_due` without the column `key`. In their
+ * files, SQLite must sort the rows when it pages through due entities.
  */
 const format1 = (schema: string) => `
 create table if not exists ${schema}.chartmesh_life (
@@ -68,8 +70,9 @@ insert or ignore into chartmesh_format (format) values (1);
 `;
 
 /**
- * The upgrade to format 2. It rewrites no row and indexes no existing table, so it takes a few ms
- * for a file of any size. `chartmesh_format` stays at 1, so that format 1 nodes can still start.
+ * The upgrade to storage format 2. It rewrites no row and indexes no existing table, so it takes a
+ * few ms for a file of any size. It deliberately leaves the number in `chartmesh_format` at 1,
+ * because nodes of format 1 would refuse to start on a higher number.
  */
 const format2 = (schema: string) => `
 create table ${schema}.chartmesh_store (

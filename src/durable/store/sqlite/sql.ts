@@ -56,8 +56,9 @@ select kind, shard, epoch, life, not ${isLeaseActive('s.life')} as free,
 from chartmesh_shard s where cluster = :cluster`;
 
 /**
- * Hands a shard over to a lease. No owner check is needed: the shard moves only if the caller
- * passes its current epoch (the fencing token), which a former owner does not have.
+ * Hands a shard over to a lease, without checking who owns it. The epoch (the fencing token) makes
+ * that safe: the shard moves only if the caller passes its current epoch. Each move increments the
+ * epoch, so the epoch of a former owner no longer matches.
  */
 export const GIVE = `
 update chartmesh_shard as s set life = :life, epoch = epoch + 1, marked = epoch + 1
@@ -128,8 +129,8 @@ from chartmesh_inbox`;
 export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
 
 /**
- * In this query and the next, a unary `+` on a column stops the planner from using an index on it.
- * That index would require a sort.
+ * In this query and the next, a unary `+` on a column stops the planner from using that column's
+ * index. That index does not match the `order by`, so its rows would have to be sorted.
  */
 export const SIZES_OF_KIND = `
 ${SIZES} where cluster = :cluster and kind = :kind and +id <= :lastId order by key, id limit :limit`;
@@ -158,15 +159,19 @@ select cluster, kind, key, :born, id, :at, :reason, :error, case
 from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
 /**
- * Deletes dead letters whose idempotency key has since been processed. The keys in `:ids` have the
- * prefix `=`. Messages inserted with plain SQL lack it, so it is added for the comparison.
+ * Deletes dead letters whose idempotency key has since been processed. `:ids` lists those keys as
+ * receipt ids, which have the prefix `=`, as in `=pay-1`. A message that was inserted with plain
+ * SQL (it has no `body`) holds the bare key, so the prefix is added for the comparison.
  */
 export const REMOVE_SUPERSEDED = `
 delete from chartmesh_dead where ${OF_KEY} and case when json_valid(event) then
   case when body is null then '=' else '' end || json_extract(event, '$.${ONCE_FIELD}')
 end in (select value from json_each(:ids))`;
 
-/** Builds a query for the first entry of the inbox poll index that meets the condition. */
+/**
+ * Builds a query for the first inbox row that meets the condition, in the order of the index
+ * `chartmesh_inbox_poll`.
+ */
 const firstPollEntry = (columns: string, condition: string) => `
 select ${columns} from chartmesh_inbox indexed by chartmesh_inbox_poll
 where cluster = :cluster and ${condition} order by kind, parked, shard, key limit 1`;
@@ -212,9 +217,11 @@ with recursive found (state) as (
 select state from found where state is not null`;
 
 /**
- * Counts entities per state. The counts come from the index on `state` alone, except for the state
- * `forgotten`. Deleted entities have that state, but so may a live one whose machine uses the name,
- * so `body` must be checked.
+ * Counts entities per state.
+ *
+ * A deleted entity leaves a row with the state `forgotten` and no `body`. A user's machine may also
+ * have a state of that name, so those rows are counted separately, with a check of `body`. All
+ * other states are counted from the index on `state` alone.
  */
 export const COUNT = `
 select state, count(*) as count, min(since) as since from chartmesh_entity
@@ -240,8 +247,8 @@ export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 
 /**
- * SQL condition: the row belongs to the entity with the generation id `:born`. The condition is
- * also true if the row's `born` or the parameter is null.
+ * SQL condition: the row belongs to the generation `:born` of the entity. A row without a
+ * generation id matches any `:born`, and a null `:born` matches every row.
  */
 const IS_OWN = 'coalesce(born = :born, true)';
 

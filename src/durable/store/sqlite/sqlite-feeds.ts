@@ -139,7 +139,7 @@ export class FeedScheduler {
     }
   }
 
-  /** Waits for the open transaction, then closes the second connection. */
+  /** Waits for the open feed transaction, then closes the connection that was opened for feeds. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#last;

@@ -1,7 +1,9 @@
 /**
- * The entity histories of one cluster. The `revision` column holds the `seq` of a transition. The
- * table also stores each kind's retention period, in a row with an empty `kind`. There, `key` is
- * the kind's name and `at` is its `keepMs`.
+ * The entity histories of one cluster. The `revision` column holds a transition's sequence number
+ * (`seq`).
+ *
+ * The table also has one special row per kind, which stores how long that kind's history is kept.
+ * In that row, `kind` is empty, `key` is the kind's name, and `at` is the retention period in ms.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
@@ -14,7 +16,10 @@ const ADD = `
 insert or replace into chartmesh_history (cluster, kind, key, born, revision, at, body)
 values (:cluster, :kind, :key, :born, :seq, :at, :body)`;
 
-/** The unary `+` on `at` stops SQLite from choosing the index on that column. */
+/**
+ * Builds the clauses that select one page of an entity's history. The unary `+` in `+at` stops
+ * SQLite from using the index on `at`, which would scan the history of the whole kind.
+ */
 const page = (descending = false) => `
 from chartmesh_history
 where cluster = :cluster and kind = :kind and key = :key

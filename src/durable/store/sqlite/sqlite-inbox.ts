@@ -19,8 +19,9 @@ type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
   /**
-   * Messages are relayed in rounds, each of which takes only the rows that existed at its start
-   * (see `StoreSession.pack`). This is the highest inbox id of the batch's round.
+   * The highest inbox id that existed when the current round of relaying began. A round is a series
+   * of batches that takes only rows up to this id, so that new rows cannot starve older ones (see
+   * `StoreSession.pack`).
    */
   readonly lastId?: number;
 };
@@ -139,9 +140,10 @@ export class SqliteInbox {
   }
 
   /**
-   * Returns the ids and sizes of the kind's next inbox rows to relay. Rows are relayed in rounds,
-   * and `lastId` is the highest id of the current round. If no row of that round remains, a new
-   * round starts, which extends to the newest row.
+   * Returns the ids and sizes of the kind's next inbox rows to relay to another store. So that new
+   * rows cannot starve older ones, rows are relayed in rounds. A round takes only ids up to
+   * `lastId`, the highest id at its start. If no such row remains, this starts a new round, and
+   * returns its `lastId`.
    */
   #round(kind: string, lastId: number | undefined) {
     const upTo = (id: number) => {

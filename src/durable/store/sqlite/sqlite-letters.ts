@@ -45,8 +45,9 @@ const FOUND = `select rowid as place, key, at, id,
   coalesce(length(body), length(cast(event as blob))) as bytes`;
 
 /**
- * Builds the `from` clause for the dead letters of a kind or of one key. With a key, the unary `+`
- * stops SQLite from scanning all dead letters of the kind through the index on `at`.
+ * Builds the `from` clause for the dead letters of a kind or of one key, and the expression for
+ * their time `at`. With a key, that expression is `+at`. The unary `+` keeps SQLite from using the
+ * index on `at`, through which it would scan all dead letters of the kind.
  */
 function deadLetterQuery(kind: string, key: string | undefined) {
   const ofKind = 'from chartmesh_dead where cluster = :cluster and kind = :kind';

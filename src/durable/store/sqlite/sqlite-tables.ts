@@ -74,12 +74,15 @@ export class SqliteTables implements Tables {
   readonly #limits: SqliteLimits;
   readonly #searches: SqliteSearches;
 
-  /** `id` is the store id, from the table chartmesh_store. */
+  /**
+   * `id` is the random id that identifies this store. It comes from the table `chartmesh_store`.
+   */
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
-    // Each session marks the batches that it relays to another store with a random origin, so that
-    // the receiving store does not confuse them with batches from a copy of this file. No fixed
-    // value could identify the file: on machines cloned from one image, even the inode is the same.
+    // Batches of messages that are relayed to another store carry an origin, which identifies their
+    // sender. It must differ between this file and any copy of it, or the receiving store would
+    // confuse their batches. So each session uses a random origin. No fixed value could identify
+    // the file: on machines cloned from one image, even the inode is the same.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);
@@ -409,8 +412,9 @@ export class SqliteTables implements Tables {
   }
 
   /**
-   * Runs each erase statement on at most `left` rows, and subtracts the changed rows from `left`.
-   * Returns true if nothing remains to be erased.
+   * Runs the erase statement (`text`) of each budget. A budget's `left` is the number of rows that
+   * its statement may still change, and is reduced accordingly. Returns true if no budget is used
+   * up, which means that nothing remains to be erased.
    */
   #eraseWithin(
     erased: Omit<Erased, 'born'> & { readonly born: number | null },
@@ -436,10 +440,13 @@ export class SqliteTables implements Tables {
 }
 
 /**
- * Pages are ordered by (due, kind, key), but each query reads one kind and compares only (due,
- * key). This returns the key to use in that comparison, for the page boundary `row`. It is the
- * row's own key if the kinds are equal. It is below all keys if `kind` sorts after the row's kind,
- * and above all keys if it sorts before.
+ * Converts the page boundary `row` into a key for a query on one `kind`. Pages are ordered by (due,
+ * kind, key), but that query compares only (due, key). So the returned key must also express how
+ * the two kinds compare:
+ *
+ * - The kinds are equal: the row's own key.
+ * - `kind` sorts after the row's kind: a value below all keys.
+ * - `kind` sorts before the row's kind: a value above all keys.
  */
 function keyBound(kind: string, row: Due | undefined): string | Uint8Array {
   if (row?.kind === kind) return row.key;

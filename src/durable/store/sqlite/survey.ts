@@ -32,15 +32,19 @@ select halted, isUnreadable, count(*) as count, min(key) as key from (
   order by since limit :maxRows
 ) group by halted, isUnreadable order by count desc, key limit :maxGroups`;
 
-/** Finds overdue delays. It queries each shard, because the due-time index is ordered by shard. */
+/**
+ * Finds entities with an overdue timer (a delayed event). It queries each shard separately, because
+ * the index on `due` is ordered by shard first.
+ */
 const LATE_DELAYS = `
 select key, due from chartmesh_entity indexed by chartmesh_entity_due
 where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND})
   and due >= ${FIRST_DELAY} and due < :dueBefore and ${IS_ACTIVE} limit :maxRows`;
 
 /**
- * Lists the clusters whose overdue inbox messages this node reports: its own, and every cluster
- * that has no shards. Such a cluster has no node that could report its messages.
+ * Lists the clusters whose overdue inbox messages this node reports: its own, and any cluster that
+ * has messages but no shards, such as a misspelled name in a plain SQL insert. No node serves such
+ * a cluster, so its messages would otherwise go unreported.
  */
 const CLUSTERS = `
 with recursive found (name) as (

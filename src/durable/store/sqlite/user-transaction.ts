@@ -10,8 +10,9 @@ import { fieldOf, type SqliteDatabase } from './driver.ts';
 import { identityOf } from './file-watch.ts';
 
 /**
- * Inserts the message. The statement fails if this is the wrong store, or if no node has ever
- * served the kind from it. In those cases it selects a null, which violates a not-null constraint.
+ * Inserts the message, with two checks. If this is the wrong store, `cluster` becomes null. If no
+ * node has ever served the kind from this store, `kind` becomes null, unless `:sure` turns that
+ * check off. Either null violates a not-null constraint, which fails the statement.
  */
 const INSERT = `
 insert into chartmesh_inbox (cluster, kind, key, shard, once, body)
@@ -23,7 +24,10 @@ select (select :cluster from chartmesh_store where id = :id),
 /** Caches the wrapper of each database, so that its prepared statements are reused. */
 const connections = new WeakMap<SqliteDatabase, Connection>();
 
-/** Inserts synchronously, because the transactions of these drivers cannot await a promise. */
+/**
+ * Inserts the message in the transaction that the application has open on `database`. This is
+ * synchronous, because a transaction callback of the SQLite drivers cannot await a promise.
+ */
 export function insertWithDatabase(
   database: SqliteDatabase,
   address: StoreAddress,

@@ -13,15 +13,15 @@ export class WalFile {
   readonly #clock: Clock;
   readonly #connection: Connection;
   /**
-   * The value of `pragma data_version` that `detectCommits` last saw. It changes when another
-   * connection commits.
+   * The value of `pragma data_version` that `detectCommits` last saw. SQLite changes that pragma
+   * whenever another connection commits.
    */
   #version: unknown;
   #commits = 0;
   /**
-   * The latest deadline that any write has requested for its fsync, in ms on the monotonic clock.
-   * No caller times out before it, because a caller's fsync may be queued behind that of a large
-   * write.
+   * The furthest deadline that any write has requested for its fsync, in ms on the monotonic clock.
+   * It applies to all callers: a small write may be queued behind the fsync of a large one, and
+   * must not time out sooner.
    */
   #deadlineMs = 0;
   /** True if this session may have read commits that have not been flushed to disk yet. */
@@ -49,22 +49,22 @@ export class WalFile {
    */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
-    // With `synchronous = normal`, SQLite does not flush on commit, but does flush at a checkpoint,
-    // before the WAL is reused. On macOS, that flush reaches the disk only with
-    // `checkpoint_fullfsync`. A database that is shared with the application keeps its own
-    // `synchronous` setting.
+    // This class flushes the commits, so SQLite need not. With `synchronous = normal`, SQLite
+    // flushes only at a checkpoint, before it reuses the WAL. On macOS, that flush reaches the disk
+    // only with `checkpoint_fullfsync`. If the application opened the database, its `synchronous`
+    // setting is left unchanged.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
   }
 
   /**
-   * Detects commits by other processes. SQLite makes them visible before they are flushed, so a
-   * power loss could roll back data on which this process has based a reply.
+   * Detects commits by others, and makes the next `synced` flush them. SQLite makes commits visible
+   * before they are flushed, so a power loss could otherwise roll back data on which this process
+   * has based a reply. Call this method in each transaction, before `sync` or `synced`.
    *
-   * Call this method in each transaction, before `sync` or `synced`. `commits` is the commit
-   * counter of `FileWatch`. That counter reveals commits by other sessions on the same connection,
-   * which `data_version` misses.
+   * `data_version` reveals only commits on other connections. `commits`, the commit counter that
+   * `FileWatch` reads, also reveals those of other sessions that share this connection.
    */
   detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');

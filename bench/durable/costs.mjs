@@ -16,11 +16,7 @@ const BARE_PARTS = {
 export async function measureCosts({ server, rounds, ms }) {
   const postgres = server.options;
   const programs = [
-    ...Object.keys(BARE_PARTS).map((feature) => ({
-      name: feature,
-      file: 'featured.mjs',
-      options: { postgres, feature },
-    })),
+    ...nodesWith(Object.keys(BARE_PARTS), postgres),
     ...[...new Set(Object.values(BARE_PARTS))].map((part) => ({
       name: `bare ${part}`,
       file: 'bare.mjs',
@@ -40,6 +36,21 @@ export async function measureCosts({ server, rounds, ms }) {
       ];
     }),
   );
+}
+
+/** The time of an event with a feed, as a multiple of that without one. */
+export async function measureFeedCost({ server, rounds, ms }) {
+  const programs = nodesWith(['plain', 'feed'], server.options);
+  const rows = await measureRates({ server, programs, callers: [CALLERS], rounds, ms });
+  return { rows, ratio: ratioOf(rows, 'perSecond', CALLERS, 'plain', 'feed') };
+}
+
+function nodesWith(features, postgres) {
+  return features.map((feature) => ({
+    name: feature,
+    file: 'featured.mjs',
+    options: { postgres, feature },
+  }));
 }
 
 const rounded = (ratio) => Number(ratio.toFixed(2));

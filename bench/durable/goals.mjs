@@ -29,3 +29,12 @@ export function judged(says, found, { atMost, atLeast }) {
   const ok = atMost === undefined ? found.measured >= atLeast : found.measured <= atMost;
   return { says, ...found, goal, ok };
 }
+
+/** Prints the verdicts. A missed goal makes the process exit with 1. */
+export function showGoals(goals) {
+  for (const { says, measured, from, to, goal, ok } of goals) {
+    const range = from === undefined ? '' : ` (${from.toFixed(2)} to ${to.toFixed(2)})`;
+    console.log(`${ok ? 'ok' : 'MISSED'}: ${says}: ${measured.toFixed(2)}${range}, ${goal}`);
+  }
+  if (goals.some(({ ok }) => !ok)) process.exitCode = 1;
+}

@@ -6,7 +6,7 @@ import { Packages } from '../support/packages.mjs';
 
 const RELEASE = '66eb89d5';
 /** Of those that run a statement for each event. */
-const CONNECTIONS = 16;
+export const CONNECTIONS = 16;
 
 /** Runs a command in a network namespace that has nothing but loopback. */
 const OFFLINE = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
@@ -51,7 +51,7 @@ export function programsOf(names, server) {
     ...(names.includes(RELEASE) ? release() : []),
     { name: 'upsert', file: 'upsert.mjs' },
     { name: 'batch', file: 'bare.mjs' },
-    ...installed(RIVALS.filter(({ name }) => names.includes(name))),
+    ...installed('durable', RIVALS, names),
   ];
   const shared = { postgres, connections: CONNECTIONS };
   return programs
@@ -66,10 +66,13 @@ function release() {
   return [{ name: RELEASE, file: 'release.mjs', options: { folder: releaseFolder(RELEASE) } }];
 }
 
-function installed(rivals) {
+/** Installs the rivals of a benchmark in a folder of its own, and returns the named ones. */
+export function installed(benchmark, known, names = known.map(({ name }) => name)) {
+  const rivals = known.filter(({ name }) => names.includes(name));
   if (rivals.length === 0) return [];
-  const packages = new Packages(fileURLToPath(new URL('../../.tmp/rivals', import.meta.url)));
-  const all = RIVALS.flatMap((rival) => rival.packages);
+  const folder = new URL(`../../.tmp/rivals/${benchmark}`, import.meta.url);
+  const packages = new Packages(fileURLToPath(folder));
+  const all = known.flatMap((rival) => rival.packages);
   const missing = packages.has(...all) ? null : packages.install(...all);
   return rivals.flatMap(({ name, file, loads, before }) => {
     const problem = missing ?? packages.problemOf(loads) ?? (before ? problemOf(before) : null);

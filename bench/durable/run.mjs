@@ -5,20 +5,18 @@
 // `--json` keeps the other parts that the file has, so that each part can be measured alone.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
-import { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { chartOf } from './chart.mjs';
 import { measureCluster } from './cluster.mjs';
 import { measureCosts } from './costs.mjs';
 import { measureDue } from './due.mjs';
-import { goalsOf } from './goals.mjs';
+import { goalsOf, showGoals } from './goals.mjs';
 import { goalsOfGrowth, measureGrowth } from './growth.mjs';
 import { measureRates } from './rates.mjs';
 import { COMPARED, programsOf } from './rivals.mjs';
+import { onServer } from './server.mjs';
 
-/** As a server in production has them: each commit waits for the disk. */
-const SERVER = ['fsync=on', 'shared_buffers=1GB', 'max_wal_size=4GB', 'max_connections=100'];
 /** `sleepers`: their memory, the time to wake one, and an idle node. `moves`: of shards. */
 const CLUSTER_PARTS = ['sleepers', 'moves'];
 /** `due`: all sleepers wake at once. `costs`: of features. `growth`: with `--entities`. */
@@ -83,11 +81,7 @@ const goals = [
   ...goalsOf(rates, cluster.sleepers),
   ...(cluster.growth ? goalsOfGrowth(cluster.growth) : []),
 ];
-for (const { says, measured, from, to, goal, ok } of goals) {
-  const range = from === undefined ? '' : ` (${from.toFixed(2)} to ${to.toFixed(2)})`;
-  console.log(`${ok ? 'ok' : 'MISSED'}: ${says}: ${measured.toFixed(2)}${range}, ${goal}`);
-}
-if (goals.some(({ ok }) => !ok)) process.exitCode = 1;
+showGoals(goals);
 
 const measured = { ...(rates.length > 0 && { rates: { ms, rows: rates } }), ...cluster };
 const results = Object.fromEntries(
@@ -97,12 +91,3 @@ if (json) {
   const before = existsSync(json) ? JSON.parse(readFileSync(json, 'utf8')) : {};
   writeFileSync(json, `${JSON.stringify({ ...before, ...results }, null, 2)}\n`);
 } else console.log(JSON.stringify(results));
-
-async function onServer(measure) {
-  const server = await PostgresServer.start(SERVER);
-  try {
-    return await measure(server);
-  } finally {
-    await server.stop();
-  }
-}

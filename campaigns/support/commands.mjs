@@ -47,6 +47,7 @@ export const COMMANDS = {
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
     web: 'bench/web/run.mjs',
+    workflows: 'bench/workflows/run.mjs',
   },
   sim: {
     // The empty name is what runs without a name.

@@ -72,9 +72,10 @@ export interface ServeOptions {
    * kind and store. 'replace' reloads the entities with the new kind and store before `started`
    * resolves. By default, a different machine or store is an error.
    *
-   * Objects and references from earlier calls of `entities` keep working. If `feed` is called on
-   * the new object while that feed has a running handler, this option also decides whether that
-   * handler is kept or replaced.
+   * Objects and references from earlier calls of `entities` keep working.
+   *
+   * The option applies to feed handlers too. If you call `feed` on the returned object for a feed
+   * that already has a running handler, 'keep' keeps that handler and 'replace' replaces it.
    */
   readonly ifServed?: 'keep' | 'replace' | undefined;
 }
@@ -215,8 +216,9 @@ export function checkKindOptions(
 type Name = keyof typeof RULES;
 
 /**
- * Validates the options of `defineKind` or of `entities(cluster, { name, ... })`. `foreign` lists
- * the options to refuse, because only the other of those two functions takes them.
+ * Validates the options of `defineKind`, or of the deprecated `entities(cluster, { name, ... })`.
+ * Each of the two has some options that the other lacks. `foreign` lists those of the other
+ * function, which are refused.
  */
 function checkOptions(
   options: EntityOptions,

@@ -13,8 +13,8 @@ import { RepairError } from './repair-error.ts';
 import type { Router } from './routing/router.ts';
 
 /**
- * The changes that a repair makes to a context, at any depth. Objects are merged, and other values
- * are replaced.
+ * The fields that a repair sets in the entity's context. Nested objects are merged at any depth, so
+ * `{ address: { zip: '10115' } }` keeps the other fields of `address`. Other values are replaced.
  */
 export type RepairChanges = Readonly<Record<string, unknown>>;
 
@@ -25,8 +25,8 @@ export interface RepairOptions extends AskOptions {
    */
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
   /**
-   * The invocations and actions that get a new idempotency key, by their names in the repair's
-   * plan.
+   * The invocations and actions that should get a new idempotency key. Give their names as
+   * `RepairPlan.invocations` lists them.
    */
   readonly newKeys?: readonly string[] | undefined;
   /** Who makes the repair. It is recorded in the entity's history. */
@@ -77,8 +77,8 @@ export async function repair(
   checkArguments(changes, options);
   const { inputs = {}, newKeys = [], reveal = false, by, confirm, ...limits } = options;
   const wanted = { changes, inputs, newKeys, reveals: reveal, by: checkBy(by) ?? null };
-  // A stamp is the hash of the record that a plan was made for. Without one, the owner only returns
-  // the plan. With one, it applies the repair if the record is still the same.
+  // `send(null)` only asks the owner for the plan. The plan includes a `stamp`, a hash of the
+  // entity's current record. `send(stamp)` applies the repair, if the record still has that hash.
   const send = (stamp: string | null) =>
     router.manage(kind, key, { type: 'retry', repair: { ...wanted, stamp } }, limits);
 
@@ -121,15 +121,17 @@ async function apply(
     const message = `${entity} has halted again, and the repair ${outcome}`;
     throw new RepairError(entity, 'halted_again', message, { cause, plan });
   });
-  // The owner refused, because its record is no longer the one that the plan was made for. But if
-  // the request was retried, its first attempt may have made that change. So the repair may or may
-  // not be stored.
+  // The owner refused, because the record has changed since the plan was made. But the request may
+  // have been retried, and its first attempt may have changed the record by storing this very
+  // repair. So it is unknown whether the repair is stored.
   if (answer !== true) throw unconfirmed('the entity has changed');
 }
 
 /**
- * Refuses to run an invocation whose input may be stale, unless the caller has named that
- * invocation in `inputs` or `newKeys`.
+ * Refuses the repair if it is uncertain with which input an unfinished invocation should continue,
+ * for example because the input cannot be recomputed from the repaired context. The caller settles
+ * such a doubt by naming the invocation in `inputs` or `newKeys`. A name there that matches no
+ * invocation is refused too.
  */
 function checkPlan(entity: string, plan: RepairPlan): void {
   const { invocations, unknownNames } = plan;
@@ -171,8 +173,8 @@ function checkArguments(changes: unknown, options: unknown): void {
 }
 
 /**
- * Whether the value contains a placeholder for hidden data, as when it was copied from a repair
- * plan or another redacted view.
+ * Whether any string in the value contains `[hidden]`. Redacted output, such as a repair plan,
+ * shows that placeholder in place of a secret. Storing it would overwrite the real value.
  */
 export function hasPlaceholder(value: unknown): boolean {
   let isFound = false;

@@ -18,8 +18,9 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly handOver: HandOver;
   /**
-   * Called for each kind that may have records of storage format 2. That is the case once a format
-   * 2 node has owned one of the kind's shards, which the store records with a mark.
+   * Called for each kind that may have records of storage format 2, which older nodes cannot read.
+   * That is the case once a format 2 node has owned one of the kind's shards. The store remembers
+   * it in the shard's column `marked`.
    */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
@@ -176,9 +177,9 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // This node owns shards of the kind, so the store has marked them as using storage format 2.
-    // Report that now, instead of waiting for the next read of the shard map, which may be a long
-    // time away.
+    // This node owns shards of the kind, so the kind may now have records of storage format 2. The
+    // store noted that when this node got the shards. Report it now, instead of learning it from
+    // the next read of the shard map, which may be a long time away.
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.

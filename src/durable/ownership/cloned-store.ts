@@ -3,14 +3,15 @@ import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 import type { Peers } from './peers.ts';
 
 /**
- * How long to wait for a peer's lease to appear in this store. A node registers its lease before it
- * announces it, so the next renewal normally shows it.
+ * How long to wait for a peer's lease to appear in this store, before concluding that the peer uses
+ * a copy of the database. A node registers its lease before it announces it, so this node's next
+ * renewal, which reads all leases, normally shows it.
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * The longest gap between two lease renewals that counts in full towards `GRACE_PERIOD_MS`. A
- * longer gap counts as this much, because the store may have been unavailable to both nodes during
- * it.
+ * Each renewal of this node's lease adds the time since the previous one to the wait for a peer's
+ * lease, but at most this much. A longer gap may be an outage of the store, which affects both
+ * nodes, and so must not use up `GRACE_PERIOD_MS`.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids. It is far more than the largest cluster has. */
@@ -28,20 +29,22 @@ interface Claim {
 }
 
 /**
- * Detects connected nodes that use a copy of this store's database. A copy has the same store id as
- * the original. So the only sign of a copy is that those nodes' leases never appear in this store.
+ * Detects connected nodes that use a copy of this store's database, such as a restored backup.
+ * Nodes compare an id that is stored in the database, but a copy has the same id as the original.
+ * So the only sign of a copy is that those nodes' leases never appear in this store.
  */
 export class ClonedStoreDetector {
   readonly #peers: Pick<Peers, 'has' | 'leaseIdsOf'>;
   /**
-   * The leases that this node has seen in this store. Ended ones are kept, because a peer that
-   * cannot reach the store keeps announcing its last lease.
+   * The leases that this node has ever seen in this store, which prove that their holders use it.
+   * Ended leases are kept too, because a peer that cannot reach the store keeps announcing its last
+   * lease.
    */
   readonly #seen = new LRUCache<LeaseId, true>(SEEN_BOUND);
   /**
-   * The leases of peers that cannot reach their store. If such a lease is missing from this store,
-   * that does not prove that the peer uses a copy: the lease may have ended before this node
-   * started.
+   * The leases of peers that have reported that they cannot reach their store. Such a peer keeps
+   * announcing its last lease, which may have ended before this node started. So if this node never
+   * sees that lease, that does not prove that the peer uses a copy of the database.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>(SEEN_BOUND);
   readonly #claims = new Map<string, Claim>();
@@ -51,7 +54,10 @@ export class ClonedStoreDetector {
     this.#peers = peers;
   }
 
-  /** Watches a node that claims to use this store. Calls `report` if its lease never appears. */
+  /**
+   * Starts watching a peer that has reported the same store id as this node. Calls `report` if the
+   * peer's lease does not appear in this store within `GRACE_PERIOD_MS`.
+   */
   expect(node: string, report: () => void): void {
     this.#claims.set(node, { waitedMs: 0, report });
   }
@@ -62,8 +68,8 @@ export class ClonedStoreDetector {
   }
 
   /**
-   * Called with the leases that a renewal returned. Reports each watched node whose lease has been
-   * missing from them for the whole grace period.
+   * Called after each renewal, with all leases of this store. Reports each peer that was passed to
+   * `expect` and whose lease has been missing for `GRACE_PERIOD_MS`.
    */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const elapsedMs = Math.min(MAX_COUNTED_GAP_MS, nowMs - this.#readAtMs);

@@ -15,8 +15,9 @@ const MIN_BATCH_SIZE = 4;
 export const BATCH_INTERVAL_MS = 50;
 
 /**
- * The deadline for starting the last batch of shards, as a multiple of the hand-over's grace
- * period.
+ * Shards whose promises are still running at the end of the grace period move after it. Their last
+ * batch should start within this multiple of the grace period, counted from the period's start. So
+ * 1.1 allows them another 10%.
  */
 const LAST_BATCH_FACTOR = 1.1;
 
@@ -77,8 +78,8 @@ export class Departures {
   }
 
   /**
-   * Registers the hand-over of a shard. It replaces any hand-over that remains from an earlier time
-   * at which this node owned the shard.
+   * Registers the hand-over of a shard. If this node has lost and regained the shard, an obsolete
+   * hand-over may still be registered, and is replaced.
    */
   add({ kind, shard, epoch }: Shard, to: LeaseId | null): void {
     const sinceMs = this.#needs.clock.now();
@@ -111,8 +112,8 @@ export class Departures {
 
   /**
    * Whether the shard's hand-over is still valid. It becomes invalid when this node loses the shard
-   * or the lease. The store does not check who hands a shard over, so this check keeps the node
-   * from giving away a shard of another owner.
+   * or its lease. The store transfers a shard without checking that the requesting node owns it. So
+   * without this check, the node could give away a shard that now has another owner.
    */
   isUnderWay(departure: Departure): boolean {
     if (this.get(departure) !== departure) return false;
@@ -128,8 +129,9 @@ export class Departures {
   }
 
   /**
-   * The next batch of shards to hand over. It is empty while every waiting shard has running work.
-   * The shards of a batch have the same successor, because one statement transfers them.
+   * The next batch of shards to hand over. It is empty if no waiting shard can move yet, for
+   * example because all have running work. All shards of a batch go to the same node, because one
+   * statement transfers them.
    */
   nextBatch(): readonly Departure[] {
     const { waiting } = this;
@@ -148,8 +150,9 @@ export class Departures {
   }
 
   /**
-   * Whether this node may now give up the shards that no other node will receive. Nobody serves
-   * those shards afterwards, so this node keeps serving them until all other shards have moved.
+   * Whether this node may now give up the shards for which there is no receiving node. Nobody
+   * serves those shards afterwards, so they go last: only once no other shard is still moving, and
+   * all of them are ready to move.
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
@@ -157,9 +160,9 @@ export class Departures {
   }
 
   /**
-   * Picks the first shard of a batch, preferring one that is in use. A node that has just joined
-   * gets a single shard at first, so that V8 can compile its code under light load. That works only
-   * if the shard receives requests.
+   * Picks the first shard of a batch, preferring one whose entities are in use. The reason is the
+   * warm-up: a node that has just joined gets a single shard at first, so that V8 can compile its
+   * code under light load. An idle shard would run no code there.
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
@@ -175,8 +178,9 @@ export class Departures {
   }
 
   /**
-   * Whether the node that receives the shard has only just joined. Its first requests are slow
-   * while V8 compiles its code.
+   * Whether the lease `to` belongs to a node that has only just joined. Such a node is slow while
+   * V8 compiles its code, so it gets only one shard for now. Always false if this node is leaving,
+   * since it cannot wait.
    */
   #isWarmingUp(to: LeaseId | null): boolean {
     const { clock, leases } = this.#needs;
@@ -196,7 +200,8 @@ export class Departures {
 
   /**
    * The number of shards to put in the next batch, out of the `count` that are waiting. It is large
-   * enough for the last batch to start in time, even if each batch takes `BATCH_INTERVAL_MS`.
+   * enough for the last batch to start within the grace period, even if each batch takes
+   * `BATCH_INTERVAL_MS`. Once that period is over, `LAST_BATCH_FACTOR` sets the deadline.
    */
   #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();

@@ -181,7 +181,9 @@ export class HandOver {
   }
 
   /**
-   * Returns the transferred shards, or `undone` if it is certain that the store transferred none.
+   * Transfers the shards to the lease `to` in the store, and returns those that it has confirmed.
+   * Returns `undone` if it is certain that the store transferred none. Returns an empty list if all
+   * attempts failed, and the outcome is unknown.
    */
   async #giveInStore(
     to: LeaseId,

@@ -127,10 +127,10 @@ export class LeaseTable {
   }
 
   /**
-   * The longest tolerated gap between two renewals of this node. During a longer gap, this node
-   * could not observe the lease `row`, so it restarts its expiry timer for that lease. A longer
-   * lease allows a longer gap. Otherwise a node that is often slow would keep restarting the timer,
-   * and never see a long lease expire.
+   * The longest gap between two of this node's own renewals after which it still trusts its expiry
+   * timer for the lease `row`. After a longer gap it restarts that timer, because it could not
+   * observe the lease meanwhile. The tolerated gap grows with the duration of that lease. Otherwise
+   * a node that is often slow would keep restarting the timer, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

@@ -14,12 +14,18 @@ export const FIXED_LEASE_MS = 4_000;
  */
 const MARGIN_SHARE = 1 / 8;
 
-/** The lease duration in ms that the holder has stored. */
+/**
+ * The lease's duration in ms. The holder stores the same value with each kind that it serves, so
+ * the first one is read. Without a stored value, the duration is `FIXED_LEASE_MS`.
+ */
 export function leaseMsOf({ serves }: Pick<LeaseRow, 'serves'>): number {
   return serves[0]?.leaseMs ?? FIXED_LEASE_MS;
 }
 
-/** True if the holder runs a release that ignores the lease durations of other nodes. */
+/**
+ * True if the holder's release of chartmesh predates the option `leaseMs`. Such a node stores no
+ * duration, and assumes that every lease lasts `FIXED_LEASE_MS`.
+ */
 export function hasFixedLease({ serves }: LeaseRow): boolean {
   return serves.some(({ leaseMs }) => leaseMs === undefined);
 }

@@ -14,8 +14,9 @@ interface Watched {
 
 /**
  * Detects nodes that hold a lease in this node's store, but have never been connected to this node.
- * Such nodes will not discover each other, so events from one never reach the entities of the
- * other. A lost link is not reported here: membership reports it and reconnects.
+ * That usually means a wrong configuration, such as no common seed. Events from one of the two
+ * nodes then never reach the entities on the other. A link that existed and was lost is not
+ * reported here: membership reports it and reconnects.
  */
 export class MissingLinks {
   readonly #hasLink: (row: LeaseRow) => boolean;
@@ -35,8 +36,9 @@ export class MissingLinks {
   }
 
   /**
-   * Called with the leases that a renewal returned. Reports each running node that holds one of
-   * them, but has had no connection to this node for `missingLinkMs`.
+   * Called after each renewal, with all leases of the store. Reports each holder that is still
+   * renewing its lease, but has never had a link to this node, once that has lasted
+   * `missingLinkMs`.
    */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;

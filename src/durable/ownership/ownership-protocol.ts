@@ -53,7 +53,8 @@ export class OwnershipProtocol {
 
   /**
    * Sends a `hello` to each connected peer that has a lease in the store, but has not announced it
-   * to this node. An earlier `hello` may have been lost.
+   * to this node. The peer's own `hello` may have been lost, and this one makes it reply with
+   * another.
    */
   greetUnknown(): void {
     const { leases, peers } = this.#needs;
@@ -73,9 +74,9 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // Skip the rapid renewal and the probe below for a peer without a lease: a guest (a client
-    // without entities), or a node that has shut down gracefully. Such a peer never ends this
-    // node's lease, and has no lease for this node to end.
+    // Skip the rapid renewal and the probe below if the peer has no lease, because it is a guest or
+    // has shut down gracefully. Such a peer never ends this node's lease, and has no lease for this
+    // node to end.
     if (isGuest || known.length === 0) return;
     // The peer may still be running and suspect that this node has died. Renew the lease rapidly,
     // so that the peer sees in the store that this node is alive.

@@ -42,8 +42,8 @@ export interface OwnershipOptions {
   readonly shards: number;
   readonly timing?: OwnershipTiming;
   /**
-   * The lease ids of this process. A process has one `Ownership` instance for each store and
-   * connection pool, and they all share this set.
+   * The ids of all leases that this process holds. A process has one `Ownership`, and so one lease,
+   * for each store object, even if two of those use the same database. All of them share this set.
    */
   readonly siblings?: Set<LeaseId>;
   /**
@@ -52,8 +52,8 @@ export interface OwnershipOptions {
    */
   readonly unmet?: (node: string) => void;
   /**
-   * Called when a node of an earlier release appears, which ignores this node's `leaseMs` and
-   * applies its own fixed lease duration.
+   * Called with the id of a node whose release of chartmesh predates the option `leaseMs`. That
+   * node ends any lease after `FIXED_LEASE_MS` without a renewal, whatever this node has set.
    */
   readonly overridden?: (node: string) => void;
   /**
@@ -90,7 +90,8 @@ export class Ownership {
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
   /**
-   * By kind and shard: the last epoch for which `outdated` has triggered a read of the shard map.
+   * For each kind and shard, the last epoch in a request that made the method `outdated` read the
+   * shard map. It prevents a second read for the same epoch.
    */
   readonly #refreshedFor = new ByKind<number, number>();
   #isFirstLease = true;
@@ -230,7 +231,10 @@ export class Ownership {
     return { node: life === null ? null : this.#nameOf(life), epoch };
   }
 
-  /** The storage format of the nodes that serve the kind from this store; null if none does. */
+  /**
+   * The storage format (1 for old releases) of the nodes that may own the kind's shards. Null if no
+   * node serves the kind from this store.
+   */
   formatOf(kind: string): 1 | 2 | null {
     const rows = this.#leases.rows;
     const [leaseId] = candidatesFor(kind, rows);
@@ -264,8 +268,9 @@ export class Ownership {
   }
 
   /**
-   * Called with the epoch (fencing token) that a caller's request gives for the shard. If it is
-   * newer than the one that this node knows, the owner has changed, so the shard map is read again.
+   * Called when a request arrives, with the epoch (fencing token) that its sender knows for the
+   * shard. If that epoch is newer than this node's, the owner has changed, so the shard map is read
+   * again.
    */
   outdated(kind: string, shard: number, epoch: number): void {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
@@ -353,8 +358,9 @@ export class Ownership {
   }
 
   /**
-   * Sets the lease duration that this node can rely on. A node of an earlier release takes over
-   * after `FIXED_LEASE_MS`, so a longer `leaseMs` is capped while such a node holds a lease.
+   * Sets the lease duration that this node can rely on. A node whose release predates the option
+   * `leaseMs` ends any lease after `FIXED_LEASE_MS` without a renewal. So while such a node uses
+   * the store, this node cannot rely on more than that.
    */
   #applyLease(): void {
     const { leaseMs } = this.#timing;
@@ -365,10 +371,10 @@ export class Ownership {
   }
 
   /**
-   * Updates the list of served kinds in this node's lease row. Other nodes see the change only when
-   * they renew their own leases, which may be a second away. Until then, they would hand this node
-   * shards of a kind that it no longer serves. So this node renews at once, and sends a `hello`
-   * that makes the others renew.
+   * Updates the list of served kinds in this node's lease row. A node reads the lease rows only
+   * when it renews its own lease, which may be a second away. Until then, other nodes could hand
+   * this node shards of a kind that it no longer serves. So this node renews at once, and sends a
+   * `hello` that makes the others renew.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;

@@ -16,8 +16,9 @@ export interface OwnershipMesh {
 const MAX_LEASES_PER_NODE = 1_000;
 
 /**
- * The nodes that this node is connected to, and their lease ids. A process has one lease per store
- * and announces all of them, so some of these ids may belong to other stores.
+ * The nodes that this node is connected to, and their lease ids. A peer that uses several stores
+ * has a lease in each, and announces all of them. So some of these ids may not exist in this node's
+ * store.
  */
 export class Peers {
   readonly #mesh: OwnershipMesh;
@@ -46,8 +47,8 @@ export class Peers {
   }
 
   /**
-   * Whether this node can send messages to the lease's holder, as it must when it hands shards to
-   * it. A lease of this same process always counts as reachable.
+   * Whether this node can send messages to the lease's holder, which is a condition for handing
+   * shards to it. A lease of this same process always counts as reachable.
    */
   isReachable(leaseId: LeaseId): boolean {
     return this.nodeOf(leaseId) !== null || this.#siblings.has(leaseId);

@@ -50,7 +50,9 @@ export function evenOut(
 }
 
 /**
- * Counts one shard against the owner's quota, and returns the owner. Null if its quota is used up.
+ * Lets `owner` keep one of its shards, if `freeSlots` says that it may still have one more. It then
+ * uses up that slot and returns the owner. Otherwise it returns null, and the shard needs a new
+ * owner.
  */
 function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId | null {
   const slots = owner === null ? 0 : (freeSlots.get(owner) ?? 0);

@@ -1,28 +1,31 @@
 /**
  * Decides which nodes get the shards of a kind when old and new releases of chartmesh run together.
+ * Old releases write records of storage format 1, and cannot read the format 2 of new releases.
  *
- * A node of storage format 1 gives the shards to the leases with the highest `version` in the
- * store. To steer that choice, a format 2 node stores a scaled version in that field, called its
- * rank. Dividing by this factor ranks the node below all format 1 nodes, and multiplying ranks it
- * above them. The factor is a power of two, so the scaling loses no precision.
+ * A format 1 node gives the shards to the leases with the highest machine `version` in the store.
+ * To steer that choice, a format 2 node stores a scaled version in that field, called its rank. The
+ * low rank, `version / FACTOR`, is below that of all format 1 nodes, and leaves the shards to them.
+ * The high rank, `version * FACTOR`, is above theirs, and keeps the shards from them. `FACTOR` is a
+ * power of two, so the scaling loses no precision.
  */
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 
 const FACTOR = 2 ** 60;
 
 /**
- * Computes the rank that a node stores in its lease: the machine version, scaled by `FACTOR`.
- * Shards go to the nodes with the highest rank, and a node with version 0 takes none. `isUpgraded`
- * means that the kind may have records of storage format 2. The rank must then exceed that of every
- * format 1 node, which could not read those records.
+ * Computes the rank, which a node stores in its lease in place of the machine version. Shards go to
+ * the nodes with the highest rank, and a node with version 0 takes none. Pass `isUpgraded` if the
+ * kind may have records of storage format 2. The result is then the high rank, which keeps the
+ * shards from format 1 nodes, since they could not read those records. Otherwise it is the low
+ * rank.
  */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
 }
 
 /**
- * Returns the machine version that is encoded in a lease's `version` field (its rank), whichever
- * storage format the node has.
+ * The reverse of `rankOf`: returns the machine version for a rank, which is the scaled version that
+ * a lease stores. A node of storage format 1 does not scale, so its rank is returned as it is.
  */
 export function versionOf(rank: number): number {
   if (isOld(rank)) return rank;
@@ -30,17 +33,19 @@ export function versionOf(rank: number): number {
 }
 
 /**
- * True if this value of a lease's `version` field (its rank) comes from a node of storage format 1
- * that serves the kind. Such a node stores its version unscaled.
+ * True if the rank (the value in a lease's `version` field) was written by a node of storage format
+ * 1 that serves the kind. Such a node writes its plain machine version, such as 3. The scaled rank
+ * of a format 2 node is below 1, or at least `FACTOR`.
  */
 export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;
 }
 
 /**
- * The leases that may own shards of a kind: those that serve its newest version in the cluster.
- * `isMarked` means that a format 2 node is known to have owned shards of the kind. Format 1 nodes
- * are then excluded, whatever versions the leases show.
+ * The leases that may own shards of a kind: those that serve the kind's newest machine version in
+ * the cluster. Pass `isMarked` if a node of storage format 2 is known to have owned shards of the
+ * kind. Format 1 nodes could not read its records, so they are then excluded, whatever their
+ * machine version.
  */
 export function candidatesFor(
   kind: string,
@@ -54,9 +59,10 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // The kind may have records of storage format 2, so format 1 nodes no longer qualify. A format
-    // 2 node may still have the low rank that let those nodes go first. It is about to store the
-    // high rank, so use that one now.
+    // The kind may have records of storage format 2, so leave out the format 1 nodes, which cannot
+    // read them. Any other node here is of format 2, and still has the low rank
+    // (`version / FACTOR`). Convert that to the high rank (`version * FACTOR`), so that it can be
+    // compared with the nodes that have already stored theirs.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

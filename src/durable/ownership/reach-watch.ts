@@ -6,8 +6,8 @@ import { type Stall, StallWatch } from './stall-watch.ts';
 
 /**
  * After a stall (a blocked event loop or a paused process), the node waits at most this long for a
- * renewal of its lease before it aborts its entities' running work. This equals the timeout of one
- * statement.
+ * renewal of its lease before it aborts its entities' running work. The value is the timeout of one
+ * statement to the store, so it allows for one renewal.
  */
 const MAX_WAKE_MS = 1_000;
 
@@ -19,8 +19,8 @@ const MAX_WAKE_MS = 1_000;
  */
 export class ReachWatch {
   /**
-   * The shortest time without a renewal after which another node may take over. A change takes
-   * effect with the next `confirm`.
+   * The shortest time without a renewal after which another node may take over. Assigning a new
+   * value does not move this class's timer until the next call of `confirm`.
    */
   leaseMs: number;
   readonly #clock: Clock;
@@ -64,7 +64,10 @@ export class ReachWatch {
     return { state: 'away', since: this.#confirmedAtWallMs, cause, isReplaceable };
   }
 
-  /** Records that the store confirmed a statement that this node sent at `sentAtMs`. */
+  /**
+   * Records that the store has confirmed a registration or renewal of the lease, which this node
+   * sent at `sentAtMs`. The lease duration counts from that time.
+   */
   confirm(sentAtMs: number): void {
     this.#failure = null;
     // Replies may arrive out of order, so never move the confirmed time backwards.
@@ -76,8 +79,9 @@ export class ReachWatch {
   }
 
   fail(cause: unknown): void {
-    // Check for a blocked event loop before recording the failure. A timeout that such a block has
-    // caused says nothing about the store.
+    // Check for a stall (a blocked event loop) first, because a stall earns extra time for a
+    // renewal only while no failure is recorded. The stall itself may have caused this failure, as
+    // a timeout that says nothing about the store.
     this.#stalls.check();
     this.#failure ??= { cause };
     this.#report();
@@ -103,8 +107,11 @@ export class ReachWatch {
   /**
    * Gives the node time for one more lease renewal after a stall (a blocked event loop), before it
    * aborts its entities' work. The node could not renew while stalled, but its lease may still be
-   * active. The extra time is at most the lease's safety margin. So if the stall ended before the
-   * usual time to abort, the node still aborts before its lease expires.
+   * active.
+   *
+   * Normally a node aborts one safety margin before its lease expires. The extra time is at most
+   * that margin. So after a stall that ended before the normal time to abort, the extra time still
+   * ends before the lease expires.
    */
   #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
@@ -129,8 +136,8 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // The state is reported whenever this string changes. A blocked event loop makes the state `away`
-  // with a null cause. The string includes whether the cause is null, so that a real store failure
-  // after such a block is reported too.
+  // `#report` notifies the listener only when this string changes. A blocked event loop makes the
+  // state `away` with a null cause. If the store then really fails, only the cause changes, so the
+  // string must include whether the cause is null.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

@@ -44,10 +44,10 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row. Each machine version is scaled to a rank, which decides
-   * whether this node or the nodes of storage format 1 get the shards (see `ranks.ts`). The high
-   * rank is used only while a format 1 node serves the kind. A cluster without such nodes therefore
-   * never has to rewrite the row.
+   * The kinds to store in the lease row, each with its rank: the machine version, scaled up or down
+   * (see `ranks.ts`). Scaled down, it leaves the shards to nodes of storage format 1. It is scaled
+   * up only if such a node serves the kind although the kind may already have format 2 records. In
+   * a cluster without format 1 nodes, the rank thus never changes, which saves rewriting the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -10,7 +10,8 @@ export interface ShardHost {
   /**
    * True if an entity of the shard is running an attempt of a `step()`. Moving the shard would make
    * that attempt run again, so rebalancing waits for it. The wait needs no timeout, since each
-   * attempt has its own. The result is always false while the host is stopping.
+   * attempt has its own. A stopping host always returns false, because it must give its shards away
+   * within a time limit.
    */
   isPinned?(kind: string, shard: number): boolean;
   /**
@@ -35,9 +36,16 @@ export type StoreReach =
   | { readonly state: 'reachable' }
   | {
       readonly state: 'away';
-      /** Wall-clock time in ms of the last confirmed renewal, or of the start if there was none. */
+      /**
+       * The wall-clock time in ms at which the last successful renewal of the lease was sent.
+       * Before the first, it is the time at which this node started to use the store.
+       */
       readonly since: number;
-      /** The error of the first failed statement; null when this process itself was frozen. */
+      /**
+       * The error of the first attempt to register or renew the lease that has failed since then.
+       * Null if none has failed, and the renewal is merely overdue, as after this process was
+       * frozen.
+       */
       readonly cause: unknown;
       /**
        * True if other nodes may soon take over the shards and start the entities' invoked actors.

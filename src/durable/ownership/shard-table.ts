@@ -23,8 +23,8 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry extends Mutable<Shard> {
   /**
-   * The value of `nextSequence` when this node learned the owner and epoch. It shows whether a read
-   * of the shard map was sent before or after that.
+   * The number that `nextSequence` returned when this node learned the owner and epoch. A request
+   * for the shard map takes such a number too, so comparing the two shows which came first.
    */
   learnedAt: number;
   waiting: (() => void)[];
@@ -42,8 +42,8 @@ export class ShardTable {
   readonly #host: ShardHost;
   readonly #kinds = new Map<string, Map<number, Entry>>();
   /**
-   * These lists are cached until a shard is added, since each hand-over batch reads them
-   * repeatedly.
+   * Caches of each kind's shards in order (`#sorted`), and of all shards (`#all`), since each
+   * hand-over batch reads them repeatedly. Adding a shard invalidates them.
    */
   readonly #sorted = new Map<string, readonly Entry[]>();
   #all: readonly Entry[] | null = null;
@@ -88,8 +88,10 @@ export class ShardTable {
   }
 
   /**
-   * Returns the next local sequence number. The caller takes one before it requests the shard map,
-   * and passes it to `read` with the reply.
+   * Increments and returns a local counter, which puts this node's observations in order. The
+   * caller takes a number before it requests the shard map, and passes it to `read` with the reply.
+   * `read` can then tell which owners this node has learned since the request, and so may be newer
+   * than the map.
    */
   nextSequence(): number {
     this.#sequence += 1;
@@ -97,9 +99,9 @@ export class ShardTable {
   }
 
   /**
-   * Applies the shard map from the store. Returns the shards of this node for which the store now
-   * has an older epoch than before, as after a failover. The caller must assign them to this node
-   * again in the store, which gives them a new epoch.
+   * Applies the shard map from the store. Returns those of this node's shards whose epoch in the
+   * store has gone down, because the store has lost writes, as in a failover. The caller must
+   * assign them to this node again in the store, which gives them a new epoch.
    */
   read(rows: readonly ShardRow[], requestedAt: number, nowMs: number): readonly ShardClaim[] {
     const regressed: ShardClaim[] = [];
@@ -155,8 +157,8 @@ export class ShardTable {
     const isMoved = entry.leaseId !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
-    // On a new epoch, unload the shard's entities even if the owner is the same as before. Another
-    // node may have owned the shard in between, and changed them.
+    // On a new epoch, unload the shard's entities even if this node owns the shard both before and
+    // after. Another node may have owned it in between, and changed the entities' records.
     if (entry.epoch !== epoch) this.#send(entry, 'elsewhere');
     entry.leaseId = leaseId;
     entry.epoch = epoch;
@@ -207,7 +209,7 @@ export class ShardTable {
   }
 }
 
-/** True for the transitional states, in which requests wait. */
+/** True while a shard is being claimed or handed over. Its requests wait in these states. */
 function isTransitional(state: ShardState): boolean {
   return state === 'claiming' || state === 'handing';
 }

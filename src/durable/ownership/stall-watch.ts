@@ -2,14 +2,14 @@ import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
 
 /**
- * The interval of the timer that detects stalls of the event loop. The timer must also be at least
- * this late for the delay to count as a stall.
+ * The interval of the timer that detects stalls of the event loop. It is also the threshold: a
+ * stall is reported if the timer fires at least this late.
  */
 const TICK_MS = 250;
 
 /**
- * A period in which no timer of this process ran. It may have started up to `TICK_MS` before
- * `sinceMs`.
+ * A period in which no timer of this process ran. A timer checks only every `TICK_MS`, so the stall
+ * may have begun up to that long before `sinceMs`.
  */
 export interface Stall {
   /** When the overdue timer should have fired, by the monotonic `clock.now()`. */

@@ -13,8 +13,9 @@ import type { OwnershipTiming } from './timing.ts';
 const ATTEMPTS = 2;
 
 /**
- * How many round trips to the store to wait before ending a suspected lease. A live node may need
- * that long until its renewal is visible.
+ * Before this node ends the lease of a holder that seems dead, it waits for at least this many of
+ * its own round trips to the store. If the store is slow, a live holder may need that long to get a
+ * renewal through.
  */
 const ROUND_TRIPS = 3;
 
@@ -56,7 +57,8 @@ export class Suspicion {
   /**
    * Ends the lease of a process that seems dead: the connection to it was lost at `sinceMs`, and
    * its address refuses new ones. A live node renews its lease rapidly for a second after it loses
-   * a connection. So if the renewal count does not change in that second, the process is dead.
+   * a connection. So if its renewal count stays the same for even a short part of that second
+   * (`suspicionMs`), the process is dead.
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
@@ -79,8 +81,9 @@ export class Suspicion {
     if (!(await renewals.renew())) return false;
     const row = leases.get(leaseId);
     if (row === undefined) return true;
-    // Give up if the connection was lost too long ago. A live node stops renewing rapidly by then,
-    // so a short time without a renewal would not prove that it is dead.
+    // Stop trying if the connection was lost too long ago, and leave the lease to expire normally.
+    // A live holder would stop renewing rapidly before the pause below ends, so a missing renewal
+    // during that pause would not prove that it is dead.
     if (clock.now() - sinceMs > timing.rapidRenewForMs - timing.suspicionMs) return true;
     const tookMs = clock.now() - sentAtMs;
     await pause(clock, Math.max(timing.suspicionMs, ROUND_TRIPS * tookMs));

@@ -15,10 +15,10 @@ export interface OwnershipTiming {
   /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
   /**
-   * If this node's own renewals are further apart than this, the store or this node was
-   * unavailable. This node then restarts its expiry timers for all other leases, because it could
-   * not observe their renewals. A lease longer than the default tolerates a proportionally longer
-   * gap.
+   * The longest normal gap between two successful renewals of this node. After a longer gap, the
+   * store or this node was unavailable, and the other nodes may have been unable to renew as well.
+   * So this node restarts its expiry timers for their leases. For a lease that is longer than the
+   * default, the tolerated gap grows in proportion.
    */
   readonly gapMs: number;
   /**

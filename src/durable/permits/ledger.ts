@@ -22,12 +22,14 @@ export interface Report {
   readonly id: number;
   readonly node: string;
   /**
-   * The options of each `limit()` with this name that steps on the node use. Normally there is one.
-   * If they differ, as during a deploy, all of them are enforced.
+   * The options with which the node's steps have defined this limit. Normally there is one set, but
+   * several calls of `limit()` may use the same name. If the options differ, within a node or
+   * between nodes as during a deploy, all of them are enforced.
    */
   readonly rules: readonly Rules[];
   /**
-   * How many permits the node holds in each group. They count against `concurrency` and `perGroup`.
+   * How many permits the node holds for each group. A group is the string that a step's option
+   * `group` returns, such as a tenant. The permits count against `concurrency` and `perGroup`.
    */
   readonly held: GroupCounts;
   /**
@@ -109,9 +111,10 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = allocations.filter(({ member }) => member.id !== report.id);
-  // Do not let the ledger's time decrease just because this node's estimate is early. The exception
-  // is when `old.at` is later than even `time.latest`, which means that the store's clock was set
-  // back.
+  // This node only estimates the store's clock, so `time.earliest` may lie before the previous
+  // write (`old.at`). Keep the later of the two, so that the ledger's time does not go backwards.
+  // But if even `time.latest` lies before that write, the store's clock was set back, and the
+  // ledger's time must follow it.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -148,8 +151,9 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
 
 /**
  * Replaces this node's entry with `report`, and removes the nodes that have not written for their
- * `graceMs`. `unlogged` is the number of starts to add to the rate limit's log. It counts this
- * node's new starts, and those that a removed node may have made.
+ * `graceMs`. Returns the new entries, and as `unlogged` the number of started attempts that the
+ * rate limit's log still lacks. Those are this node's starts since its last write, plus the
+ * `reserved` attempts of each removed node, which may have started before it died.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
   // Cap the time since the last write. Active nodes write regularly, so a longer gap means that the
@@ -186,8 +190,9 @@ function logStarts(
 }
 
 /**
- * Returns `room`, the number of further starts that every rate limit allows now. `waitMs` is the
- * time until the oldest start leaves the window of one of those limits.
+ * Returns `room`, the number of further attempts that may start now without exceeding any rate
+ * limit. It also returns `waitMs`, the time until there may be more room, which is when the oldest
+ * logged start drops out of a limit's window of `perMs`.
  */
 function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number) {
   let [room, waitMs] = [NO_LIMIT, NO_LIMIT];
@@ -209,13 +214,15 @@ function allocate(members: readonly Member[], rotation: ReadonlySet<string>, mos
   const held = heldByGroup(members);
   const perGroup = lowest(rules, 'perGroup');
   const free = Math.min(most, lowest(rules, 'concurrency') - sum([...held.values()]));
-  // Skip nodes that have missed their heartbeats. They would not take their permits, and the others
-  // would wait for them.
+  // An active node rewrites the ledger regularly. Skip the nodes that have not done so lately,
+  // since they may be dead. They would never take the permits allocated to them, and the other
+  // nodes would wait in vain.
   const responsive = members.filter(({ silentMs }) => silentMs < PERMITS.unresponsiveMs);
   const takers = new Set(responsive.map((member) => ({ member, wants: new Map(member.wants) })));
   const groups = new Set(rotation);
   const allocations: { readonly member: Member; readonly group: string }[] = [];
-  // `rotate` moves a served group to the end of the set, so this loop visits it again.
+  // `rotate` moves a group that got a permit to the end of the set. A loop over a `Set` also visits
+  // entries that are added while it runs, so the group comes up again after the others.
   for (const group of groups) {
     if (allocations.length >= free) break;
     const count = held.get(group) ?? 0;

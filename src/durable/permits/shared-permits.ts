@@ -44,8 +44,9 @@ export interface LimitHost extends LedgerHost {
  * The state of an attempt that holds a permit.
  * - `granted`: it is about to start.
  * - `revoked`: it may not start, because the other nodes have taken this node for dead.
- * - `starting`: it has started, and its request may still be on the way to the limited service.
- * - `running`: its start has been counted against the rate.
+ * - `starting`: it has just started. The limited service counts a request when it arrives, so the
+ *   start is not entered in the rate limit's log until the request has had time to get there.
+ * - `running`: it has started, and its start has been counted if there is a rate limit.
  */
 type Phase = 'granted' | 'revoked' | 'starting' | 'running';
 
@@ -64,8 +65,9 @@ export class SharedPermits extends Permits {
   readonly #alarm: Alarm;
   #starts = 0;
   /**
-   * What this node last wrote as its entry in the ledger, as a string from `summaryOf`. It is null
-   * if the node has no entry, and '' while the outcome of a write is unknown.
+   * A summary (see `summaryOf`) of the entry that this node last wrote to the ledger, kept to
+   * detect whether a new write is needed. It is null if the node has no entry, and '' while the
+   * outcome of a write is unknown.
    */
   #stored: string | null = null;
   #heartbeatAt = 0;
@@ -116,7 +118,8 @@ export class SharedPermits extends Permits {
   start(ticket: Ticket): boolean {
     const { clock } = this.#host;
     const permit = this.#held.get(ticket);
-    // The monotonic clock stops while the host is suspended, so the wall clock is checked too.
+    // Refuse a permit that has expired, since other nodes may have reused it. Check the expiry by
+    // the wall clock too, because the monotonic clock stops while the computer is suspended.
     const { now, wallNow } = this.#validUntil;
     if (permit?.phase !== 'granted' || clock.now() > now || clock.wallNow() > wallNow) return false;
     const windowMs = Math.min(...this.#allRules.map(({ rate }) => rate?.perMs ?? Number.MAX_VALUE));
@@ -156,8 +159,8 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Stops, and resolves after a last attempt to return this node's unused permits. Those that
-   * remain expire after `graceMs`.
+   * Stops, and resolves after a last attempt to return this node's unused permits. Permits that are
+   * not returned become free once this node has not written the ledger for the limit's `graceMs`.
    */
   async stop(): Promise<void> {
     this.#isStopped = true;
@@ -179,8 +182,9 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
-      // Ignore a requested pause while this node's own writes are losing the compare-and-swap.
-      // Otherwise two such nodes would pause for each other.
+      // Another node may have asked this one to pause, because its writes keep losing the
+      // compare-and-swap. Ignore that request while this node's writes are losing too. Otherwise
+      // both nodes would pause for each other.
       const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
       if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
       // Wait for the end of this event-loop tick, so that all changes made in it share one write.
@@ -293,9 +297,10 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * The number of permits to request for each waiting group, at most `most` each. Only the next
-   * `maxWantedGroups` groups to be served are included. A group that has reached its `perGroup`
-   * limit does not count towards that number.
+   * The number of permits to request for each group (such as a tenant) that has waiting attempts,
+   * at most `most` each. The list ends after the first `maxWantedGroups` groups of the queue. A
+   * group that is already at its `perGroup` limit is listed but not counted, since it cannot get a
+   * permit now.
    */
   #wants({ members }: Ledger, most: number): GroupCounts {
     const held = heldByGroup(members);

@@ -31,7 +31,7 @@ export class StorePermits implements PermitSource {
     return permits;
   }
 
-  /** Called when another node has seen that permits of the limit are free for this node. */
+  /** Called when another node reports that the limit has free permits that this node can take. */
   notified(limit: string): void {
     this.#limits.get(limit)?.refresh();
   }

@@ -21,7 +21,7 @@ export interface EntityDeadLetter {
    */
   readonly id: string;
   readonly key: string;
-  /** When the message was refused. */
+  /** Why the message was refused. It is one of the codes that `EntityError.reason` uses. */
   readonly at: Date;
   /** Why the message was refused, with the values of `EntityError.reason`. */
   readonly reason: string;

@@ -73,8 +73,8 @@ export async function historyRows(
     ...checkHistoryPage(page),
     // Filter out expired rows, because the store deletes them only once a minute.
     since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
-    // Fill at most half of a message between nodes with rows. The rest leaves room for the
-    // message's own encoding.
+    // The rows may take up at most half of a message between nodes (`maxBytes`), which leaves room
+    // for the overhead of encoding that message.
     maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),
   });
   return rows.map(({ body }) => body);

@@ -24,8 +24,9 @@ export interface RowFilter extends Omit<InstanceFilter, 'after'> {
 
 export interface RowPage {
   /**
-   * The matching rows, each with its full state name. A page may be short or even empty although
-   * more pages follow, so only `last` shows the end of the list.
+   * The matching rows. Each has its whole state, even if the `state` column holds a truncated one.
+   * A page may be short or even empty although more pages follow, so only `last` shows the end of
+   * the list.
    */
   readonly rows: readonly FoundRow[];
   /** The row after which the next page starts. Null on the last page. */
@@ -55,7 +56,10 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
   return { rows: selected.flat(), last: found.length === limit ? (found.at(-1) ?? null) : null };
 }
 
-/** Returns the row if it matches. Loads its record only if the columns cannot decide that. */
+/**
+ * Returns `[row]` if the row matches the filter, and `[]` otherwise. It loads the entity's record
+ * only if the row's state is truncated or must be migrated first.
+ */
 async function select(
   host: OldestFirstHost,
   source: StateSource,
@@ -112,8 +116,8 @@ async function statesNamed(
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
   // The operator may have copied the name from the table of entity counts per state. For a state
-  // that the current machine lacks, that table shows one name that covers all parallel regions.
-  // Build the same name here, so that it matches.
+  // that the current machine lacks, that table joins all parallel regions into one name, such as
+  // `order.basket.picking, rider.coming`. Build the same name here, so that it matches.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -122,16 +126,18 @@ async function statesNamed(
 }
 
 /**
- * Returns a test for whether a state value is in the state `wanted`, for use without the machine.
- * `wanted` may start with the machine's id, as in `order.paid`, but stored states omit that id. So
- * the first segment of `wanted` is dropped, unless one of the `stored` states has that name.
+ * Returns a test for whether a state value is in the state `wanted`, for use without the machine. A
+ * name such as `order.paid` is ambiguous then: `order` may be a parent state, or the machine's id,
+ * which stored states omit. It is taken for a parent state if one of the `stored` states has a
+ * top-level state of that name. Otherwise it is taken for the id, and dropped.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Also look for the first segment in `value` itself. The states in `stored` come from a column
-    // that truncates very long ones, so the segment may be missing there.
+    // `isPath` can be wrongly false, because `stored` comes from the `state` column, which
+    // truncates very long states. So also check whether `value` itself has a top-level state named
+    // `first`.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

@@ -5,8 +5,8 @@ import { checkFilter } from './filter.ts';
 import type { ListedItem, PagePart } from './listing.ts';
 
 /**
- * Requests parts until the page is full. The page is shorter than `limit` only at the end of the
- * list.
+ * Fetches one page of `list`. A reply holds only as many items as fit into one message, so this
+ * calls `ask` until the page is full. The page is shorter than `limit` only at the end of the list.
  *
  * @throws EntityError, InvalidEntityOptionError
  */

@@ -53,8 +53,8 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // Scan the index of all keys only if the filter has no `where`. The index for a `where` value has
-  // the same order and fewer rows, so it is always faster.
+  // The index of all keys is a candidate only if the filter has no `where`. The index for a `where`
+  // value is also ordered by key, and has fewer rows, so it is always faster.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

@@ -21,13 +21,13 @@ import {
 
 export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
   /**
-   * Set for a sorted list. It has the sort's name, and the name of the stored field with its
-   * values. The query fails as `outdated` if a record lacks that field.
+   * Set for a sorted list. `name` is the name of the sort, and `field` is the name under which each
+   * record stores its sort value. The query fails as `outdated` if a record lacks that field.
    */
   readonly sorted?: { readonly name: string; readonly field: string } | undefined;
   /**
-   * Whether an entity in this state matches the filter. It gets the state after migration. Null if
-   * the filter accepts every state.
+   * Tests whether an entity's state, after any migration, matches the filter. Null if the filter
+   * accepts every state.
    */
   readonly isWanted: ((position: Position) => boolean) | null;
   /**
@@ -71,7 +71,7 @@ export class Selection {
 
   /**
    * The filter conditions that the store can evaluate. They may match too many entities, but never
-   * too few; `takes` makes the final decision.
+   * too few. So the caller must test what the store returns with the method `takes`.
    *
    * @throws EntityError, StoreError
    */
@@ -99,16 +99,19 @@ export class Selection {
   }
 
   /**
-   * Whether the records of this group must be loaded to decide if they match. That is so if the
-   * filter needs their state, and the `state` column is truncated or must be migrated first.
+   * Whether the records of a group (those with the same stored state, machine version and storage
+   * format) must be loaded to decide if they match. They must if the filter needs their state, but
+   * the `state` column does not give it, because it is truncated or the record must be migrated
+   * first.
    */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
   }
 
   /**
-   * Whether records of this version must be loaded and migrated, so that `takes` can test the
-   * migrated state.
+   * Whether each record of this machine version must be loaded and migrated before the filter can
+   * test its state. That is needed if the state cannot be translated by its name alone, as when the
+   * migration is a function.
    */
   needsMigration(version: number): boolean {
     const { isWanted, ifUntraceable } = this.#criteria;
@@ -116,8 +119,9 @@ export class Selection {
   }
 
   /**
-   * Whether the entities of this group match the parts of the filter that the store cannot test.
-   * Those parts are the state and, for records of storage format 1, the status.
+   * Whether the entities of a group (those with the same stored state, machine version and storage
+   * format) match the parts of the filter that the store cannot test. Those parts are the state
+   * and, for records of storage format 1, the status.
    *
    * @throws EntityError
    */
@@ -130,23 +134,23 @@ export class Selection {
   }
 
   /**
-   * Lists the machine versions and storage formats that the kind's stored records may have. It may
-   * omit those that make no difference to the filter.
+   * Lists the combinations of machine version and storage format that the kind's records may have.
+   * Combinations that cannot affect the filter's result may be left out.
    */
   async #writers(signatures: Signatures): Promise<readonly Writer[]> {
     const { fields, sorted, ifUntraceable } = this.#criteria;
     if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
     const stored = () => signatures.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
-    // Consider only versions that have a migration. A record of any other version cannot be
-    // migrated, so it is matched under its stored state name.
+    // Consider only the versions that have an entry in `migrate`. A record of any other old version
+    // cannot be migrated, so the filter is compared with its state as it is stored.
     const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // Some migration is a function, so its records could be in any current state. The store could
-    // then exclude no state, which makes the search slow. So find out which versions are really
-    // stored, because perhaps no record needs that migration any more.
+    // One of the migrations is a function, which could move a record to any state. The store could
+    // then rule out no record by its stored state, which makes the search slow. So find out which
+    // versions are really stored, because perhaps no record needs that migration any more.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;
@@ -155,8 +159,9 @@ export class Selection {
 
   #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
-    // Check the version again, although `conditions` has checked all stored versions. A node with
-    // another version may have written records since the query began.
+    // Check that states of this machine version can be translated to the current machine.
+    // `conditions` has checked the versions that were stored when the query began, but a node with
+    // another version may have written records since then.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
     const position = positionOf(this.#kind, state, version);

@@ -1,8 +1,12 @@
 /**
- * Tracks which schema signatures occur among a kind's records. A signature is the machine version
- * and the index names with which a record was written. A query needs them to know whether it could
- * miss records. To spare it a scan, a node stores a note of its signature with its first write
- * under each lease. The notes therefore cover all signatures, and may include obsolete ones.
+ * Tracks the schema signatures of a kind's records. A record's signature is the machine version and
+ * the index names with which it was written: `2:customer` means version 2 with the index
+ * `customer`. A query needs the signatures to know whether it could miss records. For example, a
+ * filter on `customer` would miss those that were written before that index was added.
+ *
+ * Scanning all records for each query would be slow. So with its first write under each lease, a
+ * node also stores a row that names its signature, called a note. The notes therefore cover all
+ * signatures, and may include some that no record has any more.
  *
  * The records are scanned once, to find signatures that predate the notes. They are scanned again
  * whenever a query could miss records with a noted signature. If a scan finds no record with some
@@ -19,20 +23,24 @@ import { pause } from '../support/timers.ts';
 
 export interface Signature {
   readonly version: number;
-  /** True if the record has storage format 1, which has no indexes. */
+  /**
+   * True if the record has storage format 1. Such a record holds no values of the kind's `index`.
+   */
   readonly isOld: boolean;
   readonly names: readonly string[];
 }
 
 /**
- * Checks whether a query can handle records with this schema signature. It returns null if so, and
- * otherwise why the query could miss them, such as a missing index.
+ * Checks whether a query would find all matching records that have this schema signature (machine
+ * version and index names). It returns null if so. Otherwise it returns the reason, such as that
+ * the records lack an index that the query uses.
  */
 export type Judge = (signature: Signature) => string | null;
 
 /**
- * A special note that stands for no signature. It says that the records have been scanned once, so
- * the notes also cover records from before notes were stored.
+ * A marker that is stored among the notes of signatures, but names no signature. It is added after
+ * the first full scan of the records. From then on, the notes also cover the records that were
+ * written by releases that stored no notes.
  */
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 
@@ -41,9 +49,9 @@ export class Signatures {
   readonly #store: StoreSession;
   readonly #clock: Clock;
   /**
-   * A query fails as `outdated` when it finds a record that it could miss, such as one without a
-   * newly added index. This map remembers the key of that entity, by its schema signature. The next
-   * query reads that one record first, and fails without a full scan if it is still outdated.
+   * For each schema signature that has made a query fail as `outdated`, the key of one entity with
+   * that signature. An example is an entity that lacks a newly added index. The next query reads
+   * that one record first. If the record is still outdated, the query fails without a full scan.
    */
   readonly #witnesses = new Map<string, string>();
   /**
@@ -94,8 +102,9 @@ export class Signatures {
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(signature);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
-      // That record has been migrated or deleted. Continue scanning from its key: `migrateAll`
-      // works in key order, so the next outdated record probably follows it.
+      // `#check` has not thrown, so the record that made an earlier query fail has since been
+      // migrated or deleted. Continue scanning from its key: `migrateAll` works in key order, so
+      // the next outdated record probably follows it.
       await this.#signaturesAfter(key, judge);
     }
   }
@@ -134,8 +143,9 @@ export function outdated(kind: string, why: string): EntityError {
 }
 
 /**
- * The signatures from the stored notes. Null if the records must be scanned instead: because the
- * notes are incomplete, or because the query could miss records with one of the signatures.
+ * Returns the schema signatures that writers have noted in the store. Returns null if the records
+ * must be scanned instead. That is so before the first scan, when the notes may be incomplete, and
+ * if `judge` says that the query could miss records with one of the noted signatures.
  */
 function notedSignatures({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
   const texts = new Set(notes.map(({ shape: signature }) => signature));

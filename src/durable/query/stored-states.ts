@@ -1,4 +1,7 @@
-/** Maps the stored state string of any version to the states of the current machine. */
+/**
+ * Translates a stored state, which an older version of the machine may have written, to the states
+ * of the current machine.
+ */
 import type { AnyActorLogic, StateValue } from 'xstate';
 import { pathsOf } from '../../inventory/state-values.ts';
 import { DURABLE } from '../../limits.ts';
@@ -32,8 +35,9 @@ export function statePathsOf({ machine: { source } }: EntityKind): readonly stri
 }
 
 /**
- * Why the stored state names of `version` cannot be mapped to current ones without loading each
- * record. Null if they can.
+ * Checks whether a state that machine version `version` has stored can be translated to the current
+ * machine from its name alone, without loading the record. Returns null if so. Otherwise it returns
+ * the reason, such as `migrate[2] is a function`.
  */
 export function traceFault(kind: StateSource, version: number): string | null {
   if (kind.machine === null || !isMachine(kind.machine.source)) return null;
@@ -68,8 +72,9 @@ export function valueIn(state: string): StateValue {
 }
 
 /**
- * Maps a stored state of this version to the states of the current machine. The caller must first
- * check that `traceFault` returns null for the version.
+ * Translates a state that machine version `version` has stored to the states of the current
+ * machine. This works only if the migrations from that version can be applied to a state name
+ * alone, which the caller must first check with `traceFault`.
  */
 export function positionOf(kind: StateSource, state: string, version: number): Position {
   const source = kind.machine?.source;
@@ -94,9 +99,10 @@ export function positionOf(kind: StateSource, state: string, version: number): P
 }
 
 /**
- * Maps a stored state to its name in the current machine when its version is unknown, as in the
- * counts of entities per state. It tries the versions from newest to oldest, and takes the first
- * whose migrations rename the state to one that exists.
+ * Translates a stored state to the current machine without knowing which machine version stored it.
+ * The counts of entities per state need this, because they have no versions. It assumes each
+ * version in turn, from newest to oldest, and applies the renames of that version's migrations. The
+ * first result that exists in the current machine is returned.
  */
 export function currentValueOf(kind: StateSource, state: string): StateValue {
   const source = kind.machine?.source;

@@ -11,9 +11,11 @@
 export const AT_ONCE = 1;
 
 /**
- * A negative `due` value is a timestamp minus a multiple of this number. Minus one multiple, it is
- * when running work last made progress. Minus two, it is when a step began to wait for a permit.
- * The number is large enough for times until the year 5000.
+ * The offset that packs a timestamp into a negative `due` value, in one of two ranges:
+ * - `time - DUE_BAND`: work is running, and last made progress at `time`.
+ * - `time - 2 * DUE_BAND`: a step has been waiting for a permit since `time`.
+ *
+ * The ranges do not overlap for times until the year 5000.
  */
 export const DUE_BAND = 100_000_000_000_000;
 
@@ -30,16 +32,18 @@ export function isQueuedDue(due: number | null | undefined): boolean {
 }
 
 /**
- * The `due` value of running work that got its permit or reported progress at `advancedAt`. Like
- * `AT_ONCE`, it makes a new owner resume the work at once.
+ * The `due` value of an entity whose work is running, and last got a permit or reported progress at
+ * `advancedAt`. The value is negative and so lies in the past, which makes a new owner resume the
+ * work at once.
  */
 export function advancedDue(advancedAt: number): number {
   return Math.floor(advancedAt) - DUE_BAND;
 }
 
 /**
- * Whether an entity with this `due` value does not count as stuck: it waits for a permit, or its
- * work has made progress at or after `since`.
+ * The count of stuck entities includes those that have been in one state since before the time
+ * `since`. This returns true if the `due` value exempts an entity from that count: the entity waits
+ * for a permit, or its work has made progress at or after `since`.
  */
 export function isExcused(due: number | null, since: number): boolean {
   return due !== null && due < 0 && (isQueuedDue(due) || due >= advancedDue(since));

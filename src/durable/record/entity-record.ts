@@ -25,8 +25,8 @@ export interface StoredActor {
    */
   readonly key?: string;
   /**
-   * The retry state, if the actor is a `step`. Without this field, a step is stored like a promise.
-   * It is missing until the first attempt is queued.
+   * The retry state, if the actor is a `step()`. The field is missing until the first attempt is
+   * queued. The step's other fields are the same as those of a promise actor.
    */
   readonly step?: StoredStep;
   /** The receiver of an `askEntity`, as `kind/key`. It is set once the request has been sent. */
@@ -46,15 +46,15 @@ export interface StepProgress {
   /** When the backoff ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
   /**
-   * The last value that an attempt passed to `report` and that was stored. Missing if there is
-   * none.
+   * The latest stored value that an attempt of the step has passed to its `report` function.
+   * Missing if there is none.
    */
   readonly progress?: unknown;
 }
 
 /**
- * The stored retry state of a step. Earlier releases drop `uncounted` and `hasAdvanced`, and then
- * count every attempt against `retries`.
+ * The stored retry state of a step. If an earlier release of chartmesh rewrites the record, it
+ * drops `uncounted` and `hasAdvanced`. Every attempt then counts against the option `retries`.
  */
 export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
@@ -107,8 +107,9 @@ export interface SpentDelay {
 }
 
 /**
- * An effect that the record lists as pending. Effects run only after their record is stored, so a
- * restore runs the listed ones, in case a crash came first.
+ * An effect that had not finished when the record was written. Effects run only after their record
+ * is stored, so the process may crash in between. Restoring the entity therefore runs the effects
+ * that its record lists.
  */
 export type StoredEffect =
   /** The start of a promise, a callback or an observable. */
@@ -127,8 +128,8 @@ export interface StoredAction {
   readonly event: EventObject;
   readonly params: unknown;
   /**
-   * The path of the actor that ran the action. Null if that actor has stopped; the action then gets
-   * a stub actor with the `id` below.
+   * The path of the actor that the action belongs to. Null if that actor has stopped. The action
+   * still runs then, with a stub in place of the actor, which has the `id` below.
    */
   readonly at: ActorPath | null;
   readonly id: string;
@@ -144,18 +145,25 @@ export interface StoredAction {
   readonly signature?: ActionSignature;
 }
 
-/** Identifies an inline action among those of its state, in any build of the machine. */
+/**
+ * A fingerprint that tells an inline action from the other inline actions of its state. It still
+ * matches after the application has been bundled or minified differently.
+ */
 export interface ActionSignature {
-  /** A hash of the action's event and guard, and of the property names and strings in its code. */
+  /**
+   * A hash of what a minifier leaves unchanged: the action's trigger, such as `entry` or
+   * `on pay if isValid`, and the property names and strings in its source code.
+   */
   readonly literals: string;
   /**
-   * A hash of the variable names, object keys and numbers in the action's code. Null if the code is
-   * minified.
+   * A hash of what a minifier may change: the variable names, object keys and numbers in the
+   * action's source code. Null if the code is minified.
    */
   readonly variables: string | null;
   /**
-   * `similar` is the number of the state's actions with the same `literals` hash as this one, and
-   * `rank` is this action's index among them.
+   * These two fields tell apart actions of one state that have the same `literals` hash. `similar`
+   * is how many such actions there are, including this one, and `rank` is this action's index among
+   * them.
    */
   readonly similar: number;
   readonly rank: number;
@@ -168,12 +176,13 @@ export interface ActionSignature {
  * The sender's next write moves it to the receiver's inbox.
  */
 export interface OldMessage {
-  /** The deduplication key, by which the receiver knows whether it has already run the message. */
+  /** The id by which the receiver recognises the message, so that it does not process it twice. */
   readonly key: string;
   readonly to: unknown;
   readonly event: EventObject;
   /**
-   * The id of the request whose `replyTo` this entity has passed on to the receiver; null if none.
+   * If the message passes a request's `replyTo` on to the receiver, this is the id of that request.
+   * Otherwise it is null.
    */
   readonly question: string | null;
 }
@@ -203,10 +212,13 @@ export interface StoredRequest {
 }
 
 /**
- * The reply to a request. It has either a `value`, or `refused` with a message that says why there
- * is no value. If a refusal has no `reason`, the machine did reply, but its value could not be
- * stored. `isUnrun` means that the event had no effect; a `value` is then the output of an entity
- * that had already finished. `by` names the entity that refused an `askEntity`.
+ * The reply to a request: either a `value`, or a refusal.
+ * - `refused` is a message that says why there is no value.
+ * - `reason` is the code of the refusal. It is missing if the machine did reply, but its value
+ *   could not be stored.
+ * - `isUnrun` means that the event had no effect. If there is a `value` all the same, the entity
+ *   had already finished, and the value is its output.
+ * - `by` names the entity that refused an `askEntity`.
  */
 export type Answer =
   | { readonly value: unknown; readonly isUnrun?: boolean }
@@ -233,8 +245,8 @@ export interface StoredAsk {
   /** The caller does not retry after this time, in milliseconds since 1970. */
   readonly until: number;
   /**
-   * True if the request's `replyTo` was passed on to another entity or an ordinary actor, which may
-   * reply.
+   * True if this entity has passed the request's `replyTo` on to another entity or an ordinary
+   * actor. That receiver may then reply in place of this entity.
    */
   readonly isLent: boolean;
   readonly back: ReturnAddress | null;
@@ -268,7 +280,11 @@ export interface DeferredEvent {
   };
 }
 
-/** A deferred event that was refused, and whose inbox row has yet to become a dead letter. */
+/**
+ * A deferred event that the entity has refused. Only an inbox row can become a dead letter, so the
+ * entity sends the event to its own inbox. The record keeps this entry until that row is read, and
+ * the row then becomes a dead letter with this `reason` and `error`.
+ */
 export interface RefusedEvent extends Pick<DeferredEvent, 'id' | 'once' | 'hash'> {
   readonly reason: string;
   readonly error: string;
@@ -291,20 +307,23 @@ export interface EntityRecord {
    */
   readonly counter: number;
   /**
-   * The latest deadline among the delays that have fired, in milliseconds since 1970. `now(self)`
-   * never returns an earlier time.
+   * The latest deadline among the delays that have fired, in milliseconds since 1970. The machine's
+   * clock (`now(self)`) does not go back before this time, unless the node's clock is behind by
+   * more than `maxSetBackMs`. So a `cron` schedule does not fire twice on a node whose clock is
+   * behind.
    */
   readonly firedAt?: number | undefined;
   /**
-   * The pending `askEntity` requests whose `replyTo` reached this entity in some other field of a
-   * message. Each item has the request's id and the calling entity as `kind/key`. Missing if there
-   * are none.
+   * The pending `askEntity` requests whose `replyTo` reached this entity nested inside an event,
+   * such as in `event.order.replyTo`, instead of in `event.replyTo`. Each item has the request's id
+   * and the calling entity as `kind/key`. Missing if there are none.
    */
   readonly nested?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
   readonly delays: readonly StoredDelay[];
   /**
-   * The deferred events. Missing if there are none; a record that has them is of storage format 3.
+   * The deferred events; missing if there are none. A record with this field is written in storage
+   * format 3, so that older releases refuse it instead of losing the events.
    */
   readonly deferred?: StoredDeferrals | undefined;
   /**

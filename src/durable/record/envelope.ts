@@ -1,6 +1,7 @@
 /**
- * Encodes the envelope, which is what the store keeps for an entity. It wraps the encoded record in
- * metadata that can be read without the entity's machine.
+ * Encodes what the store keeps for an entity: its encoded record, wrapped in metadata that can be
+ * read without the entity's machine. That wrapper is called the envelope. It is unrelated to the
+ * envelope of a keyed request.
  */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -9,12 +10,13 @@ import { RecordCodec } from './record-codec.ts';
 
 /**
  * The storage format of an envelope. An envelope is encoded as the array `[format, version,
- * inputHash, isOver, state, since, due, record]`. `inputHash` is the hash of the input; in format
- * 1, that position holds a copy of the column `halted`. An entity with a history or a feed appends
- * the `seq` and `at` of its last transition. docs/formats.md specifies the formats.
+ * inputHash, isOver, state, since, due, record]`. In format 1, the position of `inputHash` holds a
+ * copy of the column `halted` instead. An entity with a history or a feed appends the `seq` and
+ * `at` of its last transition. docs/formats.md specifies the formats.
  *
- * Format 3 has the layout of format 2. It is written only while a record has parts that a reader of
- * format 2 would lose or misread, so that all other entities survive a rollback.
+ * Format 3 has the same layout as format 2. It is written only while a record has deferred events,
+ * which a release that knows only format 2 would lose. All other records stay in format 2, so that
+ * they remain readable after a rollback to such a release.
  */
 export type RecordFormat = 2 | 3;
 
@@ -34,7 +36,10 @@ export interface Envelope {
   readonly inputHash: string | null;
   /** True if the entity's machine has finished. */
   readonly isOver: boolean;
-  /** The root machine's state as a string. `since` is when the machine entered it. */
+  /**
+   * The root machine's state value as a string: a plain name such as `paid`, or JSON for nested and
+   * parallel states. `since` is when the machine entered that state.
+   */
   readonly state: string;
   readonly since: number;
   /** When the entity must run without a request, in milliseconds since 1970; null if never. */

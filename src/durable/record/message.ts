@@ -25,8 +25,9 @@ export interface EventMessage {
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /**
-   * Set if the entity has sent this message to itself, to turn a refused deferred event into a dead
-   * letter. It is the id of that `RefusedEvent` in the entity's record.
+   * Set if the message is a deferred event that the entity has refused. The entity sends such an
+   * event to its own inbox, because only an inbox row can become a dead letter. The value is the id
+   * of the `RefusedEvent` in the entity's record, which holds the reason.
    */
   readonly deferredId?: string;
 }

@@ -16,7 +16,10 @@ export const RECORD_LIMITS: SizeLimits = {
 const NO_LIMITS: SizeLimits = { maxValues: NO_LIMIT, maxBytes: NO_LIMIT };
 
 export interface RecordPart {
-  /** Returns the value to encode. It is called only after the previous part has been written. */
+  /**
+   * Returns the value to encode. It is called only after the previous part has been written, so the
+   * value may depend on what the encoding of earlier parts has found.
+   */
   value(): unknown;
   readonly limits?: SizeLimits | undefined;
 }
@@ -28,7 +31,10 @@ export interface RecordPart {
  */
 export class RecordCodec {
   readonly #foreign: Foreign;
-  /** A pool of free writers. One is not enough, since a part's `value()` may use the codec too. */
+  /**
+   * A pool of free writers. One is not enough, because writes can nest: `writeParts` calls each
+   * `RecordPart.value()` in the middle of a write, and that function may encode something too.
+   */
   readonly #writers: Writer[] = [];
   readonly #reader: Reader;
 
@@ -48,8 +54,8 @@ export class RecordCodec {
   }
 
   /**
-   * Like `write`, but without a copy. The result keeps a shared buffer alive, so use it only for
-   * bytes that are copied soon.
+   * Like `write`, but returns a view of the writer's buffer instead of a copy. Keeping the result
+   * would keep that whole buffer in memory, so use this only for bytes that are copied soon.
    *
    * @throws NotStorableError
    */

@@ -2,8 +2,9 @@
  * The id by which an entity recognises a repeated request. Ids are stored and sent between nodes,
  * and their spelling says which of three types they are:
  *
- * - `once`: `=` and the caller's idempotency key.
- * - `format1`: the key of a message from a record of format 1, which contains `#`.
+ * - `once`: `=` followed by the caller's idempotency key, such as `=pay-17`.
+ * - `format1`: contains `#`. It is the id of a message between entities that an old release left in
+ *   the sender's record (storage format 1).
  * - `call`: generated for one call, and repeated only by the caller's node. It has no `=` or `#`.
  */
 type RequestIdType = 'once' | 'format1' | 'call';

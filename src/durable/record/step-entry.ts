@@ -32,7 +32,10 @@ export interface HistoryEntry<
    */
   readonly seq: number;
   readonly at: Date;
-  /** The sender: `kind/key` for an event from an entity; null for delays and invocations. */
+  /**
+   * The sender: the call's option `by`, or `kind/key` for an event from an entity. Otherwise it is
+   * null, as for delays and the results of invocations.
+   */
   readonly by: string | null;
   /**
    * The event that caused the transition, which may be one of XState's own. The first entry has

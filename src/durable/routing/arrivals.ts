@@ -20,14 +20,15 @@ export interface ChannelState {
 /**
  * Makes the receiving node accept a caller's requests to an entity in the order of sending.
  *
- * The caller sends its requests in series, and numbers each series from 0. A reconnect may
- * lose one request while later ones arrive. This class then rejects the rest of the series. It also
- * does so after a request was returned to the caller unprocessed. The caller resends the rejected
- * requests in a new series.
+ * Each request carries the number of a series, and its index in that series: 0, 1, 2 and so on. A
+ * reconnect may lose one request while later ones arrive. This class sees the gap, and rejects the
+ * rest of the series. It also does so after a request was returned to the caller unprocessed. The
+ * caller resends the rejected requests in a new series, which starts at index 0 again.
  */
 export class Arrivals {
   /**
-   * For each channel: its current series of requests, and the index that is expected next.
+   * The state of each channel (one caller's requests to one entity): the number of its current
+   * series, and the index of the request that must come next in that series.
    */
   readonly #channels = new LRUCache<string, ChannelState>({
     // Use `maxSize`, because `max` would preallocate memory and so slow down the start of a node.
@@ -38,9 +39,10 @@ export class Arrivals {
     },
   });
   /**
-   * The entries that the LRU cache `#channels` has evicted while their channels had pending
-   * requests. They are kept here to avoid a long delay. Without its entry, a channel's next request
-   * would be rejected, and the caller could resend it only after all pending ones had a reply.
+   * Channels that the LRU cache `#channels` has evicted while they had pending requests. They are
+   * kept here until those requests end. If such a channel were forgotten, its next request would be
+   * rejected. That would cause a long delay, because a caller resends only after all its pending
+   * requests have a reply.
    */
   readonly #busy = new Map<string, ChannelState>();
 
@@ -63,17 +65,18 @@ export class Arrivals {
   }
 
   /**
-   * Records that an accepted request was returned to its caller unprocessed. The later requests of
-   * the same numbered series are then rejected, so that they cannot overtake this one.
+   * Records that an accepted request was returned to its caller unprocessed, to be sent again. The
+   * requests that the caller sent after it (the rest of its series) are then rejected too, so that
+   * they cannot overtake it.
    */
   returned(known: ChannelState, { series }: Sequence): void {
     if (known.series === series) known.next = Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Whether an accepted request may still run after it has waited. False if another request of the
-   * same numbered series was returned unprocessed, or if the caller has started a new
-   * series.
+   * Whether an accepted request that has been waiting may still run without breaking the order. It
+   * may not if another request of its series was lost or returned unprocessed. Nor may it if the
+   * caller has already begun to resend its requests in a new series.
    */
   isPresent(known: ChannelState, { series }: Sequence): boolean {
     return known.series === series && known.next !== Number.POSITIVE_INFINITY;

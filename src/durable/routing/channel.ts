@@ -286,7 +286,7 @@ export class Channel {
         noticed: (delivered, cause) => {
           if (delivered === 'yes' && exchange.noticed) return exchange.noticed(cause);
           if (delivered === 'yes') pending.delivered = delivered;
-          if (delivered === 'yes') this.#endSeries(pending);
+          if (delivered === 'yes') this.#clearSuspect(pending);
           pending.cause = cause;
         },
       });
@@ -349,12 +349,12 @@ export class Channel {
     exchange.answered({ type: 'failed', ...failure }, true);
   }
 
-  #endSeries(pending: Pending): void {
+  #clearSuspect(pending: Pending): void {
     if (this.#host.suspect === pending) this.#host.suspect = null;
   }
 
   #return(pending: Pending): void {
-    this.#endSeries(pending);
+    this.#clearSuspect(pending);
     pending.isUnderWay = false;
     this.#underWay -= 1;
     this.#isMoving = true;
@@ -377,7 +377,7 @@ export class Channel {
 
   #remove(pending: Pending): Delivered {
     const delivered = deliveredOf(pending);
-    this.#endSeries(pending);
+    this.#clearSuspect(pending);
     if (pending.isUnderWay) this.#underWay -= 1;
     pending.isUnderWay = false;
     if (this.#open.delete(pending) && this.isIdle) {

@@ -380,7 +380,7 @@ export class EntityServer {
 
   async #result(kind: string, key: string, response: Response): Promise<Parameters<Respond>[0]> {
     const limitMs = DURABLE.watchMs * WATCH_SHARE;
-    const found = (nodeRun: string | null) => response.notify('yes', nodeRun);
+    const found = (generation: string | null) => response.notify('yes', generation);
     const outcome = await waitForResult(
       { ...this.#forQueries, table: this.table },
       { kind, key, limitMs, found },

@@ -343,12 +343,11 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
+// The ordinary gate has only the searches of the tutorial and of explore.md, in their own tests.
 describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
-  // The tests of the tutorial and of explore.md search their machines in every run of the gate.
-  const tags = name === 'the retry recipe' ? [] : 'full';
   const passes = (options: ExploreOptions) =>
     expect(SCENARIOS[name]?.(options)).resolves.toHaveProperty('runs');
-  test('survives one fault', { tags }, () => passes({ faults: 1 }));
+  test('survives one fault', { tags: 'full' }, () => passes({ faults: 1 }));
   test('survives one fault without pruning', { tags: 'full' }, () => passes({ prune: false }));
   test('survives two faults', { tags: 'full' }, () => passes({ faults: 2 }));
 });

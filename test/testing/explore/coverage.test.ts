@@ -94,7 +94,7 @@ describe.each([
     );
   });
 
-  test('an event just before a near deadline', { tags }, async () => {
+  test('an event just before a near deadline', { tags: 'full' }, async () => {
     const machine = phases({ on: { go: 'second' }, after: { 8000: '#good' } });
     const start: Parts['start'] = ({ will }, send) => will('Ann', () => send('go'));
     await expect(search(machine, { start }, { prune })).rejects.toMatchObject(
@@ -120,7 +120,7 @@ describe.each([
     );
   });
 
-  test("a request that arrives after an operator's retry", { tags }, async () => {
+  test("a request that arrives after an operator's retry", { tags: 'full' }, async () => {
     const machine = setup({ actors: { book: once, undo: once } }).createMachine({
       initial: 'booking',
       states: {

@@ -32,10 +32,8 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
 /** Every run of the gate has these, which need different faults. */
 const IN_GATE = [
   'does not defer an early webhook',
-  'does not deduplicate the webhook',
   'lets two senders race',
   'does not undo a failed booking',
-  'reports a page before copying it',
   'ignores its key',
 ];
 

@@ -7,10 +7,14 @@ import type { ReplyTo } from '../../actors/association/reply-to.ts';
  */
 export class DelegatedRequests {
   /**
-   * Each request's expiry, in milliseconds since 1970. Created lazily, as most entities have none.
+   * Each request's expiry, in milliseconds since 1970. The map is created lazily, as most entities
+   * never pass on a `replyTo`.
    */
   #until: Map<ReplyTo, number> | null = null;
-  /** When the map reaches this size, `add` removes the requests that have ended. */
+  /**
+   * When the map reaches this size, `add` removes the requests that have ended. The size is then
+   * set to about twice the number that remain, so that `add` rarely scans the map.
+   */
   #maxSize = 1;
 
   /** The number of requests, which may include some that have already ended. */

@@ -1,6 +1,6 @@
 /**
- * The inputs of `nextAction`, the pure function that decides what a running entity does next.
- * `Entity` collects these facts, and carries out the chosen action.
+ * `nextAction` is the pure function that decides what a running entity does next. `Entity` collects
+ * its inputs (`RunFacts`), and carries out the chosen action.
  */
 import type { Request } from './queue.ts';
 
@@ -24,7 +24,11 @@ export interface RunFacts {
    * entry.
    */
   readonly hasRunDelays: boolean;
-  /** True if the entity runs alone in crash-loop isolation, where each event gets its own write. */
+  /**
+   * True if the entity is suspected of crashing the process, and runs apart from other suspects
+   * (see `crash-isolation.ts`). Each event then gets its own write, so that the store shows which
+   * event was running during a crash.
+   */
   readonly isIsolated: boolean;
   /** Facts about the running machine. Null while it is not in memory. */
   readonly machine: MachineFacts | null;
@@ -37,11 +41,14 @@ export interface MachineFacts {
   readonly isInvalid: boolean;
   /** The machine takes no more events, because a `retry` is about to restart its invocations. */
   readonly isRestarting: boolean;
-  /** The machine's state has changed, or effects have run, since the last write. */
+  /**
+   * True if there is something to write: since the last write, the machine's state has changed, or
+   * effects have run that the record still lists as pending.
+   */
   readonly hasUnstoredWork: boolean;
   /**
-   * True if a write has succeeded since this machine was loaded. Effects start only after a write,
-   * so they have started by then.
+   * True if this machine has begun to run its effects. That happens after the first successful
+   * write since the machine was loaded.
    */
   readonly hasActed: boolean;
   /** The record from which the machine was restored has actions that have yet to run. */
@@ -66,8 +73,8 @@ export interface EntryFacts {
    */
   readonly isSuspect: boolean;
   /**
-   * True if the action `flush` has already run once for this entry. It writes the machine's
-   * unstored changes ahead of an entry that must not share a write with them.
+   * True if the action `flush` has already run once for this entry. That action writes the
+   * machine's unstored changes ahead of an entry that must not share a write with them.
    */
   readonly hasWaited: boolean;
 }
@@ -97,9 +104,9 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // Only a `retry` lets a halted entity run. If the entity is still halted and no `retry` is under
-  // way, the caller of that `retry` has given up. So drop the machine: it may contain that caller's
-  // repair, which must not take effect.
+  // A halted entity reaches this function only because a `retry` has let it run. `isHalted` means
+  // that this `retry` is no longer under way, because its caller has given up. So drop the machine:
+  // it may contain that caller's changes to the state (a repair), which must not take effect.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -122,9 +129,9 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // The entry has already waited for one write, but that write may have failed. Two commands then
-  // wait again. A `retry` waits until a write has succeeded, because the work that it resumes
-  // starts only then. A `forget` waits while stored actions have yet to run, because deleting the
-  // entity would drop them.
+  // The entry has already waited for one write, but that write may have failed. Only `retry` and
+  // `forget` wait for another. A `retry` waits until a write has succeeded, because the work that
+  // it resumes starts only after a write. A `forget` waits while stored actions have yet to run,
+  // because deleting the entity would drop them.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

@@ -20,15 +20,14 @@ export interface EventRequest {
   readonly type: 'event';
   readonly event: EventObject;
   /**
-   * The id under which a refusal of this call is remembered. It normally equals `id`. But all calls
-   * with the same idempotency key share one `id`, so each gets a `callId` of its own. Otherwise one
-   * refusal would also refuse every later call with that key.
+   * The id by which duplicates of this request are recognised. It stays the same across retries,
+   * and all calls with the same idempotency key share it.
    */
   readonly id: string;
   /**
-   * The id under which a refusal of this call is remembered. It equals `id`, unless the call has an
-   * idempotency key. In that case it differs, so that a later call with the same key is not refused
-   * as well.
+   * The id of this one call, under which a refusal is remembered. Without an idempotency key it
+   * equals `id`. With one it differs, because a refusal that was remembered under the shared `id`
+   * would also refuse every later call with that key.
    */
   readonly callId: string;
   /**
@@ -47,8 +46,8 @@ export interface EventRequest {
   readonly by?: string | undefined;
   /**
    * The state that the entity must have for the event to run. Only web requests set this field, so
-   * it also identifies them. They differ from other requests in two more ways: `by` is added to the
-   * event, and a finished entity always refuses them, and never replies with its output.
+   * its presence marks a request as one from the web. For such a request, `by` is added to the
+   * event, and a finished entity always replies with a refusal, never with its output.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
@@ -115,7 +114,10 @@ export class Entry {
    * once the caller has its outcome.
    */
   caller: Caller | null;
-  /** A copy of `Caller.isRepeated`, which is still needed after the caller has its outcome. */
+  /**
+   * A copy of `Caller.isRepeated`, because `caller` becomes null once it has its outcome. It tells
+   * the entity to look in the store for the reply to an earlier run of the request.
+   */
   readonly isRepeated: boolean;
   /** The entry's sequence number in its queue. */
   readonly order: number;
@@ -130,17 +132,17 @@ export class Entry {
    */
   refusal: Refusal | null = null;
   /**
-   * True if a write failed that held both this entry and other changes of the machine. The entry
-   * and those changes are then written separately, to find the cause.
+   * True if this entry shared a write with other changes of the machine, and that write failed. The
+   * entry and those changes are then written separately, to find the cause.
    */
   isSuspect = false;
   /**
-   * True if the machine's unstored changes have already been sent to the store once for this
-   * entry's sake. That is done before a `forget`, a `retry` or an entry with `isSuspect`, since
-   * those must not share a write with other changes.
+   * True if this entry has already waited once for a separate write of the machine's unstored
+   * changes. A `forget`, a `retry` and an entry with `isSuspect` wait like this, because they must
+   * not share a write with other changes.
    */
   hasWaited = false;
-  /** For a `retry` command: true once the entity has started to carry it out. */
+  /** For a `retry` command: true once the entity has started to execute the command. */
   hasBegun = false;
   /**
    * For a `retry` command: the running machine in which it has reset the retry counts of the steps.
@@ -262,8 +264,9 @@ export class Queue {
 
   /**
    * Called before each read of the store. Returns true if the next entry is the placeholder for the
-   * inbox, which means that the read must include the inbox. The read may miss rows that arrive
-   * after it starts, so this also allows `expectRows` to queue another placeholder.
+   * inbox, which means that the read must include the inbox. In that case it also clears
+   * `#expectsRows`: this read may miss rows that arrive from now on, so the next call of
+   * `expectRows` must queue another read.
    */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
@@ -294,7 +297,8 @@ export class Queue {
    * The wall-clock time up to which due delays may fire now. A message that reached the inbox
    * before a deadline must run before that delay fires, so that a punctual payment beats its
    * timeout. So if an inbox row is next in the queue, the limit is the time at which that row was
-   * stored. With no rows queued, it is the start of the last inbox read.
+   * stored. If rows or an inbox read are queued otherwise, no delay may fire yet. With neither
+   * queued, the limit is the start of the last inbox read.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;
@@ -303,13 +307,14 @@ export class Queue {
   }
 
   /**
-   * Returns the cutoff, as a wall-clock time, for the delays that must fire before `entry` runs:
-   * those whose deadline is not later. For an inbox row, the cutoff is the time when it was stored.
+   * Returns a wall-clock time: all delays that are due by then must fire before `entry` runs. For
+   * an inbox row, it is the time when the row was stored.
    */
   delaysPrecede(entry: Entry | undefined): number {
     if (entry?.request.type === 'row') return entry.request.row.at;
-    // A call that was queued before the last inbox read does not wait for delays that became due
-    // after that read. Otherwise a stream of delays could starve it.
+    // A delay may fire only after an inbox read that began at or after its deadline. If this call
+    // was already queued at the last inbox read, it waits only for the delays that this read allows
+    // to fire. Otherwise a stream of new delays could starve the call.
     const wasQueued = entry !== undefined && entry.order <= this.#inboxRead.order;
     return wasQueued ? this.#inboxRead.at : Number.POSITIVE_INFINITY;
   }
@@ -337,14 +342,16 @@ export class Queue {
   }
 
   /**
-   * Requeues all requests after a read has found a different record in the store. That record may
-   * come with other inbox rows, stored replies and refusals, so everything is decided again.
+   * Requeues all requests after a read has found that the stored record is no longer the one in
+   * memory. The new record may come with other inbox rows, stored replies and refusals, so every
+   * request is decided again.
    */
   outdate(): void {
     for (const entry of this.#entries) {
       entry.refusal = null;
-      // Restart a `retry` that carries a repair, so that it is checked against the new record. A
-      // repair is valid only for the record that it was planned for.
+      // Restart a `retry` that carries a repair (an operator's changes to the state), so that the
+      // repair is checked against the new record. It is valid only for the record that it was
+      // planned for.
       if (repairOf(entry)) entry.hasBegun = false;
     }
     this.#entries = [...this.#takeOpen(), ...this.#entries];
@@ -419,7 +426,10 @@ function isInboxEntry({ request: { type } }: Entry): boolean {
   return type === 'row' || type === 'inbox';
 }
 
-/** Whether the caller has stopped waiting. Running the request now would surprise that caller. */
+/**
+ * Whether the caller has stopped waiting. Such a request should not start, because its caller no
+ * longer expects it to take effect.
+ */
 export function isGivenUp({ caller }: Entry, now: number): boolean {
   return caller !== null && caller.givenUpAt <= now;
 }

@@ -29,17 +29,17 @@ export function settleRow(
   const { row, back } = received;
   if (decision.type === 'refused') {
     if (back) execution?.asks.drop(idOf(back));
-    // Only messages that were created by the release with storage format 1 have an id but no event
-    // hash. Their sender resends them until it has recorded the outcome. Store the refusal as a
-    // receipt, so that each repeat is recognised as a duplicate.
+    // A message with an id but no event hash was created by the release with storage format 1. Its
+    // sender resends it until the sender has recorded the outcome. So store the refusal as a
+    // receipt, which makes each resent copy a duplicate instead of a new event.
     if (id !== null && hash === null) {
       parts.addReceipt(id, null, replyOfRefusal(settlement, decision.refusal));
     }
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
   if (decision.type === 'taken' && id !== null) {
-    // Store a receipt, by which duplicates of the event are recognised. A deferred event gets its
-    // receipt later, when it runs.
+    // Store a receipt, by which duplicates of the event are recognised. If the machine has deferred
+    // the event to a later state, the event gets its receipt only when it runs.
     if (!execution?.deferred.receiptOf(id)) parts.addReceipt(id, hash, host.form.nothing);
     parts.noteRun(id);
   }
@@ -49,8 +49,8 @@ export function settleRow(
   const ask = execution?.asks.get(id);
   if (answer !== null) parts.messages.push(answerTo(back, answer));
   else if (ask) {
-    // This is a duplicate of a request that still waits for its reply. Send that reply to the
-    // sender of the duplicate.
+    // This is a duplicate of a request that the machine has not answered yet. Redirect the future
+    // reply to the sender of the duplicate.
     ask.back = back;
     execution?.markDirty();
   }
@@ -68,9 +68,10 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
-  // The policy `answers_with_output` lets a finished entity answer with its output instead of a
-  // refusal. An `askEntity` invocation always gets the refusal, because it would mistake the output
-  // for a reply to its event, which never ran.
+  // A kind of the deprecated form, without `defineKind`, has the policy `answers_with_output`: a
+  // finished entity answers with its output instead of a refusal. An `askEntity` invocation always
+  // gets the refusal, because it would mistake the output for a reply to its event, which never
+  // ran.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&
@@ -102,7 +103,7 @@ function nestedInvocationsOf(
       host.form.readEvent(message.event, { locate: () => null, replyTo });
     }
   } catch {
-    // The row cannot be decoded, which is why it is being refused. So it has no addresses to find.
+    // A row that cannot be decoded yields no further return addresses.
   }
   return found;
 }

@@ -48,8 +48,9 @@ export class NestedRequests {
   }
 
   /**
-   * Returns the pending nested requests to store in a record. It drops, with a warning, those that
-   * the entity can no longer answer.
+   * Returns the pending nested requests to store in a record. A request is dropped, with a warning,
+   * if the entity can no longer answer it: either the entity no longer holds its `replyTo`, or
+   * holds it only in the state of a finished machine.
    */
   store(held: Held, isFinished: boolean, warn: (error: unknown) => void): EntityRecord['nested'] {
     if (this.#callers === null) return undefined;

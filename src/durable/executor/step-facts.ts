@@ -25,10 +25,11 @@ export interface WrittenFacts extends Pick<Facts, 'omitted'> {
  */
 const NO_DATA = '[no data]';
 /**
- * If events are too large for an entry, only their types are stored. These constants limit the
- * number and length of those types.
+ * If events are too large for an entry, only their types are stored. This is the maximum number of
+ * emitted events whose types are kept.
  */
 const MAX_TYPES = 50;
+/** The maximum length of an event type that is stored in place of its event. */
 const MAX_TYPE_LENGTH = 200;
 
 /** Encodes the events for the history, with secrets redacted. */

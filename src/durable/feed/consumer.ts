@@ -19,8 +19,9 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
 /**
- * The delay between scans while another consumer holds the feed's lock. It is long, because a scan
- * only slows that consumer down. Scans must still continue, in case that consumer stops.
+ * The delay between scans while another consumer holds the feed's lock, which consumers take to run
+ * one at a time after their handlers have conflicted over row locks. The delay is long, because a
+ * scan only slows that consumer down. Scans must still continue, in case that consumer stops.
  */
 const STANDBY_POLL_MS = 2_000;
 /**
@@ -90,7 +91,7 @@ export class Consumer {
     (isParked ? this.#retries : this.#fresh).wake();
   }
 
-  /** Resolves when the running handlers have returned or timed out. */
+  /** Stops both scans, and resolves when the running handlers have returned or timed out. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await Promise.all([this.#fresh.stop(), this.#retries.stop()]);

@@ -7,7 +7,8 @@ import type { WaitingStep } from '../store/feed-session.ts';
 
 /**
  * The retry note for a transition that was rolled back together with others, and may not be at
- * fault. It is retried at once, in a transaction of its own.
+ * fault: 0 failures, and a next attempt at time 0. So the transition is retried at once, in a
+ * transaction of its own.
  */
 export const BLAMELESS = '0 0';
 
@@ -16,8 +17,8 @@ export function failuresOf({ note }: WaitingStep): number {
 }
 
 /**
- * Returns the retry note (failure count and time of the next attempt) after one more failure. The
- * backoff doubles with each failure.
+ * Returns the retry note after one more failure, such as '3 1767225600000': the number of failures,
+ * and the time of the next attempt in ms since 1970. The backoff doubles with each failure.
  */
 export function nextNote(step: WaitingStep, wallNow: number): string {
   const failures = failuresOf(step);

@@ -51,8 +51,9 @@ export interface PosterHost {
 }
 
 /**
- * The store to which posts for a kind go. `isSure` is true if the application has registered the
- * kind on this node, or if other nodes are known to serve the kind from this store.
+ * The store to which posts for a kind go. `isSure` is false if the kind's entities may be in
+ * another store. It is true if the application has registered the kind on this node, or if other
+ * nodes are known to serve the kind from this store.
  */
 export interface Home {
   readonly store: EntityStore;
@@ -91,7 +92,7 @@ export class Poster {
   readonly #found = new Set<string>();
   /**
    * The id of the store to which this node has posted, for each kind whose store it had to guess.
-   * Once a node announces which store the kind really uses, `announced` compares the two.
+   * Once a node announces which store the kind really uses, `announced` reports a wrong guess.
    */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
@@ -156,8 +157,8 @@ export class Poster {
   }
 
   /**
-   * Called when a node has announced its kinds and their stores. This node may have posted to a
-   * kind before it knew the kind's store. If it guessed the wrong store, an error is now reported.
+   * Called when a node has announced its kinds and their stores. Reports an error for each kind to
+   * which this node has already posted, if the store that it guessed turns out to be wrong.
    */
   announced(): void {
     const { routes } = this.#host.mesh;
@@ -349,9 +350,10 @@ export class Poster {
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
-    // A guest learns its store's id only when the session opens, so check again whether the kind is
-    // served from another store. Skip the check if an earlier attempt may have inserted the post
-    // here (`delivered` is not 'no'), because posting to another store could then duplicate it.
+    // `#homeOf` could not compare store ids if the session was not open yet, as on a guest. So
+    // check again whether the kind is served from another store. Skip the check if an earlier
+    // attempt may have inserted the post here (`delivered` is not 'no'), because posting to another
+    // store could then duplicate it.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -377,9 +379,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    // `open` refuses a store that belongs to another environment, such as staging, than the one
-    // given here. Null means that this node has no `environment`, so the store must have none
-    // either. Undefined skips the check, which only a guest without that option may do.
+    // `open` compares `environment`, such as 'staging', with the name in the store, and refuses the
+    // store if they differ. Null means that this node has no `environment`, so the store must have
+    // none either. Undefined skips the check, which only a guest without that option may do.
     const environment = this.#nodeRun.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);
@@ -387,11 +389,12 @@ export class Poster {
     return opened;
   }
 
-  // ---- waiting ----------------------------------------------------------------------------------
+  // ---- queries and timeouts ---------------------------------------------------------------------
 
   /**
    * Runs a query on a node that serves the kind. A failure is rethrown as an error of the post.
-   * That error marks the post as safe to repeat only if it has an idempotency key (`once`).
+   * That error marks the post as safe to repeat only if the post has an idempotency key (`once`),
+   * since a repeat could otherwise deliver the event twice.
    */
   async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);

@@ -78,9 +78,9 @@ export abstract class Permits {
 
   /**
    * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits.
-   * Subclasses must call this whenever the queue has changed. The timer runs only while the queue
-   * is not empty. That is when it matters that an attempt ignores its abort signal and keeps its
-   * permit, because the queued attempts could then wait forever.
+   * Subclasses must call this whenever the queue has changed. The check finds an attempt that
+   * ignores its abort signal and keeps its permit, so that queued attempts could wait forever. With
+   * an empty queue nobody is blocked, so the timer runs only while attempts are queued.
    */
   protected watchHolders(): void {
     const timers = this.#timers;

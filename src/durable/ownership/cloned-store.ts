@@ -9,9 +9,9 @@ import type { Peers } from './peers.ts';
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * Each renewal of this node's lease adds the time since the previous one to the wait for a peer's
- * lease, but at most this much. A longer gap may be an outage of the store, which affects both
- * nodes, and so must not use up `GRACE_PERIOD_MS`.
+ * Each renewal of this node's lease adds the time since the previous renewal to `Claim.waitedMs`,
+ * which is compared with `GRACE_PERIOD_MS`. This is the most that one renewal adds. A longer gap
+ * may be an outage of the store, which affects both nodes, and so must not count against the peer.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids. It is far more than the largest cluster has. */
@@ -29,9 +29,10 @@ interface Claim {
 }
 
 /**
- * Detects connected nodes that use a copy of this store's database, such as a restored backup.
- * Nodes compare an id that is stored in the database, but a copy has the same id as the original.
- * So the only sign of a copy is that those nodes' leases never appear in this store.
+ * Detects connected nodes that use a copy of this store's database, such as a restored backup. To
+ * check that they share a database, nodes compare an id that is stored in it. But a copy has the
+ * same id as the original. So the only sign of a copy is that those nodes' leases never appear in
+ * this store.
  */
 export class ClonedStoreDetector {
   readonly #peers: Pick<Peers, 'has' | 'leaseIdsOf'>;

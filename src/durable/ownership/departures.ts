@@ -11,13 +11,16 @@ import type { Shard, ShardTable } from './shard-table.ts';
  */
 const MIN_BATCH_SIZE = 4;
 
-/** The longest interval between batches. A batch starts sooner if the previous one has finished. */
+/**
+ * The longest interval between the starts of two batches of shards. A batch starts sooner if the
+ * previous one has finished.
+ */
 export const BATCH_INTERVAL_MS = 50;
 
 /**
- * Shards whose promises are still running at the end of the grace period move after it. Their last
- * batch should start within this multiple of the grace period, counted from the period's start. So
- * 1.1 allows them another 10%.
+ * Shards whose promises are still running when the grace period ends are handed over anyway, in
+ * batches. The last batch should start within this multiple of the grace period, counted from the
+ * period's start. So 1.1 allows those batches another 10%.
  */
 const LAST_BATCH_FACTOR = 1.1;
 
@@ -35,14 +38,14 @@ export interface Departure {
    */
   to: LeaseId | null;
   /**
-   * The progress of the hand-over. While `waiting`, the shard still serves requests. It is `moving`
-   * once its batch has started. `released` means that no node receives it, so it becomes free when
-   * this node's lease ends.
+   * The progress of the hand-over. While `waiting`, the shard still serves requests. Shards are
+   * handed over in batches, and a shard is `moving` once its batch has started. `released` means
+   * that no node receives the shard, so it becomes free when this node's lease ends.
    */
   stage: 'waiting' | 'moving' | 'released';
   /**
-   * When the grace period began. From then on, the running promise actors of the shard's entities
-   * get `gracePeriodMs` to finish before the shard moves.
+   * When the grace period began: the time in which the running promise actors of the shard's
+   * entities may finish before the shard moves.
    */
   sinceMs: number;
   gracePeriodMs: number;
@@ -64,8 +67,8 @@ export class Departures {
    */
   readonly #gracePeriodsMs = new Map<string, number>();
   /**
-   * The grace period that applies to all kinds once this node is leaving the cluster; null until
-   * then.
+   * Once this node is leaving the cluster: how long a hand-over waits for running promises. It then
+   * replaces `#gracePeriodsMs` for all kinds. Null until then.
    */
   #leavingGracePeriodMs: number | null = null;
 
@@ -151,8 +154,8 @@ export class Departures {
 
   /**
    * Whether this node may now give up the shards for which there is no receiving node. Nobody
-   * serves those shards afterwards, so they go last: only once no other shard is still moving, and
-   * all of them are ready to move.
+   * serves those shards afterwards, so this node keeps them until no other shard is still moving,
+   * and each of them is ready to be given up (`#isReady`).
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;

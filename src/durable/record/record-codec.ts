@@ -64,8 +64,8 @@ export class RecordCodec {
   }
 
   /**
-   * Writes several values in sequence, each within its own limits. The result shares its buffer,
-   * like that of `writeShared`.
+   * Writes several values in sequence, each within its own limits. As with `writeShared`, the
+   * result is a view of the writer's buffer, not a copy.
    *
    * @throws NotStorableError with a path relative to the value of the failing part
    */

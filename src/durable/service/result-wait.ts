@@ -21,8 +21,8 @@ export interface ResultWait {
   readonly key: string;
   readonly limitMs: number;
   /**
-   * Called if the entity exists and has not ended. The calling node is sent `generation`, the
-   * entity's generation id, so that it can detect if the entity is deleted and created again.
+   * Called if the entity exists and has not ended. It sends the entity's generation id to the
+   * calling node, which can then detect if the entity is deleted and created again.
    */
   found(generation: string | null): void;
 }
@@ -48,15 +48,15 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.generation);
   }
   if (outcome !== null) watch.cancel();
-  // If `watch` has seen the entity end, that result takes precedence over `outcome`. The entity may
-  // have finished and been deleted during the reads above, which then reported it as missing.
+  // The entity may have finished and been deleted during the reads above. `outcome` then says that
+  // it is missing, but `watch` has seen its result. So a result from `watch` takes precedence.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }
 
 /**
  * A quick filter that avoids decoding the record: false if the status column shows that the entity
- * is still active. After true, the caller must decode the record to see whether it has ended.
+ * is still active. True is not conclusive: only the decoded record shows whether it has ended.
  */
 function mayHaveEnded({ row }: StoredEntity): boolean {
   return row?.columns.status !== 'active';

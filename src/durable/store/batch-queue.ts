@@ -19,7 +19,8 @@ export interface BatchQueueOptions<Item, Answer> {
   /**
    * Runs one statement, and resolves to one result per item, in order. If it rejects with anything
    * but a `ClusterError`, the queue assumes that the database refused an item, and sends the items
-   * again in smaller batches. So it may reject in that way only if nothing was changed.
+   * again in smaller batches. So if the statement may have changed anything, `run` must reject with
+   * a `ClusterError`, or items could be applied twice.
    */
   readonly run: (items: readonly Item[]) => Promise<readonly Answer[]>;
   readonly bytesOf: (item: Item) => number;
@@ -46,7 +47,10 @@ export class PendingLimiter {
   #count = 0;
   #bytes = 0;
 
-  /** Returns false if a limit would be exceeded. A single request is admitted whatever its size. */
+  /**
+   * Counts a request as pending, or returns false if that would exceed a limit. If nothing else is
+   * pending, a request of any size is admitted.
+   */
   enter(bytes: number): boolean {
     if (this.#count >= DURABLE.maxWaiting) return false;
     if (this.#bytes > 0 && this.#bytes + bytes > DURABLE.maxWaitingBytes) return false;

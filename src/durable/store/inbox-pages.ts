@@ -1,4 +1,4 @@
-/** Pagination of the inbox, for the stores that walk an index in this process. */
+/** Helpers for reading the inbox one page at a time, which the stores share. */
 import { DURABLE } from '../../limits.ts';
 import type { InboxPosition, WaitingQuery } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
@@ -15,9 +15,11 @@ export function firstMessages<Row extends { readonly bytes: number }>(
 }
 
 /**
- * Builds one page of `StoreSession.waiting`. `seekAfter` returns the first position in the inbox
- * index after the given one. To jump to the start of a shard, the walk seeks after the empty key,
- * which no message has and which sorts before all others.
+ * Builds one page of `StoreSession.waiting`: the keys in the given shards that have inbox rows.
+ * Shard -1, which holds the rows whose writer did not know the shard, is always included.
+ * `seekAfter` returns the first position in the inbox index after the given one. To jump to the
+ * start of a shard, the walk seeks after the empty key, which no message has and which sorts before
+ * all others.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,

@@ -130,7 +130,7 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   shapes: { access: 'read', monitoring: 'metrics', check: kindFirst },
   noteShapes: { access: 'write', monitoring: 'metrics', check: kindFirst },
 
-  // The operations behind `limit()`, which has already checked the limit's name.
+  // The operations behind `limit()`. They need no `check`, because `limit()` validates the name.
   readLimit: { access: 'read', monitoring: 'health' },
   swapLimit: { access: 'write', monitoring: 'health' },
 
@@ -170,7 +170,10 @@ export function methodsFor<Name extends OperationName, This>(
   return methods as Pick<StoreSession, Name>;
 }
 
-/** Calls the method `name` of `target` with `args`. The target is a session or its tables. */
+/**
+ * Calls the method `name` of `target` with `args`. The target is any object that implements store
+ * operations, such as a session.
+ */
 export function invoke<Name extends OperationName, Result>(
   target: Readonly<Record<Name, (...args: never) => Result>>,
   { name, args }: Call<Name>,

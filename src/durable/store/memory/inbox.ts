@@ -37,7 +37,10 @@ export class Inbox {
   readonly #byPosition = new SortedSet<Message>(
     (a, b) => byKind(a, b) || byPosition(a, b) || a.id - b.id,
   );
-  /** The latest outgoing batch for each kind that lives in another store. */
+  /**
+   * For each kind that lives in another store: the latest batch of messages that was taken from
+   * this inbox to be relayed there.
+   */
   readonly #outgoing = new Map<string, RelayBatch>();
   /**
    * The number of the latest batch of messages that another store has relayed to this one, by kind
@@ -79,7 +82,10 @@ export class Inbox {
     );
   }
 
-  /** The first rows of a kind. Parked rows, which the regular poll skips, come last. */
+  /**
+   * The first rows of a kind. Rows that are marked as parked, so that the regular poll skips them,
+   * come last.
+   */
   firstOf(kind: string, limit: number): readonly Message[] {
     return this.#byPosition.range(
       (each) => compareStrings(each.kind, kind) >= 0,

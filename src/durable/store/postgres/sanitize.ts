@@ -1,4 +1,7 @@
-/** Sanitizes strings that PostgreSQL would reject, which would block a write or a relay batch. */
+/**
+ * Sanitizes strings that PostgreSQL would reject. One such string would fail the whole write of an
+ * entity, or a whole batch of messages that is relayed from another store.
+ */
 import type { RelayBatch, WriteRequest } from '../entity-store.ts';
 
 type RelayRow = RelayBatch['rows'][number];

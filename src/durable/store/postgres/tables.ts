@@ -51,7 +51,10 @@ const STORE = `select id, current_setting('server_encoding'), upgraded, (
 ), current_database() from chartmesh_store s`;
 const RESTORE_ID = 'insert into chartmesh_store default values on conflict do nothing';
 
-/** SQLSTATEs for a missing privilege to create or alter, and for no schema to create tables in. */
+/**
+ * The SQLSTATEs for a missing privilege to create or alter tables (42501), and for a missing schema
+ * to create them in (3F000).
+ */
 const NOT_PERMITTED = ['42501', '3F000'];
 const LOCK_TIMEOUT = '55P03';
 
@@ -94,8 +97,8 @@ export async function prepareTables(
 }
 
 /**
- * Returns the schema of the visible tables if a release with storage format 1 created them, and
- * null otherwise.
+ * Returns the schema of the tables on the `search_path` if a release with storage format 1 created
+ * them, and null otherwise.
  *
  * @throws StoreError
  */
@@ -106,7 +109,8 @@ export async function schemaOfFormat1(connections: Connections): Promise<string 
     const [, , isUpgraded] = await storeRow(connections);
     return isUpgraded === 't' ? found.schema : null;
   } catch (error) {
-    // This role may not read the tables, so assume that they belong to another application.
+    // This role lacks the privilege to read the tables, so assume that they belong to another
+    // application.
     if (StoreError.is(error) && error.reason === 'permission') return null;
     throw error;
   }
@@ -125,7 +129,7 @@ export async function find(connections: Connections): Promise<Found | null> {
  */
 export async function checkUsable(connections: Connections): Promise<void> {
   const [[hidden] = []] = await query(connections, HIDDEN);
-  // A table is hidden by row-level security, so make the server raise an error that says so. With
+  // If row-level security hides a table, make the server raise an error that says so. With
   // `row_security` off, it rejects a query on that table instead of returning no rows.
   if (hidden) await connections.script(`set local row_security = off; table ${hidden} limit 0`);
   const [[format] = []] = await query(connections, FORMAT);

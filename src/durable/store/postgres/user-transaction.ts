@@ -13,8 +13,8 @@ const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
  * insert would abort the application's transaction.
  *
  * The query also sets a marker that lasts until the transaction ends, unless `isMarked` says that
- * the marker is already set. If the insert does not find the marker, it is not running in the same
- * transaction as the query that set it, and inserts nothing.
+ * the marker is already set. The insert does nothing without that marker. This detects a `tx` that
+ * is not one open transaction, such as a pool, where the message would commit on its own.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case
@@ -32,10 +32,10 @@ where n.nspname = $2::name and c.relname in ('chartmesh_inbox', 'chartmesh_store
  * Builds the insert. Table names are schema-qualified, because the application's `search_path` may
  * point anywhere. All parameters are strings, which every driver passes on unchanged.
  *
- * Normally a problem is returned in the column `problem`, and nothing is inserted. If the results
- * of `tx` are not in the format of `pg`, the caller cannot read that column, and passes `fail` as
- * `$9`. A problem then raises an error: the statement inserts null into the not-null column
- * `cluster`.
+ * If a check fails, the statement normally inserts nothing, and returns the reason in the column
+ * `problem`. But `insertWithPostgres` can read that column only if `tx` returns results in the
+ * format of `pg`. For other drivers it passes 'fail' as `$9`. A failed check then raises an SQL
+ * error on purpose, by inserting null into the not-null column `cluster`.
  */
 const insert = (schema: string, isSure: boolean) => `
 with checked as (
@@ -57,7 +57,10 @@ select problem from checked`;
 const shardOfKind = (schema: string) =>
   `select from ${schema}.chartmesh_shard where cluster = $1::text and kind = $2::text`;
 
-/** SQLSTATEs for a not-null violation, a missing table and a missing schema. */
+/**
+ * The SQLSTATEs with which the insert fails if one of its checks fails, or if the database has no
+ * store: not-null violation (23502), missing table (42P01) and missing schema (3F000).
+ */
 const REFUSED = ['23502', '42P01', '3F000'];
 
 /**

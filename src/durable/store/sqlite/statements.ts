@@ -11,7 +11,7 @@ export class Statements {
     this.#cluster = cluster;
   }
 
-  /** Returns the number of changed rows. */
+  /** Runs a statement, and returns the number of rows that it changed. */
   run(text: string, values: SqliteValues): number {
     return this.#connection.run(text, { cluster: this.#cluster, ...values });
   }

@@ -36,7 +36,7 @@ export function insertWithDatabase(
   const connection = connections.get(database) ?? Connection.share(database);
   connections.set(database, connection);
   if (!isInTransaction(connection)) throw new TransactionError('not_open');
-  // Compare the file identity, because a copy of the file has the same store id.
+  // Compare the file's device and inode, because a copy of the file has the same store id.
   if (identityOfFile(connection) !== address.database) throw new TransactionError('other_database');
   try {
     connection.run(INSERT, valuesOf(address, row));

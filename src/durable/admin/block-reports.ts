@@ -9,7 +9,8 @@ import type { Stall } from '../ownership/stall-watch.ts';
 
 /**
  * A blocked event loop is reported once the block lasts this fraction of the lease duration. That
- * warns early: at three quarters of the duration, the node can already lose its lease.
+ * warns before the lease is lost, which can happen after a block of three quarters of the duration:
+ * the last renewal may be a quarter of it old when the block begins.
  */
 const REPORTED_SHARE = 0.5;
 /**
@@ -31,8 +32,8 @@ export class BlockReports {
   readonly #attempts: RunningAttempts;
   readonly #reporter: BlockReporter;
   /**
-   * The `step()` attempt that has blocked the event loop longest since `stalled` last handled a
-   * block.
+   * The `step()` attempt that has blocked the event loop longest. The method `stalled` names it as
+   * the likely cause of a block, and then resets this field.
    */
   #longest: { readonly attempt: AttemptName; readonly blockedMs: number } | null = null;
   #handledUntilMs = Number.NEGATIVE_INFINITY;

@@ -64,15 +64,18 @@ export interface StoredKindHost extends Omit<ListHost, 'kind'> {
 }
 
 /**
- * Minimum time for which a count of stuck entities is cached. The inspection page polls every
- * second, but this count changes slowly.
+ * Minimum time for which a count of stuck entities (those that have been in one state for too long)
+ * is cached. The inspection page polls every second, but this count changes slowly.
  */
 const STUCK_CACHE_MS = 5_000;
 
-/** Maximum number of history entries, or of entities matching a field value, to show at once. */
+/**
+ * Maximum number of rows that an operator gets at once, both from an entity's history and from a
+ * search by field value.
+ */
 const MAX_SHOWN = 50;
 
-/** An empty root actor, which is shown in place of the real one if the record cannot be read. */
+/** A placeholder for the state of an entity's machine, shown if its record cannot be read. */
 const NO_ROOT: StoredActor = { status: 'error' };
 
 export class StoredKind implements StoredInstances {
@@ -340,8 +343,8 @@ function instanceOf(actor: AnyActorRef): Instance | null {
 }
 
 /**
- * Converts a stored due time for display. Returns null for the special values that mark running or
- * queued work, since they are not the time of a timer.
+ * Converts the column `due` to the time of the entity's next timer, for display. Returns null for
+ * values up to `AT_ONCE`, which are not times but mark unfinished work (see `due-times.ts`).
  */
 export function delayIn(due: number | null): number | null {
   return due !== null && due > AT_ONCE ? due : null;

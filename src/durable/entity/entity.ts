@@ -47,9 +47,12 @@ const RECORD_EFFECTS_MS = 50;
  * whether it still owns the entity before it runs those effects.
  */
 const CONFIRM_AFTER_MS = 1_500;
-/** How long after an entity's removal duplicates of its last requests may still arrive. */
+/** After an entity is deleted, duplicates of its last requests may still arrive for this long. */
 const DUPLICATE_WINDOW_MS = 60_000;
-/** How often an entity with pending requests checks whether it may sleep. */
+/**
+ * How often an idle entity checks whether it can be unloaded, while unanswered requests keep it in
+ * memory.
+ */
 const PENDING_POLL_MS = 1_000;
 
 /**
@@ -66,8 +69,8 @@ export interface EntityOwner {
   /** Resolves when `maxAwake` has a slot for the entity. Null if it need not wait. */
   admit(entity: Entity): Promise<void> | null;
   /**
-   * Called when the entity becomes idle. Returns true if other entities are waiting, so that this
-   * one should be unloaded as soon as possible.
+   * Called when the entity becomes idle. Returns true if other entities are waiting to be loaded,
+   * so that this one should be unloaded as soon as possible.
    */
   rested(entity: Entity): boolean;
   /**
@@ -105,8 +108,8 @@ export class Entity {
   readonly #failedReleases = new Map<string, Refusal>();
   readonly #crashes: Suspect;
   /**
-   * This timer has two jobs. It triggers the write which records that effects have run, and it
-   * checks whether the idle entity can be unloaded.
+   * This timer has two jobs. After effects have run, it triggers the extra write that marks them as
+   * done (see `RECORD_EFFECTS_MS`). It also checks whether the idle entity can be unloaded.
    */
   readonly #alarm: Alarm;
   #state: State = 'asleep';
@@ -125,8 +128,9 @@ export class Entity {
    */
   #haltCause: HaltCause | null = null;
   /**
-   * The sequence number (`order`) of the newest entry that was in the queue when the last read of
-   * the store started. It is -1 before the first read.
+   * The sequence number (`order`) of the newest entry that was in the queue when the last
+   * successful read of the store started; -1 before the first read. Requests up to this number can
+   * be answered from the state in memory, without asking the store whether it is still current.
    */
   #readUpTo = -1;
   /**
@@ -139,8 +143,9 @@ export class Entity {
   /** True if the store may have work for the entity, such as inbox rows, that it has to read. */
   #mustRead = false;
   /**
-   * Set if the key is in `keepAwake` and the machine threw when it started. The entity then does
-   * not start by itself again, but waits for an event or a `retry`.
+   * The error that the machine threw when it started by itself, as it does for a key in the kind's
+   * option `keepAwake`. While this is set, the entity does not start by itself again, but waits for
+   * an event or a `retry` command.
    */
   #startFailure: { readonly cause: unknown } | null = null;
   #usedAt: number;
@@ -176,7 +181,10 @@ export class Entity {
     return this.#execution?.root ?? null;
   }
 
-  /** True if no promise is running, and none is about to start. */
+  /**
+   * True if none of the entity's promise actors, such as steps, is running or about to start. The
+   * hand-over of a shard waits a while for this, so that it need not abort them.
+   */
   get isQuiet(): boolean {
     const isLoading = this.#state === 'reading' && this.#execution === null;
     return !isLoading && !this.#execution?.hasRunningPromise;
@@ -203,7 +211,7 @@ export class Entity {
     return this.#state === 'idle' || this.#state === 'haltedIdle';
   }
 
-  // ---- called by the table ----------------------------------------------------------------------
+  // ---- called by `EntityTable` ------------------------------------------------------------------
 
   /**
    * Queues a request. The caller gets its outcome once the new state is stored, or once it is
@@ -216,7 +224,7 @@ export class Entity {
     this.#wake();
   }
 
-  /** The last state that this node has stored or read. */
+  /** The last state that this node has stored or read, or a failure if it cannot be decoded. */
   shown(): ShownState | Outcome {
     return shownState(this.#record, this.assignment.kind, this.#host);
   }
@@ -354,8 +362,9 @@ export class Entity {
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // Give up and unload the entity if no read has succeeded yet, no caller waits and no stored
-    // work is known. If the store does have work for it, `Alarms` wakes it again.
+    // Stop retrying and unload the entity if nothing needs it: no read has succeeded yet, no caller
+    // waits, and no stored work is known. If the store does have work for it, the node wakes it
+    // again for that work.
     const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
     return 'elapsed';
@@ -368,9 +377,11 @@ export class Entity {
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
     // A delay may fire only after an inbox read that began at or after its deadline, so that
-    // messages which arrived in time run first. `at` is when this read begins. Timers follow the
-    // monotonic clock, so one may have fired before the wall clock reached its deadline. Use that
-    // deadline as `at` then, or the delay would need yet another read.
+    // messages which arrived in time run first. `at` is the wall-clock time at which this read
+    // begins.
+    // Timers follow the monotonic clock, so a delay may be due already while the wall clock is
+    // still before its deadline. Use that deadline as `at` then. Otherwise this read would seem too
+    // early for the delay, which would need yet another read.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -420,8 +431,9 @@ export class Entity {
   }
 
   /**
-   * Remembers that these calls were refused, so that their retries are refused too. It is used when
-   * the machine never saw the calls, because the store failed or the entity is halted.
+   * Remembers that these calls were refused, because the store failed or the entity is halted. If
+   * the reply gets lost, the caller repeats the call. The repeated call must be refused too, or it
+   * could run after later calls have changed the state.
    */
   #rememberRefusals(entries: readonly Entry[], refusal: Refusal): void {
     for (const call of refusedCalls(entries, refusal, false))
@@ -511,9 +523,9 @@ export class Entity {
   #run(): Result<'running'> {
     if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
     const first = this.#queue.at(0);
-    // Some actions only prepare the machine. `#perform` returns null for them, and the loop picks
-    // another action. There are at most three rounds: `restore` or `start`, then `runDelays`, then
-    // an action that has a result.
+    // `nextAction` decides what the entity does next, and `#perform` does it. The loop continues
+    // while that only prepares the machine. There are at most three rounds: `restore` or `start`,
+    // then `runDelays`, then one that has a result.
     for (let hasRunDelays = false; ; ) {
       const action = nextAction(this.#factsOf(first, hasRunDelays));
       const result = this.#perform(action, first);
@@ -552,9 +564,9 @@ export class Entity {
   }
 
   /**
-   * Carries out the action. Returns the result, such as `computed`, that selects the transition out
-   * of the state `running` in `lifecycle.ts`. Returns null if the action has only prepared the
-   * machine, so that another action must be chosen.
+   * Does what `nextAction` has chosen; `action` is not an XState action. Returns the event, such as
+   * `computed`, on which the entity leaves its lifecycle state `running` (see `lifecycle.ts`).
+   * Returns null if it has only prepared the machine, so that `nextAction` must choose again.
    */
   #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
     const execution = this.#execution;
@@ -604,8 +616,9 @@ export class Entity {
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
     // If the row is due, or is marked as halted or unreadable, force a write even if the machine
-    // has nothing to do. Only writing a new record clears the due time or the mark. The exception
-    // is a `due` value that says that steps wait for permits: it stays valid while they still do.
+    // has nothing to do. Only writing a new record clears the due time or the mark.
+    // A row whose steps wait for permits also looks due, because its `due` column holds a special
+    // negative value (see `due-times.ts`). That value needs no write while the steps still wait.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
     return null;
@@ -648,9 +661,10 @@ export class Entity {
   }
 
   /**
-   * Handles a `retry` with `restarts`. The running invocations are restarted by discarding the
-   * machine and restoring it from its record. Before that, a write must record which actions have
-   * run, or the restored machine would repeat them.
+   * Handles a `retry` command with the option `restarts`, which aborts the running invocations and
+   * starts them again. This is done by discarding the machine and restoring it from its record.
+   * Before that, a write must record which actions have run, or the restored machine would repeat
+   * them.
    *
    * Each write can run further actions that change the machine again, possibly without end. So such
    * changes are stored only while the caller of `retry` is still waiting.
@@ -755,8 +769,10 @@ export class Entity {
 
   /**
    * Handles a failure of work that no queued event caused, such as a fired delay. That work would
-   * fail again, so the entity halts. A `keepAwake` entity may fail before it has a stored row that
-   * could be marked as halted. Its failure is then only kept in memory.
+   * fail again, so the entity halts.
+   *
+   * An entity in `keepAwake` starts by itself, and so may fail before its first write. It then has
+   * no row to mark as halted, and its failure is only kept in memory.
    */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
     if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
@@ -773,8 +789,9 @@ export class Entity {
   }
 
   /**
-   * Completes a `retry`. At this point the entity either was not halted, or has run its work again
-   * without throwing.
+   * Handles a `retry` command once the entity is not halted, or no longer is. If the command must
+   * still repeat a failed start or restart the running invocations, this begins that work and
+   * leaves the command queued. Otherwise it replies whether the command had an effect.
    */
   #endRetry(entry: Entry): 'again' {
     const failure = this.#startFailure;
@@ -844,9 +861,9 @@ export class Entity {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // A changed tag means that the write was stored, and that the entity moved to another node
-      // before it could finish. That node never sees the refused messages, so report their dead
-      // letters here.
+      // If `record.tag` has changed, the write was stored before this node learned that the entity
+      // has a new owner. The write has moved the refused messages out of the inbox, so the new
+      // owner never sees them. Report their dead letters here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
       // and no node would ever report them, so report them now.
@@ -888,7 +905,7 @@ export class Entity {
     return newest > this.#readUpTo ? record.confirm() : null;
   }
 
-  // ---- forgetting -------------------------------------------------------------------------------
+  // ---- deleting (`forget`) ----------------------------------------------------------------------
 
   async #forget(): Promise<Result<'forgetting'>> {
     const [queue, record] = [this.#queue, this.#record];
@@ -896,9 +913,9 @@ export class Entity {
     const isRequested = first?.request.type === 'forget' && !this.#needsRead(first);
     const id = isRequested ? requestIdOf(first.request) : null;
     if (id === null || !record.answerTo(id)) {
-      // Stop feeding the machine, but discard it only after the removal is stored. That discard
-      // aborts the machine's steps with the reason `cancelled`, which tells them that they will
-      // never run again. If the removal fails, they do run again.
+      // Give the machine no more input, but discard it only after the deletion is stored.
+      // Discarding aborts its steps with the reason `cancelled`, which tells them that they will
+      // never run again. That would be untrue if the deletion then failed.
       this.#execution?.stopInput();
       const { form, clock } = this.#host;
       const parts = removalOf(this.assignment, record, this.#host, isRequested);
@@ -921,7 +938,8 @@ export class Entity {
       queue.settleOpen(failed('forgotten', 'yes', undefined));
     }
     if (isRequested) queue.take(1)[0]?.settle(DONE);
-    // Read the inbox again. Messages that are still in it go to a new entity with this key.
+    // Drop the inbox rows that are queued in memory, and schedule a new read of the inbox. Messages
+    // that are still in the inbox go to a new entity with this key.
     queue.dropRows(true);
     return 'forgotten';
   }
@@ -1045,9 +1063,9 @@ export class Entity {
 
 /**
  * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
- * `resetsAttempts`. The reset must precede the command's first write, because a step's next attempt
- * may start right after that write. If that attempt failed under the old count, the step might have
- * no retries left.
+ * `resetsAttempts`. This must happen before the entity next writes its record, because a step's
+ * next attempt may start right after that write. If that attempt failed under the old count, the
+ * step might have no retries left.
  */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;

@@ -16,7 +16,7 @@ export interface Expected {
    * means that the entity is expected not to exist.
    */
   readonly life?: string | null;
-  /** The version that the kind must have on the node that runs the event. */
+  /** The expected version of the kind's machine, on the node that runs the event. */
   readonly version?: number;
   readonly status?: string;
   readonly value?: StateValue;
@@ -26,9 +26,11 @@ export interface Expected {
 }
 
 /**
- * A precondition for an event. The value `false` never matches, so the event cannot run. The web
- * handler sends `false` when its access rules refuse a request. That request may be the retry of
- * one that has already run, and then still gets the reply stored under its idempotency key.
+ * A precondition for an event. The value `false` never matches, so the event cannot run.
+ *
+ * When its access rules refuse a request, the web handler still sends it, with `false`. The request
+ * may be the retry of one that has already run, and must then get the reply that is stored under
+ * its idempotency key.
  */
 export type Expectation = Expected | false;
 
@@ -43,9 +45,10 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.generation ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // The caller saw the state encoded as a message, so encode both values that way and compare the
-  // bytes. This makes key order significant. That is intended, because in a context the order may
-  // carry meaning, such as the order of players.
+  // The expected values come from a snapshot that was encoded as a message for the caller. So
+  // encode both the expected and the current value that way, and compare the bytes. This makes key
+  // order significant. That is intended, because in a context the order may carry meaning, such as
+  // the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;

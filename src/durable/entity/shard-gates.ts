@@ -7,7 +7,6 @@ import { AttemptGate } from '../machine/attempt-gate.ts';
 
 export class ShardGates {
   readonly #clock: Clock;
-  /** The gates, by kind and shard. */
   readonly #gates = new Map<string, Map<number, AttemptGate>>();
   readonly #stopping = new Set<string>();
 
@@ -30,14 +29,15 @@ export class ShardGates {
     this.#gates.get(kind)?.delete(shard);
   }
 
-  /** Opens the gate of a shard whose hand-over was cancelled, unless its kind is stopping. */
+  /**
+   * Lets the steps of a shard start attempts again, after its hand-over was cancelled. Does nothing
+   * while the kind is stopping.
+   */
   reopen(kind: string, shard: number): void {
     if (!this.#stopping.has(kind)) this.#gates.get(kind)?.get(shard)?.open();
   }
 
-  /**
-   * Closes all gates of the kind, so that no attempt starts on this node until `start` is called.
-   */
+  /** Keeps the kind's steps from starting new attempts on this node, until `start` is called. */
   stop(kind: string): void {
     this.#stopping.add(kind);
     for (const gate of this.#gates.get(kind)?.values() ?? []) gate.close();

@@ -20,8 +20,8 @@ interface Waiting extends Delay {
    */
   readonly at: number;
   /**
-   * True once the delay is due. `add` leaves it false even for a delay of 0 ms, and a timer sets it
-   * later. So a loop of 0 ms delays yields to the event loop, and lets other work run.
+   * True once the event may be delivered. Even for a delay of 0 ms, `add` leaves it false until a
+   * timer has fired. So a loop of 0 ms delays yields to the event loop, and lets other work run.
    */
   hasRung: boolean;
 }
@@ -38,8 +38,8 @@ export interface Spent {
 /** The delayed events of all actors of an entity, ordered by deadline. */
 export class Delays {
   /**
-   * The `after` delays that have fired and whose states are still active. Leaving a state removes
-   * its entries.
+   * The `after` delays that have fired and whose states are still active. They are kept so that a
+   * restored machine does not start them again. Leaving a state removes its entries.
    */
   spent: readonly Spent[] = [];
   readonly #clock: Clock;
@@ -82,8 +82,9 @@ export class Delays {
   }
 
   /**
-   * Schedules the delays of a record. A record of storage format 1 may contain deadlines that are
-   * NaN or infinite.
+   * Schedules the delays of a stored record. A record in the old storage format 1 may contain
+   * deadlines that are NaN or infinite. NaN is due at once, and infinity is capped at `maxKeptMs`
+   * from now.
    */
   restore(delays: readonly Delay[]): void {
     const [now, date] = [this.#clock.now(), this.#clock.wallNow()];

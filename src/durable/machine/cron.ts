@@ -45,9 +45,9 @@ export function cron(
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
-    // An entity computes the deadline as its wall clock plus the returned delay. So subtract the
-    // wall clock here, and not `date`. The two differ if the clock is behind the deadline of a
-    // delay that has already fired, because `now` does not go back before that deadline.
+    // The deadline must be exactly the next match. An entity adds the returned delay to its wall
+    // clock, so subtract that clock here, and not `date`. `date` can be later than the wall clock,
+    // because `now` never returns a time before the deadline of a delay that has already fired.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
   const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };

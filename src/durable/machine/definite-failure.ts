@@ -1,19 +1,25 @@
 import { ClusterError } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 
-/** The receiver's own refusals that are `retryable`, because its state may change. */
+/**
+ * The reasons with which the receiver of an `askEntity` refuses an event in its current state.
+ * These are definite failures, although the error is `retryable`: a later state may accept the
+ * event.
+ */
 const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
 
 /**
  * A guard for `onError` that passes only for a refusal: a step has thrown an error of your own with
- * `retryable: false`, or the receiver of an `askEntity` has refused the event. After any other
- * error, such as a timeout, a crash or the last retry, the outcome is unknown.
+ * `retryable: false`, or the receiver of an `askEntity` has refused the event. It does not pass
+ * after a timeout, a crash, or a step that has run out of retries, because the call may then have
+ * had its effect.
  */
 export function isDefiniteFailure({ event }: { readonly event: object }): boolean {
   const { error } = fieldsOf(event);
   const { retryable, delivered, reason } = fieldsOf(error);
   if (!ClusterError.is(error)) return retryable === false;
-  // Most errors of this package are not retryable, though the call may have had its effect. And an
-  // unreachable receiver proves nothing about the earlier attempts of a step.
+  // For an error of chartmesh, neither field is enough alone. An error may have `retryable: false`
+  // although the call has had its effect. And an unreachable receiver gives `delivered: 'no'`
+  // although an earlier attempt of the step may have reached it.
   return delivered === 'no' && (retryable === false || REFUSALS.includes(reason));
 }

@@ -24,7 +24,7 @@ export type LeaseEvent =
 
 export interface LeaseContext {
   readonly life: LeaseId | null;
-  /** The timeout for leaving, which covers the hand-overs and ending the lease. */
+  /** The total time that a leaving node has to hand its shards over and end its lease. */
   readonly limitMs: number;
 }
 

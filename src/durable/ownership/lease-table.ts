@@ -76,8 +76,9 @@ export class LeaseTable {
   }
 
   /**
-   * Whether the lease appeared less than `warmMs` ago. The leases that already existed when this
-   * node joined are never new.
+   * Whether the lease appeared less than `warmMs` ago. Its holder has then just joined and is still
+   * slow, so it is handed only one shard. The leases that already existed when this node joined are
+   * never new.
    */
   isNew(leaseId: LeaseId, nowMs: number): boolean {
     const { newAtMs = nowMs } = this.#leases.get(leaseId) ?? {};
@@ -127,10 +128,12 @@ export class LeaseTable {
   }
 
   /**
-   * The longest gap between two of this node's own renewals after which it still trusts its expiry
-   * timer for the lease `row`. After a longer gap it restarts that timer, because it could not
-   * observe the lease meanwhile. The tolerated gap grows with the duration of that lease. Otherwise
-   * a node that is often slow would keep restarting the timer, and never see a long lease expire.
+   * This node sees another node's lease `row` only through its own renewals. Returns the longest
+   * gap between two of those renewals that it tolerates. After a longer gap, it starts counting the
+   * time until `row` expires from zero again.
+   *
+   * The tolerated gap grows with the duration of that lease. Otherwise a node that is often slow
+   * would keep starting from zero, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

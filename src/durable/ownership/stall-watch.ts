@@ -41,8 +41,9 @@ export class StallWatch {
   }
 
   /**
-   * Reports a stall that has just ended, without waiting for the overdue timer. A callback that may
-   * run before that timer calls this method, so that it learns of the stall in time.
+   * Reports a stall that has just ended, without waiting for the overdue timer. After a stall,
+   * other callbacks may run before that timer. Those that need to know of the stall call this
+   * method first.
    */
   check(): void {
     if (this.#clock.now() - this.#dueAtMs >= TICK_MS) this.#tick();

@@ -16,14 +16,14 @@ import type { DeadLetterPosition } from '../store/letters.ts';
  */
 export interface EntityDeadLetter {
   /**
-   * Identifies the dead letter in `after`, `resend` and `discard`. If it is resent and refused
-   * again, it gets a new id.
+   * The id to pass to `resend` and `discard`, or as the option `after` to list the next page. If
+   * the message is resent and refused again, it gets a new id.
    */
   readonly id: string;
   readonly key: string;
-  /** Why the message was refused. It is one of the codes that `EntityError.reason` uses. */
+  /** When the message was refused. */
   readonly at: Date;
-  /** Why the message was refused, with the values of `EntityError.reason`. */
+  /** Why the message was refused. It is one of the codes that `EntityError.reason` uses. */
   readonly reason: string;
   readonly error: string;
   /**
@@ -32,8 +32,8 @@ export interface EntityDeadLetter {
    */
   readonly by: string | null;
   /**
-   * The event, truncated and with secrets redacted. A creation is `{ type: 'xstate.init', input }`.
-   * Null if the stored bytes are not an event.
+   * The event, truncated and with secrets redacted. A message that was to create the entity is
+   * shown as `{ type: 'xstate.init', input }`. Null if the stored bytes are not an event.
    */
   readonly event: unknown;
 }

@@ -32,7 +32,10 @@ export interface ListedItem {
   readonly cursor?: string;
 }
 
-/** The part of a page of `list` that fits into one message between nodes. */
+/**
+ * A page of `list` may be too large for one message between nodes, so it is fetched in parts. This
+ * is one such part.
+ */
 export interface PagePart {
   readonly items: readonly ListedItem[];
   /** The key or cursor after which to continue; null at the end of the list. */

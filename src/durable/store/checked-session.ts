@@ -30,7 +30,8 @@ const isGenerated = (name: OperationName): name is Generated =>
 export interface CheckedSession extends Pick<StoreSession, Generated> {}
 
 /**
- * The base class of all built-in sessions. It validates each call, and the subclass executes it.
+ * The base class for a node's open connection to a built-in store. It validates each call, and the
+ * subclass executes it.
  */
 // biome-ignore lint/suspicious/noUnsafeDeclarationMerging: the static block adds these methods
 export abstract class CheckedSession implements StoreSession {

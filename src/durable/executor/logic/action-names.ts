@@ -47,8 +47,9 @@ interface Call {
 }
 
 /**
- * The action of the current machine that corresponds to a stored action. It has the name and the
- * signature (see `ActionSignature`) that this build gives the action.
+ * The action of the current machine that corresponds to a stored action. Its name and its signature
+ * (a fingerprint of an inline action's code) are those of the current build, and may differ from
+ * the stored ones.
  */
 export interface ActionMatch {
   readonly name: string;
@@ -65,7 +66,7 @@ export interface ActionMatch {
  * enough to search for the function.
  */
 const SHOWN_CHARS = 80;
-/** Maximum number of distinct warnings per kind. More would only repeat the advice. */
+/** Maximum number of distinct warnings about the actions of one kind. Later ones are dropped. */
 const MAX_WARNINGS = 100;
 
 /** Maps between the action functions of one kind and their stored names. */
@@ -88,7 +89,8 @@ export class ActionNames {
   }
 
   /**
-   * Rebuilds the effect of a stored action, so that it can run again.
+   * Rebuilds the effect of an action that a record lists as not yet done, so that the restored
+   * entity can run it.
    *
    * @throws UnreadableRecordError when the machine has no action with that name
    */
@@ -160,7 +162,8 @@ export class ActionNames {
       const check = () => {
         if (hasChanged?.()) this.warnOfChange(host, `The action ${labelOf(exec, name)}`);
       };
-      // `key` is a documented argument of entity actions, but XState's types do not declare it.
+      // An entity's actions also get their idempotency key, `key`, which XState's types do not
+      // declare.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
       check();
       // Check only for native promises. Calling `then` on another thenable, such as a query
@@ -225,7 +228,10 @@ function labelOf(exec: Exec, name: string | undefined): string {
 }
 
 interface Child {
-  /** The segment that this child adds to the machine path in action names, such as `/worker`. */
+  /**
+   * The segment that this child adds to the names of its actions, such as `/worker` in
+   * `orders/worker:notify`.
+   */
   readonly step: string;
   readonly isGetter: boolean;
   read(): AnyActorLogic;
@@ -257,8 +263,8 @@ type Action = { readonly exec: Exec; readonly signature?: undefined } | InlineAc
 const actions = new WeakMap<AnyStateMachine, ReadonlyMap<string, Action>>();
 
 /**
- * The actions of a machine, keyed by their names without the machine path. For example, the key of
- * `orders/worker:notify` is `:notify`.
+ * The actions of a machine, keyed by the part of their stored names that follows the path of that
+ * machine. For example, the key of `orders/worker:notify` is `:notify`.
  */
 function actionsIn(machine: AnyStateMachine): ReadonlyMap<string, Action> {
   const known = actions.get(machine);

@@ -29,8 +29,11 @@ export async function post(run: Run, row: PostedRow): Promise<void> {
 
 /**
  * SQL for the `event` column of the dead letter made from inbox row `i`. The dead letter table has
- * no column for the application's idempotency key (`once`), so the key is added to this JSON. In a
- * row with a `body`, `once` is such a key only if it has the prefix `=`.
+ * no column for the application's idempotency key (`once`), so the key is added to this JSON.
+ *
+ * A row that was inserted with plain SQL has its event as JSON, and the bare key in `once`. A row
+ * that chartmesh wrote has an encoded `body`, and its `once` is an application's key only if it has
+ * the prefix `=`.
  */
 export const DEAD_LETTER_EVENT = `case
   when i.body is not null and starts_with(i.once, '=') then jsonb_build_object('${ONCE_FIELD}', i.once)
@@ -52,8 +55,9 @@ select ctid place, at, id, coalesce(octet_length(body), pg_column_size(event)) b
 from chartmesh_dead where cluster = $1 and kind = $2`;
 
 /**
- * Builds the query for a kind's dead letters: those at the positions `places`, or else those of
- * `key`, or else all. `values` are its parameters from `$3` on.
+ * Builds the query for a kind's dead letters. If `places` is given, it selects those that it
+ * identifies by time and id. Otherwise it selects those of the entity `key`, or all if there is no
+ * key. `values` are the query's parameters from `$3` on.
  */
 function deadLetterQuery({ key, places }: Pick<TakeDeadRequest, 'key' | 'places'>) {
   if (places !== undefined) {

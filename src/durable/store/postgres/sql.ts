@@ -142,10 +142,9 @@ select kind, parked, bool_or(packed) from (
 ) k group by kind, parked`;
 
 /**
- * Finds the keys that have waiting messages, with a skip scan of the inbox index. From a row in one
- * of this node's shards ($4), the scan jumps to the next key. From a row in any other shard, it
- * jumps to the next shard. Each jump gives one result row. The scan starts after shard $5 and key
- * $6.
+ * Finds the keys that have waiting messages, with a skip scan of the inbox index. For this node's
+ * shards ($4), it returns one row per key. For any other shard, it returns only the first key and
+ * then skips to the next shard. The scan starts after shard $5 and key $6.
  */
 export const WAITING = `
 with recursive walk (shard, key, step) as (
@@ -186,17 +185,19 @@ with parked as (
 select count(*) from parked`;
 
 /**
- * Creates the kind's row in `chartmesh_relay` if it is missing. `CREATE_BATCH` locks that row, so
- * that concurrent calls run one after the other.
+ * Creates the kind's row in `chartmesh_relay` if it is missing. If a kind lives in another store,
+ * the messages to it are forwarded there in numbered batches, and this row holds the current batch.
+ * `CREATE_BATCH` locks the row, so that concurrent calls run one after the other.
  */
 export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a batch that is relayed to another store: a string that identifies the
- * sender. It distinguishes these tables from any copy of them, even a copy of the whole server, by
- * including the server's start time. A restart therefore changes the origin. That is harmless: the
- * receiving store just gets one more row in `chartmesh_relay` for the kind.
+ * SQL for the origin of a relayed batch: a string that identifies the sending store. The receiving
+ * store keeps the last batch number of each origin, and ignores batches that are not newer. So a
+ * copy of these tables, even of the whole server, must have a different origin, which is why it
+ * includes the server's start time. A restart therefore changes the origin too. That is harmless:
+ * the receiving store just gets one more row in `chartmesh_relay` for the kind.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
@@ -323,8 +324,8 @@ select (select count(*) from forgotten) + (select count(*) from answers)
   + (select count(*) from dead)`;
 
 /**
- * SQL condition: the history row belongs to an earlier, deleted entity with this key. A
- * deletion leaves such rows behind if the history is long.
+ * SQL condition: the history row belongs to an earlier, deleted entity with this key. Such rows can
+ * exist because a deletion erases only a limited number of history rows at once.
  */
 const IS_PAST = `born is distinct from (${entityOf('case when body is not null then born end', 'j.kind', 'j.key')})`;
 

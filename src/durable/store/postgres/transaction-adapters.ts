@@ -83,8 +83,9 @@ export function fromPostgresJs(tx: {
 }
 
 /**
- * Wraps a library's transaction as a `tx`, after checking that it has `method`. `run` resolves to
- * the rows, or to an object with `rows`, depending on the driver.
+ * Wraps a library's transaction as a `Transaction`, after checking that it has `method`. `run`
+ * executes a statement, and resolves to the rows or to an object with `rows`, depending on the
+ * driver.
  */
 function adapt(
   tx: object,

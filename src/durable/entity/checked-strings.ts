@@ -1,6 +1,7 @@
 /**
  * Validates the strings that callers pass with an event: the entity's key, the idempotency key and
- * the option `by`. The rules for entity keys apply to all three.
+ * the option `by`, which tells the history who caused the event. The rules for entity keys apply to
+ * all three.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { onceId } from '../record/request-id.ts';

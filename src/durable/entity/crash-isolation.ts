@@ -15,8 +15,9 @@ import { Deferred } from '../support/deferred.ts';
 const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
 /**
- * An entity is halted after this many attempts at its unfinished work. By then that work has killed
- * a process twice while no other suspect was running.
+ * An entity is halted after this many attempts at its unfinished work. The last two attempts run
+ * alone (see `GROUP_SIZES`), so by then a process has died twice while no other suspect was
+ * running.
  */
 export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
@@ -46,8 +47,8 @@ export class CrashIsolation {
   #taken = 0;
 
   /**
-   * Requests a slot for a suspect. `onFirstWaiter` is called if that suspect has to wait and is the
-   * only one in the queue.
+   * Requests a slot for a suspect. `onFirstWaiter` is called if that suspect has to wait and the
+   * queue was empty, so that a backlog causes one warning, and not one for each entity.
    */
   enter(slot: Slot, onFirstWaiter: () => void): void {
     if (slot.share === 0) return slot.admitted.resolve();
@@ -74,7 +75,12 @@ export class CrashIsolation {
 
 /** The facts about an entity's running machine (`Execution`) that `Suspect` needs. */
 interface Activity {
+  /** True while work that a dead process left unfinished is still in progress. */
   readonly hasRecoveredWork: boolean;
+  /**
+   * The names of those unfinished invocations that a timeout has stopped, or that wait for a
+   * permit.
+   */
   readonly postponedCode: readonly string[];
   readonly isFinished: boolean;
 }
@@ -87,20 +93,17 @@ const ANY_CODE = '';
 
 /**
  * The state of crash-loop isolation for one entity. An attempt is one run of the work that a dead
- * process left unfinished. The number of attempts is stored before each, so that it survives a
- * crash.
+ * process left unfinished. The number of attempts is stored before each attempt begins, so that a
+ * crash cannot lose it.
  *
- * The work can be postponed: a timeout may stop it, or it may wait for a permit. No attempt is
- * under way then, and the number is stored negated: -2 means two crashes, and that the next attempt
- * begins when the work starts.
+ * The unfinished work is called postponed if a timeout has stopped it, or if it waits for a permit.
+ * No attempt is under way then, and the number is stored negated: -2 means that there were two
+ * crashes, and that the next attempt begins when the work starts again.
  */
 export class Suspect {
   /** True until the entity has checked whether an earlier process left work unfinished. */
   isUntried = true;
-  /**
-   * How often the entity has run its unfinished work, including the current run. It is 0 while no
-   * such run (an attempt) is under way.
-   */
+  /** The number of the current attempt, counting from 1. It is 0 while no attempt is under way. */
   attempts = 0;
   /** The number of attempts during which the process died; 0 if the entity is not a suspect. */
   deaths = 0;
@@ -114,8 +117,9 @@ export class Suspect {
    */
   #awaited: readonly string[] = [];
   /**
-   * True if the current attempt began because a postponed invocation started. If the process
-   * survives that invocation, it is harmless, and is not added to `#awaited` again.
+   * True if the current attempt began because a postponed invocation started again. If that
+   * invocation is postponed once more, it has run without killing the process, so it is not added
+   * to `#awaited` again.
    */
   #isRetry = false;
   #slot: Slot | null = null;
@@ -137,8 +141,9 @@ export class Suspect {
   }
 
   /**
-   * Takes over the number of attempts that was read from the store. A negative number means that
-   * the unfinished work was postponed, so the next attempt begins when any invocation starts.
+   * Initialises the state from the number of attempts that was read from the store. A negative
+   * number means that the unfinished work was postponed, so the next attempt begins when any
+   * invocation starts.
    */
   found(count: number): void {
     this.deaths = Math.abs(count);
@@ -200,9 +205,9 @@ export class Suspect {
 
   /**
    * Called when inbox messages have run without a crash. They cannot have caused the earlier
-   * crashes, so the number of attempts goes back to 1. An entity that already runs without other
-   * suspects gets a number that keeps it so, because a later message may be the one that kills the
-   * process.
+   * crashes, so the number of attempts goes back to 1. But if the entity already runs alone, a
+   * later message may be the one that kills the process. Such an entity gets `MAX_ATTEMPTS - 1`,
+   * with which it runs alone after the next crash, too.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
@@ -212,7 +217,8 @@ export class Suspect {
   /**
    * The number of attempts to store in the next write. It is positive while the current attempt
    * goes on, negative while the work is postponed, and 0 once the entity is no longer a suspect.
-   * `hasRows` is true if more inbox rows are queued for later writes.
+   * `hasRows` is true if more inbox rows are queued. The attempt goes on then, because one of those
+   * rows may still crash the process.
    */
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;

@@ -53,19 +53,20 @@ export type Applied =
   | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
 
 export class Dispatcher {
-  /** The entries whose events the machine has taken. */
+  /** The entries of the entity's queue whose events the machine has accepted in this batch. */
   readonly taken: Entry[] = [];
   /**
    * True if discarding the machine and restoring it from its record would lose or repeat work, such
-   * as unstored changes or running invocations. An event that throws normally causes such a
-   * restore. With this flag, `Execution.take` avoids it where possible.
+   * as unstored changes or running invocations. Normally the machine is restored whenever an event
+   * makes it throw. With this flag, `Execution.take` only refuses that event and keeps the machine,
+   * provided that the event had no effect before the error.
    */
   readonly mustGoOn: boolean;
   /** The entity's running machine. Null while the entity does not exist. */
   execution: Execution | null;
   /**
-   * True if the write also stores changes that no event of this batch caused, such as a fired delay
-   * or a finished invocation.
+   * True if the write also stores changes that no accepted event (`taken`) caused, such as a fired
+   * delay, a finished invocation or a reply from another entity.
    */
   hasOwnWork: boolean;
   /** True if the machine threw while it handled the reply to an `askEntity`. */
@@ -108,8 +109,8 @@ export class Dispatcher {
     }
     const refusal = callId === null ? null : this.#record.answerTo(callId);
     if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
-    // An earlier write has stored this event, but no receipt of it is left. So a `forget` must have
-    // deleted the entity in between.
+    // `delivered` is `yes` if an earlier write has stored this event. The checks above would then
+    // have found its receipt, unless `forget` has deleted the entity since that write.
     return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
   }
 
@@ -164,8 +165,8 @@ export class Dispatcher {
 
   /**
    * Whether the entity was created with this input. An entity that was started by its first event,
-   * and not by `create`, has no stored input. It matches `undefined`, and also the result of the
-   * kind's `input` function.
+   * and not by `create`, has no stored hash of its input. For such an entity, `input` matches if it
+   * is `undefined`, or equals what the kind's `input` function returns for the key.
    */
   #wasCreatedWith(input: unknown): boolean {
     const { kind, key } = this.#assignment;
@@ -260,8 +261,9 @@ export class Dispatcher {
   /**
    * Under the policy `always_creates`, a first event creates the entity even if the machine does
    * not use it: the machine has no transition for it, or has finished as it started. This method
-   * decides what the sender of such an event gets. It returns `refusal` if the sender evidently
-   * meant the event to be handled, and null if the event was only meant to create the entity.
+   * decides what the sender of such an event gets. It returns `refusal` if the sender seems to
+   * expect a transition: some state handles this event type, or `isMeantToRun` is true. It returns
+   * null if the event was only meant to create the entity.
    */
   #unusedFirstEvent(
     execution: Execution,

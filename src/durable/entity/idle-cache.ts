@@ -1,14 +1,14 @@
 /**
  * Tracks the idle entities of a node, which stay in memory only to save a read. Beyond the byte
- * budget, the least recently used ones are unloaded. No call ever waits for that.
+ * budget, the least recently used ones are unloaded. No call ever waits for room in this cache.
  */
 import { LRUCache } from 'lru-cache';
 import { DURABLE } from '../../limits.ts';
 
 interface Idle {
   /**
-   * Unloads the entity. An entity that has work again stays loaded, and returns to the cache when
-   * it next becomes idle.
+   * Unloads the entity, or returns false if it must stay loaded. An entity that has work again
+   * returns to the cache when it next becomes idle.
    */
   trySleep(): boolean;
 }

@@ -1,4 +1,7 @@
-/** Detects code that runs inside a feed handler which holds the lock of a whole store. */
+/**
+ * On SQLite, the transaction of a feed handler blocks all other writes to the store. A call from
+ * that handler which waits for the store would deadlock. This module detects such calls.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { FeedError } from '../../errors/feeds.ts';
 

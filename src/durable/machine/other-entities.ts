@@ -93,8 +93,8 @@ const ASKED = Symbol.for('chartmesh.askEntity');
 
 /**
  * Logic for `invoke` that asks another entity once. `onDone` gets the answer, `onError` an
- * `EntityError`. Neither a timeout nor leaving the state withdraws the event. In plain XState it
- * fails, unless `provide` replaces it.
+ * `EntityError`. Neither a timeout nor leaving the state withdraws the event. If the machine runs
+ * in plain XState and not as an entity, the invocation fails, unless `provide` replaces this logic.
  *
  * @throws InvalidArgumentError
  */

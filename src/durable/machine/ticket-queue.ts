@@ -87,8 +87,8 @@ function put<T extends Queued>(heap: T[], item: T, index: number): void {
 }
 
 /**
- * Inserts the item into the heap at the empty position `from`, and moves it up past all younger
- * ancestors.
+ * Inserts the item into the heap at the empty position `from`, and moves it up past all ancestors
+ * that were queued later.
  */
 function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
   let gap = from;
@@ -103,8 +103,8 @@ function siftUp<T extends Queued>(heap: T[], item: T, from: number): void {
 }
 
 /**
- * Fills the empty position `from` of the heap with its older child, and repeats that down to a
- * leaf. Returns the index of the leaf, which is then the empty position.
+ * Fills the empty position `from` of the heap with whichever of its children was queued first, and
+ * repeats that down to a leaf. Returns the index of the leaf, which is then the empty position.
  */
 function sinkGap<T extends Queued>(heap: T[], from: number): number {
   for (let gap = from; ; ) {

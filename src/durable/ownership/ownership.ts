@@ -42,8 +42,9 @@ export interface OwnershipOptions {
   readonly shards: number;
   readonly timing?: OwnershipTiming;
   /**
-   * The ids of all leases that this process holds. A process has one `Ownership`, and so one lease,
-   * for each store object, even if two of those use the same database. All of them share this set.
+   * The ids of all leases that this process holds. A process has one `Ownership` with its own lease
+   * for each store object, even if two store objects use the same database. All `Ownership`
+   * instances of the process share this set.
    */
   readonly siblings?: Set<LeaseId>;
   /**
@@ -342,10 +343,10 @@ export class Ownership {
     this.missingLinks.read(leases, clock.now());
     this.clonedStores.read(leases, clock.now());
     this.#protocol.renewed();
-    // A node's name includes its address, which no other running process can have. So any other
-    // lease under this node's name belongs to a dead predecessor, and can be ended. Do that only
-    // once, for this node's first lease: two nodes that share a name by mistake would otherwise end
-    // each other's leases forever.
+    // A node's name includes its address, so two running processes normally cannot share it.
+    // Another process's lease under this node's name is therefore taken to belong to a dead
+    // predecessor, and can be ended. Do that only once, for this node's first lease: two nodes that
+    // do share a name by mistake would otherwise end each other's leases forever.
     if (this.#isFirstLease) {
       this.#isFirstLease = false;
       for (const { life, name } of leases) {
@@ -371,10 +372,10 @@ export class Ownership {
   }
 
   /**
-   * Updates the list of served kinds in this node's lease row. A node reads the lease rows only
-   * when it renews its own lease, which may be a second away. Until then, other nodes could hand
-   * this node shards of a kind that it no longer serves. So this node renews at once, and sends a
-   * `hello` that makes the others renew.
+   * Updates the list of served kinds in this node's lease row. Each node reads the lease rows only
+   * when it renews its own lease, which may be a second away. With an outdated list, other nodes
+   * could hand this node shards of a kind that it no longer serves. So this node renews at once,
+   * and sends a `hello` that makes the others renew.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;

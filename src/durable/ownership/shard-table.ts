@@ -7,7 +7,10 @@ export interface Shard {
   readonly kind: string;
   readonly shard: number;
   readonly state: ShardState;
-  /** The owner's lease id; null if the shard has no owner, or while the owner is in doubt. */
+  /**
+   * The owner's lease id. It is null if the shard has no owner, or if the owner is unknown until
+   * the shard map is read again (see `doubt`).
+   */
   readonly leaseId: LeaseId | null;
   readonly epoch: number;
   /** When this node first saw the shard without a live owner; null while it has one. */
@@ -42,10 +45,11 @@ export class ShardTable {
   readonly #host: ShardHost;
   readonly #kinds = new Map<string, Map<number, Entry>>();
   /**
-   * Caches of each kind's shards in order (`#sorted`), and of all shards (`#all`), since each
-   * hand-over batch reads them repeatedly. Adding a shard invalidates them.
+   * Caches each kind's shards in order, since each hand-over batch reads them repeatedly. Adding a
+   * shard invalidates this cache and `#all`.
    */
   readonly #sorted = new Map<string, readonly Entry[]>();
+  /** Caches the list of the shards of all kinds. */
   #all: readonly Entry[] | null = null;
   #own: LeaseId | null = null;
   #sequence = 0;
@@ -76,7 +80,7 @@ export class ShardTable {
     return this.#entries;
   }
 
-  /** The shards of this node, including the shards that it hands over. */
+  /** The shards that this node owns, including those that it is still handing over. */
   held(): readonly Shard[] {
     return this.all().filter(isHeld);
   }
@@ -89,9 +93,9 @@ export class ShardTable {
 
   /**
    * Increments and returns a local counter, which puts this node's observations in order. The
-   * caller takes a number before it requests the shard map, and passes it to `read` with the reply.
-   * `read` can then tell which owners this node has learned since the request, and so may be newer
-   * than the map.
+   * caller takes a number before it requests the shard map, and passes it to `read` as
+   * `requestedAt`. An owner that was learned under a higher number may be newer than the map, so
+   * `read` replaces it only if the map has a higher epoch.
    */
   nextSequence(): number {
     this.#sequence += 1;
@@ -136,7 +140,10 @@ export class ShardTable {
     return true;
   }
 
-  /** Treats the owner as unknown until the shard map is read again. */
+  /**
+   * Treats the owner as unknown until the shard map is read again, as when the store has refused
+   * this node's write for the shard.
+   */
   doubt(kind: string, shard: number): void {
     const entry = this.#entry(kind, shard);
     this.#set(entry, null, entry.epoch);

@@ -58,7 +58,7 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
 
 /**
  * Returns `[row]` if the row matches the filter, and `[]` otherwise. It loads the entity's record
- * only if the row's state is truncated or must be migrated first.
+ * only if the state was too long for the `state` column, or must be migrated first.
  */
 async function select(
   host: OldestFirstHost,
@@ -126,10 +126,10 @@ async function statesNamed(
 }
 
 /**
- * Returns a test for whether a state value is in the state `wanted`, for use without the machine. A
- * name such as `order.paid` is ambiguous then: `order` may be a parent state, or the machine's id,
- * which stored states omit. It is taken for a parent state if one of the `stored` states has a
- * top-level state of that name. Otherwise it is taken for the id, and dropped.
+ * Returns a test for whether a state value is in the state `wanted`. Without the machine, a name
+ * such as `order.paid` is ambiguous: `order` may be a parent state, or the machine's id, which
+ * stored states omit. `order` is taken for a parent state if one of the `stored` states has a
+ * top-level state of that name. Otherwise it is taken for the id, and the test looks for `paid`.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');

@@ -46,8 +46,8 @@ export interface StepProgress {
   /** When the backoff ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
   /**
-   * The latest stored value that an attempt of the step has passed to its `report` function.
-   * Missing if there is none.
+   * The last value that an attempt of the step passed to its `report` function before this record
+   * was written. Missing if there is none.
    */
   readonly progress?: unknown;
 }
@@ -129,9 +129,10 @@ export interface StoredAction {
   readonly params: unknown;
   /**
    * The path of the actor that the action belongs to. Null if that actor has stopped. The action
-   * still runs then, with a stub in place of the actor, which has the `id` below.
+   * still runs then, with a stub in place of the actor.
    */
   readonly at: ActorPath | null;
+  /** The id of the action's actor, which the stub gets if that actor has stopped. */
   readonly id: string;
   /**
    * The context that the action gets as its argument. It is null if that is the context in the
@@ -160,12 +161,11 @@ export interface ActionSignature {
    * action's source code. Null if the code is minified.
    */
   readonly variables: string | null;
-  /**
-   * These two fields tell apart actions of one state that have the same `literals` hash. `similar`
-   * is how many such actions there are, including this one, and `rank` is this action's index among
-   * them.
-   */
+  /** How many actions of the state have this `literals` hash, including this action. */
   readonly similar: number;
+  /**
+   * This action's index among the actions with the same `literals` hash, which tells them apart.
+   */
   readonly rank: number;
   /** True if no other action of the state has the same source code. */
   readonly isUnique: boolean;
@@ -266,11 +266,9 @@ export interface DeferredEvent {
   readonly event: EventObject;
   /** When the event was deferred, in milliseconds since 1970. */
   readonly at: number;
-  /**
-   * `once` is the id under which the event is deduplicated, and `hash` the hash of its payload.
-   * Both are null without an idempotency key.
-   */
+  /** The request id under which the event is deduplicated; null without an idempotency key. */
   readonly once: string | null;
+  /** The hash of the event's payload; null without an idempotency key. */
   readonly hash: string | null;
   /** The event as it arrived, which becomes the dead letter if the event is refused. */
   readonly message: {
@@ -308,9 +306,9 @@ export interface EntityRecord {
   readonly counter: number;
   /**
    * The latest deadline among the delays that have fired, in milliseconds since 1970. The machine's
-   * clock (`now(self)`) does not go back before this time, unless the node's clock is behind by
-   * more than `maxSetBackMs`. So a `cron` schedule does not fire twice on a node whose clock is
-   * behind.
+   * clock (`now(self)`) is never earlier than this time, so that a `cron` schedule does not fire
+   * twice on a node whose clock is behind. A node ignores this field if it lies more than
+   * `maxSetBackMs` in the future.
    */
   readonly firedAt?: number | undefined;
   /**

@@ -21,8 +21,8 @@ export type Exec = NonNullable<ExecutableActionObject['exec']>;
 const REPLY_HASH = '5lk8k7';
 
 /**
- * Release 66eb89d5 ended the stored names of `reply()` actions in another hash. This replaces that
- * hash with `REPLY_HASH`. Other names are returned unchanged.
+ * Release 66eb89d5 stored the names of `reply()` actions with the hash `1lqko2p` at the end. This
+ * function replaces that hash with `REPLY_HASH`, and returns other names unchanged.
  */
 export function withCurrentReplyHash(name: string): string {
   return name.replace(/:1lqko2p$/, `:${REPLY_HASH}`);
@@ -71,7 +71,7 @@ export class InlineAction {
   /**
    * Whether the action's source code contains a property name or a string. Minifiers keep those, so
    * they can identify the action in a minified build. Without any, the hash `literals` covers only
-   * the trigger.
+   * the action's trigger, such as `entry` or `on pay if isValid`.
    */
   get hasLiterals(): boolean {
     return this.#hashes.literals !== hashOf(this.#trigger);
@@ -145,10 +145,11 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // The name matches, so the source code is the same. But a factory function can make different
-    // actions with identical source, so also compare the hash `literals`, which covers the action's
-    // event and guard. `reply()` actions skip this check. Their name ignores the code of the reply,
-    // while `literals` covers it, so a mere edit of that code would fail the check.
+    // The name matches, so the position and the source code are the same. But all actions from one
+    // factory function have the same source, so an action of another transition may have moved into
+    // this position. The hash `literals` detects that, because it also covers the transition's
+    // event and guard. `reply()` actions skip this check: their `literals` covers the code that
+    // computes the reply, and an edit of that code must not prevent the match.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }

@@ -128,9 +128,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues the step again for the next owner of the shard. An attempt that was running keeps its
-   * number, but does not count against `retries`. If it had not started, the next attempt reuses
-   * its number.
+   * Queues the step again for the next owner of the shard. If the current attempt has started, it
+   * keeps its number, but does not count against `retries`. If it has not started yet, the next
+   * attempt reuses its number.
    */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);
@@ -203,8 +203,8 @@ function withUncounted(step: StoredStep): StoredStep {
 }
 
 /**
- * Gives the step all its retries again, by marking its past attempts as uncounted. If an attempt is
- * running, it counts as the first.
+ * Gives the step all its retries again, by marking its past attempts as uncounted. An attempt that
+ * is running now still counts, as the first attempt of the new series.
  */
 function withAllRetries(step: StoredStep): StoredStep {
   return { ...step, uncounted: step.attempt - (step.status === 'running' ? 1 : 0) };

@@ -1,6 +1,7 @@
 /**
- * Some values are stored without their unstorable parts. This module marks them, and warns when the
- * application reads one.
+ * Some values, such as the output of an ended child or the fields of an error, are stored even if
+ * parts of them cannot be encoded. Those parts are left out. This module marks such values, and
+ * warns when the application reads one.
  */
 import { NotDurableError } from '../../../errors/machines.ts';
 import { leftOutFields } from '../../../wire/payload/error-fields.ts';
@@ -27,9 +28,9 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Given a view that `unmarked` made, returns the snapshot behind it. There, each partly stored
- * field is still wrapped in its `Marked` object, and reading it causes no warning. Any other
- * snapshot is returned as it is.
+ * Undoes `unmarked`: given a view that it made, returns the original snapshot, in which each partly
+ * stored field is still a `Marked` wrapper and can be read without a warning. Any other snapshot is
+ * returned as it is.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;

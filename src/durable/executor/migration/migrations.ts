@@ -12,10 +12,10 @@ import type { MigrationFunction, Migrations, OldState, UntypedMigration } from '
 export interface Stage {
   readonly from: number;
   /**
-   * The migration if it is written as an object, with `states`, `actors` and so on. It is `{}` if
-   * the migration is a function, which is then in `change`.
+   * The migration, if it is written as an object with `states`, `actors` and so on; otherwise `{}`.
    */
   readonly names: UntypedMigration;
+  /** The migration, if it is written as a function. */
   readonly change: MigrationFunction | null;
 }
 
@@ -51,14 +51,20 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
   return present;
 }
 
-/** The current names of the actors or delays that the migrations list under `start`. */
+/**
+ * The actors or delays that the migrations list under `start`, by the names that they have after
+ * all later renames.
+ */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
     (names.start?.[part] ?? []).flatMap((name) => renamed(part, name, stages.slice(at + 1)) ?? []),
   );
 }
 
-/** The current names of the delays that the migrations list under `reschedule`. */
+/**
+ * The delays that the migrations list under `reschedule`, by the names that they have after all
+ * later renames.
+ */
 export function rescheduled(stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
     (names.reschedule ?? []).flatMap((name) => renamed('delays', name, stages.slice(at + 1)) ?? []),
@@ -69,8 +75,9 @@ export function rescheduled(stages: readonly Stage[]): readonly string[] {
 export type Path = readonly string[];
 
 /**
- * Migrates a state path. The longest prefix that `states` lists is replaced, so descendants move
- * with their ancestor.
+ * Applies a migration's `states`, which maps old state paths to new ones. The longest listed prefix
+ * of `path` is replaced, so descendants move with their ancestor: `{ open: 'active' }` turns
+ * `open.paying` into `active.paying`.
  */
 export function movedPath(path: Path, { states }: UntypedMigration): Path {
   for (let length = states ? path.length : 0; length > 0; length -= 1) {
@@ -117,7 +124,11 @@ export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
   return { value, context, leaves };
 }
 
-/** Applies the `context` functions of the declarative migrations. @throws IncompatibilityError */
+/**
+ * Applies the `context` function of each migration that is written as an object.
+ *
+ * @throws IncompatibilityError
+ */
 export function migratedContext(context: unknown, stages: readonly Stage[]): unknown {
   return stages.reduce((old, { from, names }) => rewritten(from, names.context, old), context);
 }

@@ -99,8 +99,10 @@ export function reconcileRecord(
 }
 
 /**
- * The entry of the option `migrate` to which the user should add a fix for records of this version.
- * Error messages name it.
+ * Chooses the migration that an error message tells the user to extend or add, so that records of
+ * this `version` load. The option `migrate` has one migration per old version. Normally the choice
+ * is the last one that such a record passes through. If there is none, or if it is a function, the
+ * user has to raise the kind's version and add a new migration (`isNew`).
  */
 export function entryFor(version: number, kind: ReconciledKind): Entry {
   const last = kind.version + Math.sign(version - kind.version);
@@ -108,9 +110,11 @@ export function entryFor(version: number, kind: ReconciledKind): Entry {
   return { version: isNew ? kind.version : last, isNew };
 }
 
-/** An actor's path in the stored record, and its path after the migration. */
+/** Where an actor is in the entity's tree of actors, before and after the migration. */
 interface Spot {
+  /** The actor's path in the stored record. */
   readonly stored: ActorPath;
+  /** The actor's path after the migration. */
   readonly path: ActorPath;
   /** The names of the child machines on the path from the root. */
   readonly inside: readonly string[];
@@ -118,7 +122,9 @@ interface Spot {
 }
 
 interface ReconciledActor extends Spot {
-  /** Maps the stored event type of each `after` to the current one. */
+  /**
+   * Maps the event type under which each `after` was stored to that `after` in the current machine.
+   */
   readonly afters: ReadonlyMap<string, After>;
   /**
    * The actor's chart, which is used to warn about delayed events that no state handles. Null if
@@ -232,10 +238,10 @@ class Reconciler {
     const report = (incompatibility: Incompatibility) => this.#report(inside, incompatibility);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // XState may have running work in states that the stored state value does not list, and
-    // `hiddenBeside` finds those states. Skip that search if a migration is a function, because the
-    // function may have moved the machine out of those states. Any work left in them must then be
-    // reported as incompatible.
+    // Through a quirk, XState can enter two children of a non-parallel state and list only one in
+    // the state value. The other may still have delays and invocations, so `hiddenBeside` finds
+    // such unlisted states. Skip that search if a migration is a function, which may have moved the
+    // machine out of them. Any work left in them must then be reported as incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -262,7 +268,10 @@ class Reconciler {
     return { ...migrated, value: states.value, historyValue, children };
   }
 
-  /** Reconciles the actor's delays and children, and returns the children. */
+  /**
+   * Matches the actor's stored delays and children to the current machine, and notes those that
+   * must be started. Returns the migrated children.
+   */
   #reconcileWork(
     stored: StoredActor,
     actor: MigratedActor,
@@ -275,8 +284,9 @@ class Reconciler {
     const delays = reconcileDelays(actor, aftersIn(waiting), spent && aftersIn(spent));
     const { children, starts } = reconcileChildren(actor, stored.children ?? {});
     const { machine, nodes, isActive } = actor;
-    // Check for unhandled delayed events only if the chart shows which events are handled. A
-    // wrapped `transition` function may handle any event, and so may an `always` transition.
+    // Check for unhandled delayed events only if the chart shows which events are handled. It does
+    // not if the application has overridden the machine's `transition` method, or if an active
+    // state has an `always` transition, since either may react to any event.
     const isPlain = machine && !replaces(machine, 'transition') && !nodes.some((n) => n.always);
     const chart = isActive && isPlain ? chartOf(machine) : null;
     this.#actors.set(key, { ...spot, afters: delays.afters, chart });
@@ -329,8 +339,8 @@ class Reconciler {
 
   /**
    * If a migration lists the delay under `reschedule`, schedules it anew and returns true.
-   * Otherwise it reports a deadline that no longer matches the delay's `cron` pattern, and returns
-   * false.
+   * Otherwise it returns false, and may warn that the stored deadline no longer matches the delay's
+   * `cron` pattern.
    */
   #reschedule({ path, inside, stages }: ReconciledActor, after: After, due: number): boolean {
     // Take the latest of this node's time and the times in the record, because this node's clock

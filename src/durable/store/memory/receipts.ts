@@ -50,9 +50,10 @@ export class ReceiptTable {
   }
 
   /**
-   * Erases the replies in an entity's receipts, but keeps their ids. `born` identifies one
-   * generation of the entity's key: only its receipts, and those without a generation, are
-   * affected. If `born` is null, all receipts are affected. Returns how many were emptied.
+   * Erases the replies in up to `limit` receipts of a deleted entity, and returns their number. The
+   * ids stay, so that repeated events are still recognised. `born` identifies the deleted
+   * generation: receipts of other generations with the same key are spared, but not receipts
+   * without a generation. If `born` is null, none are spared.
    */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;

@@ -68,7 +68,12 @@ interface Cursor {
   readonly entity?: DueEntity;
 }
 
-/** Implements `StoreSession.due`. @throws StoreError */
+/**
+ * Reads one page of the entities that are due before the time `before`, for `StoreSession.due`.
+ * `after` is the last entity of the previous page.
+ *
+ * @throws StoreError
+ */
 export async function readDue(
   run: Run,
   given: readonly ShardName[],
@@ -80,8 +85,9 @@ export async function readDue(
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
   // The limit may cut through the entities that share the page's last due time, and `earliest` then
-  // picks arbitrary ones. So those are dropped, and a second pass reads them in order. More passes
-  // are needed only if entities change between the statements.
+  // picks arbitrary ones among them. So all entities with that due time are dropped from its
+  // result, and the next iteration reads them in order with `simultaneous`. Further iterations are
+  // needed only if entities change between the statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));

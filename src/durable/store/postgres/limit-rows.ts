@@ -1,6 +1,6 @@
 /**
- * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. It is created
- * on first use.
+ * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. The table is
+ * created on first use.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import type { LimitRow, LimitSession, LimitSwap } from '../limit-session.ts';

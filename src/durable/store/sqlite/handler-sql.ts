@@ -51,7 +51,7 @@ export function withNames(
 function storable(value: unknown): SqliteValues[string] {
   if (value === undefined || value === null) return null;
   if (typeof value === 'boolean') return BigInt(value);
-  // Bind integers as bigint: the drivers bind a number as REAL, which a TEXT column stores as
+  // Bind integers as bigint: the drivers bind a number as REAL, so a TEXT column would store 7 as
   // `7.0`.
   if (typeof value === 'number') return Number.isSafeInteger(value) ? BigInt(value) : value;
   if (typeof value === 'string') return value;

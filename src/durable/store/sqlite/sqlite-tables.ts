@@ -412,9 +412,9 @@ export class SqliteTables implements Tables {
   }
 
   /**
-   * Runs the erase statement (`text`) of each budget. A budget's `left` is the number of rows that
-   * its statement may still change, and is reduced accordingly. Returns true if no budget is used
-   * up, which means that nothing remains to be erased.
+   * Erases part of a deleted entity's data. Each budget has an SQL statement (`text`) and the
+   * number of rows that the statement may still change (`left`), which this method reduces. Returns
+   * true if no budget is used up, which means that nothing remains to be erased.
    */
   #eraseWithin(
     erased: Omit<Erased, 'born'> & { readonly born: number | null },

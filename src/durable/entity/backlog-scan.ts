@@ -2,8 +2,10 @@
  * Finds the entities of one kind whose steps wait for a concurrency permit according to the store,
  * but are missing from this node's in-memory queues. That happens after this node takes a shard
  * over, for example. The scan wakes those entities, oldest first. Each then queues its steps and is
- * unloaded again. The regular poll for due entities skips them, so that a long backlog cannot make
- * the delays of other entities fire late.
+ * unloaded again.
+ *
+ * The regular poll for due entities skips all entities that wait for a permit. Otherwise a long
+ * backlog of them would make the delays of other entities fire late.
  */
 import type { Clock } from '../../ports.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
@@ -49,9 +51,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Reads due entities like `StoreSession.due`, but leaves out those whose steps only wait for
-   * permits. If there are any, it starts a scan in the background, which wakes those that are
-   * missing from this node's queues for permits.
+   * Reads due entities like `StoreSession.due`, but leaves out entities that only wait for permits.
+   * Finding such an entity also starts a scan in the background, which wakes the waiting entities
+   * that are missing from this node's queues.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;

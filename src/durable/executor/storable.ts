@@ -20,15 +20,15 @@ import { type EndedState, keptStateOf } from './logic/placeholders.ts';
 import { marked, withMarks } from './logic/trimmed.ts';
 
 /**
- * The most values that are copied when a value is stored without its unstorable parts. An object
- * such as a connection or a subscription can refer to a huge number of other objects.
+ * Limits the work of trimming: at most this many nested values (objects, fields, elements) are
+ * copied. An object such as a connection or a subscription can refer to a huge number of others.
  */
 const MAX_VALUES = 10_000;
-/** For `MAX_VALUES`, this many characters of a string or bytes of a buffer count as one value. */
+/** A string or buffer counts against `MAX_VALUES` as its length divided by this number. */
 const BYTES_PER_VALUE = 100;
 const MAX_DEPTH = 32;
 
-/** What the records of an entity can hold. */
+/** Decides which values can be stored in the record of an entity. */
 export interface Storage {
   /** Why the value cannot be written; null if it can. */
   faultOf(value: unknown): string | null;
@@ -78,8 +78,8 @@ const PLAIN_DATA: Storage = {
 const endedStates = new WeakMap<object, EndedState>();
 
 /**
- * Returns the snapshot to store for a child that has ended or was stopped. It is stored as long as
- * some value, such as the context, still refers to that child.
+ * Returns the snapshot to store for a child that has ended or was stopped. The record keeps that
+ * snapshot as long as some value, such as the context, still refers to the child.
  */
 export function endedStateOf(actor: AnyActorRef): EndedState {
   const snapshot = withMarks(actor.getSnapshot());

@@ -1,4 +1,4 @@
-/** Extends XState's types with the `key` that entities pass to each action. */
+/** Extends XState's types with `key`, the idempotency key that entities pass to each action. */
 import type { EventObject, MachineContext } from 'xstate';
 
 declare module 'xstate' {
@@ -9,8 +9,8 @@ declare module 'xstate' {
   > {
     /**
      * The action's idempotency key, which stays the same when a crash makes the action run again.
-     * It is missing outside entities, and in the callbacks of `assign`, `sendTo` and XState's other
-     * action creators.
+     * The key is undefined outside entities, and in the callbacks of `assign`, `sendTo` and
+     * XState's other action creators.
      */
     readonly key?: string;
   }

@@ -29,7 +29,7 @@ export interface BalancerNeeds {
 
 /**
  * Balances shards across nodes. It reads the shard map from the store, claims free shards, and
- * hands over the shards that exceed this node's share. In an idle cluster it has nothing to do.
+ * hands over the shards that exceed this node's share.
  */
 export class Balancer {
   readonly #needs: BalancerNeeds;
@@ -47,7 +47,10 @@ export class Balancer {
     this.#nextRebalance = new Alarm(needs.clock, () => this.#rebalance());
   }
 
-  /** Starts leaving: this node claims no more shards, and hands over or releases those it has. */
+  /**
+   * Starts leaving the cluster. This node claims no more shards and hands over those that it has. A
+   * shard for which no other node is available is given up without a successor.
+   */
   leave(): void {
     this.#isLeaving = true;
     this.#rebalance();
@@ -117,7 +120,8 @@ export class Balancer {
 
   /**
    * Returns the free shards that this node may claim now, and the time in ms until it may claim
-   * more. A free shard is at first reserved for its preferred successor.
+   * more. For the first `successorMs`, a free shard is reserved for one node, which all nodes pick
+   * by the same hash (`preferredSuccessor`). After that, any candidate may claim it.
    */
   #freeShards(leaseId: LeaseId): { readonly wanted: readonly Shard[]; readonly nextMs: number } {
     const { clock, timing, shards, leases } = this.#needs;

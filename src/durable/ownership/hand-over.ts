@@ -16,7 +16,10 @@ import type { OwnershipTiming } from './timing.ts';
 const ATTEMPTS = 3;
 
 export interface HandOverEvents {
-  /** Some shards were not transferred, or the store did not reply. The shard map must be read. */
+  /**
+   * Called if some shards were not transferred, or the store did not reply. The listener must then
+   * read the shard map again, to learn who owns them.
+   */
   failed(): void;
   /** A batch has been transferred or released, or has failed in the store. */
   settled(): void;
@@ -37,8 +40,8 @@ export interface HandOverNeeds {
 
 /**
  * Hands shards over to other nodes (their successors) in small batches. A shard does not move while
- * one of its entities runs an attempt of a `step()`. Nor does it move while its entities have
- * running promises, but only until the grace period ends.
+ * one of its entities runs an attempt of a `step()`. Other running promises hold the shard back
+ * too, but at most for a grace period.
  *
  * For each batch, this class holds new requests back, waits for running writes, and then writes the
  * new owner to the store.
@@ -55,8 +58,8 @@ export class HandOver {
   }
 
   /**
-   * Starts handing a shard over to the lease `to`. If its hand-over has already started, only the
-   * receiver is changed.
+   * Starts handing a shard over to the lease `to`, or giving it up without a successor if `to` is
+   * null. If the shard's hand-over has already started, only the successor is changed.
    */
   send(shard: Shard, to: LeaseId | null): void {
     this.#needs.host.drain?.(shard.kind, shard.shard);
@@ -76,7 +79,10 @@ export class HandOver {
     if (departure?.stage === 'waiting') this.#cancel(departure);
   }
 
-  /** Sets the grace period for running promises of one kind, or of all kinds if `kind` is null. */
+  /**
+   * Sets how long a hand-over waits for the running promises of a shard's entities. The period
+   * applies to one kind, or to all kinds if `kind` is null.
+   */
   setGracePeriod(gracePeriodMs: number, kind: string | null): void {
     this.#departures.setGracePeriod(gracePeriodMs, kind);
   }
@@ -103,7 +109,10 @@ export class HandOver {
     return this.#departures.get(shard)?.stage === 'released';
   }
 
-  /** Starts a batch. If the store is slow, the next batch starts before this one has finished. */
+  /**
+   * Starts transferring the next batch of shards, and schedules the batch after it. If the store is
+   * slow, several batches are therefore under way at once.
+   */
   #startBatch(): void {
     const batch = this.#departures.nextBatch();
     if (batch.length > 0)

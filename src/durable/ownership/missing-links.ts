@@ -36,9 +36,8 @@ export class MissingLinks {
   }
 
   /**
-   * Called after each renewal, with all leases of the store. Reports each holder that is still
-   * renewing its lease, but has never had a link to this node, once that has lasted
-   * `missingLinkMs`.
+   * Called after each renewal, with all leases of the store. Reports a node once its lease has been
+   * seen for `missingLinkMs` without that node ever having had a link to this one.
    */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;

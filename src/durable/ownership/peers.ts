@@ -5,13 +5,16 @@ import { type OwnershipMessage, ownerMessage } from './messages.ts';
 export interface OwnershipMesh {
   /** Sends to one node, or to all connected nodes if `to` is null. The message may be lost. */
   send(message: OwnershipMessage, to: string | null): void;
-  /** Resolves to false only if the node's address refuses connections. A timeout counts as true. */
+  /**
+   * Checks whether a node's process may still be running. Resolves to false only if its address
+   * refuses connections, and to true in every other case, including a timeout.
+   */
   probe(node: string): Promise<boolean>;
 }
 
 /**
- * Maximum number of lease ids kept for one node. An id is normally removed when its end is
- * reported; beyond this limit the oldest is dropped.
+ * Maximum number of lease ids kept for one node. An id is normally removed when its lease is
+ * reported to have ended. Beyond this limit, the oldest id is dropped.
  */
 const MAX_LEASES_PER_NODE = 1_000;
 
@@ -22,7 +25,7 @@ const MAX_LEASES_PER_NODE = 1_000;
  */
 export class Peers {
   readonly #mesh: OwnershipMesh;
-  /** The lease ids of this process. */
+  /** The ids of the leases that this process holds itself. It has one for each store object. */
   readonly #siblings: ReadonlySet<LeaseId>;
   /** The lease ids by node. The set is empty for a node that is joining or has no store. */
   readonly #leaseIds = new Map<string, Set<LeaseId>>();

@@ -6,28 +6,29 @@ import { RecordCodec } from './record-codec.ts';
 
 export interface EventMessage {
   /**
-   * The event of a `create` message never reaches the machine. It only carries the `input` of a new
-   * entity.
+   * `event` delivers the event to the machine. `create` creates the entity: its event only carries
+   * the `input`, and never reaches the machine.
    */
   readonly type: 'event' | 'create';
   /**
-   * The sender: an entity as `kind/key`, or the option `by` of a `post()`. Null is stored as an
-   * empty string.
+   * The sender: an entity as `kind/key`, or the name that the caller of `post()` gave in the option
+   * `by`, for the history. Null is stored as an empty string.
    */
   readonly from: string | null;
   /** The event, as `RecordForm` encodes it. */
   readonly event: Uint8Array;
   /**
-   * The return address for the reply, if the event has a `replyTo` of a pending request; otherwise
-   * null.
+   * Where to send the reply, if the event carries the `replyTo` of a request that an entity has
+   * received; otherwise null.
    */
   readonly back: ReturnAddress | null;
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /**
-   * Set if the message is a deferred event that the entity has refused. The entity sends such an
-   * event to its own inbox, because only an inbox row can become a dead letter. The value is the id
-   * of the `RefusedEvent` in the entity's record, which holds the reason.
+   * Set if a state had deferred the event (`meta.defer`), and the entity has since refused it. The
+   * entity sends such an event to its own inbox, because only an inbox row can become a dead
+   * letter. The value is the id of the `RefusedEvent` in the entity's record, which holds the
+   * reason.
    */
   readonly deferredId?: string;
 }
@@ -37,8 +38,8 @@ export type Message =
   | {
       readonly type: 'answer';
       /**
-       * The generation id of the entity that sent the request. If that entity was deleted and
-       * created again, the new one drops the reply.
+       * The generation id of the entity that sent the request. If that entity has been deleted and
+       * created again, the new entity has another generation id, and drops the reply.
        */
       readonly generation: string;
       readonly id: string;
@@ -77,7 +78,8 @@ export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Ar
 }
 
 /**
- * Validates the bytes, since anyone with access to the tables may have written them.
+ * Decodes the body of an inbox row. It validates the bytes, since anyone with access to the tables
+ * may have written them.
  *
  * @throws UnreadableRecordError
  */

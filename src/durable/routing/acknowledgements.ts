@@ -1,6 +1,7 @@
 /**
- * Maximum number of unsent acknowledgements on this node. If one is dropped, the entity keeps its
- * receipt (the stored reply) until that expires.
+ * Maximum number of unsent acknowledgements on this node. An acknowledgement is the id of a
+ * completed call, and lets the entity delete its stored reply (receipt) to that call. If one is
+ * dropped, the entity keeps the receipt until it expires.
  */
 const MAX_IDS = 100_000;
 /**
@@ -17,7 +18,7 @@ const NONE: readonly string[] = [];
  * then delete those receipts.
  */
 export class Acknowledgements {
-  /** Call ids by entity. The entity with the oldest ids comes first. */
+  /** The call ids of each entity, by `kind/key`. The entity with the oldest ids comes first. */
   readonly #ids = new Map<string, string[]>();
   #count = 0;
 

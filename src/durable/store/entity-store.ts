@@ -45,8 +45,9 @@ export function randomId(random: Random): number {
 export interface Served {
   readonly kind: string;
   /**
-   * The machine version, scaled in a way that also shows the node's storage format. A node of
-   * format 1 stores version 3 as 3, and a later node as 3 * 2^60 or 3 / 2^60 (see
+   * The machine version, scaled so that it also shows the node's storage format. An old node, of
+   * format 1, stores version 3 as 3. A format 2 node stores 3 / 2^60, or 3 * 2^60 once the kind may
+   * have records that old nodes cannot read. Old nodes leave the shards to the highest number (see
    * `ownership/ranks.ts`). The store must accept any finite number, and return it without rounding.
    */
   readonly version: number;
@@ -146,10 +147,10 @@ export interface ReadResult {
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
   /**
-   * The entity's first inbox rows in id order. They are selected by key, so they include rows that
-   * the inbox poll skips (parked rows), and rows whose `shard` column is unknown or wrong. The list
-   * stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is always
-   * returned.
+   * The entity's first inbox rows in id order. They are selected by key alone, so they include rows
+   * that `park` has hidden from the inbox poll, and rows whose `shard` column is unknown or wrong.
+   * The list stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is
+   * always returned.
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -246,8 +247,9 @@ export interface RecordColumns extends EntityColumns {
   readonly revision: number | null;
   /**
    * For crash-loop detection: how many processes have started the entity's unfinished work without
-   * making progress. While that work is postponed, as during the backoff of a step, the count is
-   * stored with a minus sign.
+   * making progress. A positive count tells the next owner that the work was running when the
+   * process died. While the work is postponed, as during the backoff of a step, the count is
+   * therefore stored with a minus sign.
    */
   readonly attempts: number;
   /**
@@ -255,8 +257,9 @@ export interface RecordColumns extends EntityColumns {
    */
   readonly fields?: Fields | undefined;
   /**
-   * The names of the change feeds that have started to receive this entity's transitions, joined by
-   * `/`. Absent if there are none.
+   * The names of the feeds to which this entity writes its transitions, such as `audit/billing` for
+   * two feeds. Absent if there are none. During a deploy, the column makes a node write to a feed
+   * that its own code does not declare yet.
    */
   readonly feeds?: string | undefined;
 }
@@ -283,10 +286,10 @@ export interface HistoryQuery {
 }
 
 /**
- * A generation (`born`) that no entity has. A write that cannot erase all of an entity's data
- * leaves a job for `clean`. That job removes the history of all deleted entities with its key, and
- * empties the receipts (stored replies) of the generation that it names. A write with
- * `erasesHistory` must keep the receipts, so its job names this generation.
+ * A generation (`born`) that no entity has. When a write has too many rows to erase, it leaves a
+ * job for `clean`, which names a key and a generation. The job removes the history of all deleted
+ * entities with that key, and empties the receipts (stored replies) of that generation. A write
+ * with `erasesHistory` must keep the receipts, so its job names this value, which matches none.
  */
 export const NO_GENERATION = -1;
 
@@ -299,13 +302,14 @@ export interface WriteRequest extends EntityName {
   readonly tag: Tag;
   /**
    * The new record, or null to delete the entity. A deleted entity's row remains for an hour as a
-   * tombstone, so that a delayed write cannot revive the entity.
+   * tombstone. Without the row, a delayed write that expects no record (`was` is null) would
+   * succeed and revive the entity.
    */
   readonly body: Uint8Array | null;
   /**
    * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. An
-   * entity with unfinished work has a special value in the past instead, which may be negative (see
-   * `record/due-times.ts`).
+   * entity with unfinished work, such as a running step, has a special value instead. That value
+   * reads as a time in the past, and may be negative (see `record/due-times.ts`).
    */
   readonly due: number | null;
   readonly columns: RecordColumns;
@@ -324,9 +328,10 @@ export interface WriteRequest extends EntityName {
   readonly history?: readonly HistoryRow[];
   /**
    * The inbox rows from which this write was computed. If one of them is missing, nothing is
-   * written. A row is missing if the store has lost the commit that inserted it, and with it the
-   * sender's transition. The message must then have no effect: continuing from its older state, the
-   * sender either sends it a second time or does not send it at all.
+   * written. A row is missing if the store has lost the commit that inserted it. That commit also
+   * held the sender's transition, so the sender continues from its older state, and may send the
+   * message again or never. Storing the message's result would then apply it twice, or apply a
+   * message that was never sent.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of the inbox rows whose messages the entity has processed. The write deletes them. */
@@ -369,7 +374,8 @@ export interface WriteRequest extends EntityName {
   /**
    * If true, the write also stores a `SignatureNote`, which says that this lease writes records
    * with this machine version and these index names. From such notes, lists learn which versions a
-   * kind's records have. Equal notes of leases that can no longer write are removed.
+   * kind's records have. The new note replaces those with the same version and index names whose
+   * leases can no longer write.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -481,13 +487,13 @@ export interface ScannedRecord extends Pick<RecordColumns, 'fields'> {
 }
 
 export interface SimulationHooks {
-  /** The simulation's own clock, for store work that is not done by any node. */
+  /** The simulation's own clock, for code that uses the store without a node, such as `check`. */
   readonly clock: Clock;
   readonly random: Random;
   /**
    * Tells the simulation when the entity's next delay expires (null if it has none), so that the
-   * simulated clock does not skip past that time. The column `due` is not enough for this: while
-   * the entity has unfinished work, it holds a marker for that work instead of the time.
+   * simulated clock does not skip past that time. The simulation cannot read the time from the
+   * column `due`, because that column holds a special value while the entity has unfinished work.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -537,8 +543,9 @@ export interface EntityStore extends ClusterStore {
 
 /**
  * A node's connection to the entities of one cluster. Every method can reject with `StoreError`,
- * whose `outcome` is `undone` if the store changed nothing, and `unknown` if no reply arrived.
- * Methods that take strings reject with `UnstorableTextError` before they send anything.
+ * whose `outcome` is `undone` if the store changed nothing, and `unknown` if no reply arrived. If a
+ * string argument cannot be stored, for example because it contains a NUL, the method rejects with
+ * `UnstorableTextError` before it sends anything.
  */
 export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSession, Searches {
   /** Identifies the store. All sessions on the same tables have the same id. */
@@ -606,9 +613,9 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /** Returns one page of the keys that have inbox rows, ordered by shard and key. */
   waiting(query: WaitingQuery): Promise<WaitingPage>;
   /**
-   * Marks the inbox rows of these keys as parked, which makes the frequent inbox poll skip them. It
-   * is used for entities that have halted. Returns the number of changed rows, which is at most
-   * `DURABLE.maxCleaned`.
+   * Marks the inbox rows of these keys as parked, which makes the frequent inbox poll skip them.
+   * Nodes park the messages of entities that have halted. Returns the number of changed rows, which
+   * is at most `DURABLE.maxCleaned`.
    */
   park(kind: string, places: readonly InboxPosition[]): Promise<number>;
   /**
@@ -642,7 +649,8 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   post(row: PostedRow): Promise<void>;
   /**
    * Returns a page of the kind's dead letters, newest first. A page of several rows is cut at
-   * `DURABLE.maxInboxBytes`, so only an empty page marks the end.
+   * `DURABLE.maxInboxBytes`. It may then have fewer than `limit` rows although more follow, so only
+   * an empty page marks the end.
    */
   deadLetters(
     kind: string,
@@ -650,18 +658,20 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
     filter?: DeadLetterFilter,
   ): Promise<readonly DeadLetterRow[]>;
   /**
-   * Removes or resends the oldest matching dead letters: at most `DURABLE.maxCleaned`, within the
-   * same byte limit as `deadLetters`.
+   * Removes or resends the oldest matching dead letters. One call takes at most
+   * `DURABLE.maxCleaned` of them, and at most `DURABLE.maxInboxBytes` unless it takes only one.
    */
   takeDead(taking: TakeDeadRequest): Promise<TakeDeadResult>;
   /**
-   * Lists the entities of a kind, starting with the one that has been in its state longest. This
-   * adapter to `find` exists for backward compatibility; chartmesh itself does not call it.
+   * Lists the entities of a kind, starting with the one that has been in its state longest. The
+   * method is a wrapper around `find`, kept for backward compatibility. chartmesh itself does not
+   * call it.
    */
   list(query: EntityQuery): Promise<readonly EntityRow[]>;
   /**
    * Lists the distinct values of the column `state` for a kind. The list may include states that no
-   * entity is in, because the databases also read the tombstones of deleted entities.
+   * entity is in, because PostgreSQL and SQLite also read the rows that deleted entities leave
+   * behind (tombstones).
    */
   states(kind: string): Promise<readonly string[]>;
   /** Counts the entities of a kind for operators. It scans a whole index, so cache the result. */
@@ -669,8 +679,9 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /**
    * Removes old rows, at most `DURABLE.maxCleaned` of each type, and returns the number of changed
    * rows. It removes the tombstones of deleted entities after an hour, receipts an hour after they
-   * expire, and dead letters after `DURABLE.keepDeadMs`. It also removes expired history, and
-   * erases the data that was too much for the write that deleted an entity (`WriteRequest.erases`).
+   * expire, and dead letters after `DURABLE.keepDeadMs`. It also removes expired history. And if a
+   * deleted entity had more rows than one write may erase (`WriteRequest.erases`), it erases the
+   * rest.
    *
    * Some node should call this every minute, and again while it returns `DURABLE.maxCleaned` or
    * more.

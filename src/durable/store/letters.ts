@@ -42,9 +42,9 @@ export interface TakeDeadRequest {
   readonly key?: string | undefined;
   readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
-   * The highest id to take: `lastId` from the previous call's result, or null for the first call.
-   * The bound keeps a series of calls from resending one message forever: if a resent message is
-   * refused again, its new dead letter has an id above the bound.
+   * The highest id to remove or resend: `lastId` from the previous call's result, or null for the
+   * first call. The bound keeps a series of calls from resending one message forever: if a resent
+   * message is refused again, its new dead letter has an id above the bound.
    */
   readonly lastId: number | null;
   /** If true, the dead letters are put back into the inbox, in id order. */
@@ -80,7 +80,7 @@ export interface StoreAddress {
   readonly store: string;
   /** The store id, as in `StoreSession.id`. A copy of the database has the same id. */
   readonly id: string;
-  /** The name of the database in PostgreSQL, or the identity of the file in SQLite. */
+  /** The name of the database in PostgreSQL, or the device and inode of the file in SQLite. */
   readonly database: string;
   /** The schema of the tables. Only PostgreSQL uses it. */
   readonly schema: string;

@@ -42,9 +42,10 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
 }
 
 /**
- * Builds the query that finds where a scan of `steps` index entries would stop. It returns no row
- * if the index has fewer entries, and one row otherwise. That row holds the key of the last scanned
- * entry, or an empty key for the indexes `states` and `halted`, which are not in key order.
+ * Builds the query that finds where a search must stop, since a search may read at most `steps`
+ * index entries. The query returns no row if the index has fewer entries, and one row otherwise.
+ * That row holds the key of the last entry within the limit, or an empty key for the indexes
+ * `states` and `halted`, which are not in key order.
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
@@ -134,8 +135,9 @@ export function signaturesIn(
 }
 
 /**
- * SQL condition: the lease that wrote the `SignatureNote` in row `f` of `chartmesh_field` has ended
- * and owns no shard, so it cannot write records again. In such a row, `key` is the lease id.
+ * Builds the SQL condition that the writer of a `SignatureNote` cannot write records again, because
+ * its lease has ended and owns no shard. Notes are stored as rows of `chartmesh_field`, with the
+ * writer's lease id in the column `key`. The caller must give that row the alias `f`.
  */
 export function isGone(cluster: string): string {
   return `(f.key not in (

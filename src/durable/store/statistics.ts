@@ -3,7 +3,7 @@
  * would block the event loop for seconds, and PostgreSQL would reach its statement timeout.
  */
 
-/** Halted or unreadable entities that have the same error message. */
+/** A group of halted or unreadable entities that have the same error message, given in `halted`. */
 export interface HaltedGroup {
   readonly halted: string;
   readonly isUnreadable: boolean;
@@ -119,7 +119,7 @@ export interface Statistics {
 }
 
 /**
- * The smallest value of the column `due` that means the time of a timer. Lower values are not
- * times: they mark entities that have unfinished work (see `record/due-times.ts`).
+ * The smallest value of the column `due` that is a real timestamp, the deadline of a timer. Lower
+ * values mark entities that have unfinished work (see `record/due-times.ts`).
  */
 export const FIRST_DELAY = 2;

@@ -7,8 +7,8 @@ import type { LeaseId, LeaseRow, ShardRow, StoreSession } from '../store/entity-
 import { pause } from '../support/timers.ts';
 
 /**
- * An id that no lease has. `renew` also returns all active leases, so calling it with this id reads
- * them without renewing any.
+ * An id that no lease has. `renew` renews one lease and returns all active ones, so calling it with
+ * this id reads the leases without renewing any.
  */
 const NOBODY: LeaseId = 0;
 /** The interval for polling the renewal count of a node that may have died. */
@@ -31,16 +31,19 @@ export class Owners {
     this.#clock = clock;
   }
 
-  /** The lease id of the shard's last owner, whether or not that lease is still active. */
+  /**
+   * The lease id of the shard's last owner, even if that lease has ended; `NOBODY` if it had none.
+   */
   leaseIdOf(shard: number): LeaseId {
     return this.#shards.get(shard)?.life ?? NOBODY;
   }
 
   /**
-   * Reloads the shard owners. If an incompatible node has a lease, this waits to see whether the
-   * node is dead (the lease expires) or running (the lease is renewed).
+   * Reloads the shard owners. A node blocks the migration if it serves another version of the
+   * machine, or uses storage format 1. If such a node has a lease, this method waits to see whether
+   * the node is dead (the lease expires) or running (the lease is renewed).
    *
-   * @throws EntityError if a running node could not read the new records; StoreError
+   * @throws EntityError if such a node is running; StoreError
    */
   async refresh(): Promise<void> {
     const rows = (await this.#session.shards()).filter(({ kind }) => kind === this.#kind.name);
@@ -72,9 +75,9 @@ export class Owners {
     // shards of the kind, so it is also used if the lease does not list the kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
     // A node of storage format 1 blocks the migration if it serves this kind, or if it still owns
-    // shards of it. Owning is enough because the migration writes under the owner's lease. Its
-    // first write would mark all shards of that lease as format 2, including those of the other
-    // kinds that the node serves.
+    // shards of it. Owning is enough because the migration writes under the owner's lease. The
+    // first write would mark all shards of that lease as format 2, which bars format 1 nodes from
+    // them. That includes the shards of the other kinds that the node still serves.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -14,14 +14,17 @@ interface Counted<TReason> {
   readonly count: number;
   /** The keys of up to ten affected entities. */
   readonly keys: readonly string[];
-  /** A readable summary, such as "312 in `charging` wait for ...". */
+  /**
+   * A readable summary that starts with the number of entities: "312 in `charging` wait for ...".
+   */
   readonly text: string;
   readonly remedy: string;
 }
 
 /**
- * A group of entities that will halt under the new machine version. The exception is the reason
- * `not_started`: those entities continue, but without the work that the new version would start.
+ * A group of entities with the same problem under the new machine version. With the reason
+ * `not_started`, they continue, but without the work that the new version would start. With any
+ * other reason, they will halt.
  */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 
@@ -38,7 +41,10 @@ export interface Report {
    */
   readonly ok: boolean;
   readonly total: number;
-  /** The number of entities that were written by another version, or lacked an `index` value. */
+  /**
+   * The number of entities whose record needs rewriting: another machine version wrote it, or it
+   * lacks a value that the kind's option `index` now defines.
+   */
   readonly outdated: number;
   /** The number of outdated entities that `migrateAll` has rewritten. */
   readonly migrated: number;

@@ -19,9 +19,10 @@ import { hostOf } from './hosts.ts';
 import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
 
 /**
- * The type of the event that delivers the reply to an `askEntity`. A timeout has no type of its
- * own: it is a delayed event of this type, whose reply is a refusal. So a release without the
- * option `timeoutMs` sees an ordinary stored delay, and the timeout still fires after a rollback.
+ * The type of the event that delivers the reply to an `askEntity`. A timeout is stored as a delayed
+ * event of this same type, with a refusal as its reply. Older releases of chartmesh lack the option
+ * `timeoutMs`, but know both delayed events and this type. So a stored timeout still fires after a
+ * downgrade to such a release.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
@@ -59,9 +60,9 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // Normally a restored invocation has already sent its request. It has not if a migration has
-      // added it, or if the previous version of the machine had a promise in its place. Then send
-      // the request once the restore is over.
+      // A restored invocation has normally sent its request already, but this one has not. Either a
+      // migration has added it, or the previous version of the machine invoked a promise in its
+      // place. Its request is sent once the restore is over.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -88,9 +89,9 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // `answer.by` names the entity that refused the event. If that is the entity that was asked, the
-  // event had no effect. Otherwise the asked entity accepted the event, and then forwarded it or
-  // failed to reply.
+  // `answer.by` is set when an entity refuses the event, and names that entity. If it names the
+  // asked entity, the event had no effect. If it names another or is absent, the asked entity
+  // accepted the event, and then forwarded it or failed to reply.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);
@@ -98,8 +99,8 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
 }
 
 /**
- * The id of the invocation's request, such as `?7` for an idempotency key that ends in `#7`. That
- * number is unique within the entity's lifetime.
+ * Derives the request id from the invocation's idempotency key: `orders/o-1#7` gives `?7`. The
+ * number after `#` is enough, because it is unique within the entity's lifetime.
  */
 function requestIdOf({ key }: CodeState): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);

@@ -26,12 +26,12 @@ export interface NewInvocation {
 }
 
 /**
- * The events that `invoking` has created. They are matched by identity, so that another event of
- * the same type starts nothing.
+ * Maps each event that `invoking` has created to the invocations that it starts. The key is the
+ * event object itself, so that another event of the same type starts nothing.
  */
 const invocations = new WeakMap<EventObject, readonly NewInvocation[]>();
 
-/** Creates the event that makes a machine of an entity start these invocations. */
+/** Creates an event that starts these invocations when it is sent to a machine inside an entity. */
 export function invoking(all: readonly NewInvocation[]): EventObject {
   const event = { type: MIGRATE_EVENT };
   invocations.set(event, all);

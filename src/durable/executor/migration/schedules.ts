@@ -1,6 +1,7 @@
 /**
- * Warns of an entity that still follows an old schedule: a `cron` pattern has changed since its
- * deadline was stored, or its key was removed from the option `keepAwake`.
+ * Warns of an entity that still runs on a schedule that the code no longer has. Either a `cron`
+ * pattern has changed since the entity's deadline was stored, or the entity's key was removed from
+ * the option `keepAwake` while its delays and invocations go on.
  */
 import { ScheduleChangedError } from '../../../errors/durable.ts';
 import { scheduleIn } from '../../machine/cron.ts';
@@ -10,16 +11,17 @@ import { pathString } from './reconcile-states.ts';
 import type { After } from './reconcile-work.ts';
 
 /**
- * How far a stored deadline may differ from the time that its `cron` pattern gives. The clock is
- * read once to compute the delay and again to store the deadline, so the two differ slightly. A
- * pattern's times are at least a minute apart, so this tolerance cannot confuse two of them.
+ * How far a stored deadline may differ from the time that its `cron` pattern gives. They differ
+ * slightly because the clock is read twice: to compute the delay, and to store the deadline. The
+ * matches of a pattern are at least a minute apart, so this tolerance cannot mistake one match for
+ * the next.
  */
 const TOLERANCE_MS = 30_000;
 
 /**
- * Detects a changed `cron` pattern, by comparing a pending deadline with the pattern's next match
- * after `now`. With an unchanged pattern, the deadline is that next match. So the record need not
- * store the pattern.
+ * Detects that a `cron` pattern has changed since the pending deadline `due` was computed from it.
+ * The record does not store the old pattern. But if the pattern is unchanged, the deadline equals
+ * its next match after `now`, so any other deadline reveals a change.
  */
 export function changedSchedule(
   { name, node }: After,
@@ -51,7 +53,7 @@ export const NOT_KEPT_AWAKE: Placed = {
   remedy: 'forget the entity, or put its key back into keepAwake',
 };
 
-/** The warning that a node reports for a schedule that has changed or was removed. */
+/** Creates the warning that a node reports for a schedule that has changed or was removed. */
 export function scheduleWarning({ ofOne, remedy }: Placed): ScheduleChangedError {
   return new ScheduleChangedError(ofOne, remedy);
 }

@@ -71,8 +71,9 @@ insert or ignore into chartmesh_format (format) values (1);
 
 /**
  * The upgrade to storage format 2. It rewrites no row and indexes no existing table, so it takes a
- * few ms for a file of any size. It deliberately leaves the number in `chartmesh_format` at 1,
- * because nodes of format 1 would refuse to start on a higher number.
+ * few ms for a file of any size. The number in `chartmesh_format` deliberately stays 1, because
+ * nodes of format 1 would refuse to start on a higher number. An upgraded file is recognised by the
+ * table `chartmesh_store` instead.
  */
 const format2 = (schema: string) => `
 create table ${schema}.chartmesh_store (

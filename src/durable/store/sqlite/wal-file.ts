@@ -49,10 +49,10 @@ export class WalFile {
    */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
-    // This class flushes the commits, so SQLite need not. With `synchronous = normal`, SQLite
-    // flushes only at a checkpoint, before it reuses the WAL. On macOS, that flush reaches the disk
-    // only with `checkpoint_fullfsync`. If the application opened the database, its `synchronous`
-    // setting is left unchanged.
+    // This class flushes the commits, so SQLite need not: with `synchronous = normal`, it flushes
+    // only at a checkpoint, before it reuses the WAL. A connection that the application has opened
+    // (`isShared`) keeps its own setting. `checkpoint_fullfsync` is for macOS, where the flush of a
+    // checkpoint would otherwise not reach the disk.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
@@ -74,7 +74,12 @@ export class WalFile {
     this.#needsSync = true;
   }
 
-  /** Resolves once everything committed so far is flushed to disk. @throws StoreError */
+  /**
+   * Flushes everything committed so far to disk. `limitMs` extends the timeout for a large write;
+   * the timeout is never shorter than `DURABLE.statementTimeoutMs`.
+   *
+   * @throws StoreError
+   */
   sync(limitMs = 0): Promise<void> {
     this.#deadlineMs = Math.max(this.#deadlineMs, this.#clock.now() + limitMs);
     this.#needsSync = false;

@@ -19,7 +19,7 @@ export interface ScanOptions {
   readonly store: EntityStore;
   /** The name of the cluster whose entities are read. Default: 'default'. */
   readonly clusterName?: string | undefined;
-  /** Aborting it ends the scan, which then rejects with the reason `cancelled`. */
+  /** Aborting this signal ends the scan, which then rejects with the reason `cancelled`. */
   readonly signal?: AbortSignal | undefined;
   /** A callback that receives the counts so far, after every few hundred entities. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;

@@ -1,7 +1,7 @@
 /**
- * Finds the entities that the kind lists in `keepAwake`, but that have no record. An entity that
- * fails on its first start is halted without a row in the store, so a count of halted rows would
- * miss it.
+ * Finds the singletons of a kind that have no record. Singletons are the entities in the option
+ * `keepAwake`, which should start by themselves. One that fails on its first start is halted
+ * without a row in the store, so a count of halted rows would miss it.
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';

@@ -37,7 +37,10 @@ export class Endings {
     return ending && this.#clock.now() < ending.until ? ending : undefined;
   }
 
-  /** Removes an entity's last row from memory, because `forget` must erase the entity's output. */
+  /**
+   * Removes an entity's last row from memory. When the application erases the entity with `forget`,
+   * no copy of its output may remain.
+   */
   erase(kind: string, key: string): void {
     this.#rows.delete(`${kind}/${key}`);
   }

@@ -31,15 +31,18 @@ export interface Incoming {
   readonly event: EventObject;
   readonly isCreation: boolean;
   /**
-   * The request id by which a duplicate of this event is recognised; null if the event cannot
-   * arrive twice.
+   * The request id by which a duplicate of this event is recognised. Null for an inbox row that has
+   * no idempotency key, or that creates the entity.
    */
   readonly id: string | null;
-  /** The payload hash of an event with an idempotency key. */
+  /**
+   * The hash of an event with an idempotency key. It tells a retry from a different event that
+   * reuses the key.
+   */
   readonly hash: string | null;
   /**
-   * The id under which the store may have a refusal from an earlier try of this call. Null for an
-   * inbox row.
+   * The id that all tries of one call share. If an earlier try was refused, the refusal is stored
+   * under this id, so that the retry is refused, too. Null for an inbox row.
    */
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
@@ -55,8 +58,8 @@ export interface Incoming {
    */
   arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
   /**
-   * Returns the trace span in which the event runs, if any. It must be called at most once, because
-   * it may start that span.
+   * Starts the trace span in which the event runs, or returns the caller's span; undefined without
+   * tracing. It must be called at most once, or it could start a second span.
    */
   trace(): Work | undefined;
   /**
@@ -172,7 +175,8 @@ function fromMessage(
 ): Incoming {
   const back = message?.back ?? null;
   const isCreation = message?.type === 'create';
-  // A creation needs no deduplication id, because a repeated one is recognised by its input.
+  // A creation needs no deduplication id. A repeated one is recognised because the entity already
+  // exists and was created with the same input.
   const id = isCreation ? null : requestIdOf(entry.request);
   return {
     entry,
@@ -195,8 +199,8 @@ function fromMessage(
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
         : undefined,
     open: (execution) => {
-      // Decode the event a second time, now through the execution. That binds each `replyTo` in the
-      // event to this execution, so that the machine's replies are sent.
+      // `fromRow` has decoded the event without a running machine. Decode it again through the
+      // execution, which binds each `replyTo` in it to this execution, so that replies are sent.
       const own = message ? (execution.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
       if (back && execution.asks.get(idOf(back))?.answer !== null) {

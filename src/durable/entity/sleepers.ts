@@ -55,7 +55,8 @@ export class Sleeper implements TicketHolder {
   }
 
   /**
-   * Removes and returns the ticket (the place in the queue for permits) of the step at this path.
+   * Removes and returns the ticket (the place in the queue for permits) of a restored step. `path`
+   * identifies the step among the entity's actors.
    */
   claim(path: string): Ticket | undefined {
     const found = this.#tickets.find((each) => each.path === path);
@@ -66,8 +67,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // Release the tickets that still wait before those that hold a permit. Otherwise a permit that
-    // is being released could go to another ticket of this same entity.
+    // First release the waiting tickets, and then those that hold a permit. In the opposite order,
+    // a freed permit could go to a waiting ticket of this same entity.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }
@@ -101,8 +102,9 @@ export class Sleepers {
   }
 
   /**
-   * Takes the shard's unloaded entities out of the queues for permits, because no attempt may start
-   * in the shard for now. Their delays still fire.
+   * Takes the shard's unloaded entities out of the queues for permits. Called when their steps may
+   * no longer start here, because the shard is being handed over or the kind is stopping. The
+   * entities' delays still fire.
    */
   dequeue(kind: string, shard: number): void {
     for (const sleeper of this.#sleepers.of(kind, shard)) sleeper.releaseTickets();

@@ -4,8 +4,9 @@
  *
  * A deferred event may be refused when it finally runs. The store can make a dead letter only from
  * an inbox row, so the event is then sent to the entity's own inbox. The record keeps the refusal
- * under the event's id, and applies it when that row arrives. That uses the refusal up, so a dead
- * letter that is resent later runs like any other message.
+ * under the event's id. When that row arrives, the entity refuses it without running it, and
+ * removes the refusal from the record. So a dead letter that is resent later runs like any other
+ * message.
  */
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
@@ -131,9 +132,9 @@ export class DeferredEvents {
   }
 
   /**
-   * A deferred event that is refused goes through the entity's own inbox to become a dead letter.
-   * This is called when that inbox row arrives. It removes and returns the refusal that the record
-   * kept under the event's id; null if there is none.
+   * Removes and returns the refusal that the record keeps for the deferred event `id`; null if
+   * there is none. The store can make a dead letter only from an inbox row, so the entity sends a
+   * refused event to its own inbox. This method is called when that row arrives.
    */
   takeRefusal(id: string): Refusal | null {
     const refused = this.#refused.find((each) => each.id === id);
@@ -196,8 +197,9 @@ export class DeferredEvents {
     execution.steps?.expect(event, message.from);
     const refusal = execution.take(event, undefined, true);
     const after: unknown = execution.root.getSnapshot().context;
-    // Check now that the new context can be stored. Otherwise the write would fail later, and the
-    // failure would be blamed on the event that ended the deferral.
+    // Check now that the new context can be stored. Otherwise the next write would fail, and the
+    // blame would fall on the wrong event: the one that moved the machine out of the deferring
+    // state.
     const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
     if (cause && !this.#faultOf(before)) execution.invalidation = { reason: 'not_storable', cause };
     return refusal;

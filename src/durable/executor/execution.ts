@@ -40,10 +40,11 @@ import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
 
 /**
- * A batch takes no more events once its write has `FULL_PARTS` effects and messages, or
- * `FULL_BYTES` bytes of messages and replies. A statement of that size takes about 20 ms.
+ * A batch takes no more events once its write has this many effects and messages. A statement of
+ * that size takes about 20 ms.
  */
 const FULL_PARTS = 1_000;
+/** A batch also takes no more events once its write has this many bytes of messages and replies. */
 const FULL_BYTES = 262_144;
 /**
  * Each pending action may store its own copy of the context. So a batch also takes no more events
@@ -64,9 +65,9 @@ export interface ExecutionHost extends ActorsHost {
    */
   readonly delegationMs: number;
   /**
-   * The refusals of deferred events that made the machine fail when they finally ran, by event id.
-   * The map outlives that execution, so that the next one refuses those events and does not run
-   * them again.
+   * The deferred events that made the machine fail when they finally ran: the refusal of each, by
+   * event id. Such a failure discards the execution. The host keeps this map, so that the next
+   * execution refuses those events without running them again.
    */
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
@@ -163,14 +164,15 @@ export class Execution implements ActorsOwner, AnswerHost {
   #messages: Outgoing[] = [];
   #messageBytes = 0;
   /**
-   * True if the last record has effects other than starts of invoked code, such as actions. After
-   * they have run, a further write is needed to remove them from the record.
+   * True if the last record lists actions, or any other effect that is not the start of invoked
+   * code. Once these have run, a further write must remove them from the record.
    */
   #hasActions = false;
   #hasMoved = false;
   /**
-   * Non-null while `take` runs an event with `mustGoOn`. If the machine throws, `refuses` puts the
-   * refusal into `thrown`, and the execution stays valid.
+   * Non-null while `take` runs an event with the argument `mustGoOn`. If the machine throws before
+   * the event has had any effect, the method `refuses` saves the error in `thrown`. Only the event
+   * is then refused, and the execution stays valid.
    */
   #taking: { thrown: Refusal | null } | null = null;
 
@@ -191,9 +193,9 @@ export class Execution implements ActorsOwner, AnswerHost {
       throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
     const stored = reconciliation?.record ?? null;
     // `pausedMs` is how long the entity may have had no owner: from its last write until this node
-    // got the shard. `Asks` extends the life of its receipts (stored replies) by that much.
-    // Counting until now would extend them at every load, so the receipts of an entity that is
-    // often unloaded would never expire.
+    // got the shard. A caller may have been unable to retry for that long, so `Asks` keeps the
+    // receipts (the stored replies for retries) that much longer. Counting until now would extend
+    // them at every load, so the receipts of an entity that is often unloaded would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.nested = new NestedRequests(stored?.nested);
@@ -213,9 +215,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (request: StoredRequest) => {
-      // The id alone is not enough as a key. If a request is forwarded after it got its reply, the
-      // forwarded copy has no return address. That copy must not share an object with a copy that
-      // has the same id and an address.
+      // The request id alone is not enough as a key, because two `replyTo` objects with the same id
+      // can differ. One that was forwarded after its request got a reply has no return address
+      // (`back`). Sharing one object would make the other `replyTo` lose its address, or this one
+      // gain an address.
       const name = `${request.back === null} ${request.id}`;
       const found = known.get(name) ?? this.replyTo(request);
       known.set(name, found);
@@ -276,17 +279,18 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the entity must stay in memory because code is running. Steps that only wait for
-   * permits do not count, unless there are many of them.
+   * Whether the entity must stay in memory because code is running. An entity whose steps only wait
+   * for permits may be unloaded, provided that they are few enough to be restored cheaply
+   * (`PERMITS.maxSleepingSteps`).
    */
   get needsMemory(): boolean {
     return this.hasRunningCode && !maySleepQueued(this.#actors.tree);
   }
 
   /**
-   * Called before the entity is unloaded while its steps wait for permits. Hands over what must
-   * stay in memory: the steps' places in the queues, and the deadline of the next delay. Returns
-   * null if no step is waiting.
+   * Called before the entity is unloaded while its steps wait for permits. Takes their places in
+   * the queues away from the steps and returns them, with the deadline of the next delay, for the
+   * node to keep in memory. Returns null if no step is waiting.
    */
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
@@ -299,8 +303,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * True if an attempt of a step has started and its outcome is not stored yet. Discarding this
-   * execution would repeat that attempt.
+   * True if an attempt of a step has started and its outcome is not stored yet. If this execution
+   * were discarded now, the next one would find the step unfinished and run it again.
    */
   get hasOpenAttempts(): boolean {
     return this.#actors.openAttempts > 0;
@@ -320,22 +324,26 @@ export class Execution implements ActorsOwner, AnswerHost {
     return steps.length > 0;
   }
 
-  /** The wall-clock deadline of the next delay if its timer has already fired, and otherwise 0. */
+  /**
+   * The wall-clock deadline of the earliest delay, if its timer has fired and the machine has yet
+   * to receive its event. Otherwise 0.
+   */
   get overdueSince(): number {
     return this.#actors.delays.overdueSince;
   }
 
   /**
-   * Whether a deferred event can run, or a delay is due with a deadline at or before the wall-clock
-   * time `by`.
+   * Whether `endDelays` has work: either a deferred event can run, or the timer of a delay has
+   * fired. A delay whose deadline is after the wall-clock time `by` does not count.
    */
   hasDueDelays(by = Number.POSITIVE_INFINITY): boolean {
     return this.deferred.areDue || this.#actors.delays.areDueBy(by);
   }
 
   /**
-   * Whether the work that an earlier process left unfinished is still in progress. Follow-up work
-   * counts too, such as a promise that the machine invokes after a restored promise has failed.
+   * Whether the work that an earlier process left unfinished is still in progress, and so could
+   * crash this process, too. Follow-up work also counts, such as a promise that the machine invokes
+   * after a restored promise has failed.
    */
   get hasRecoveredWork(): boolean {
     // Actions that have run count as unfinished until a record says that they are done, since a
@@ -354,7 +362,8 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /**
    * The names of the invoked code that an earlier process left unfinished, and that is not running
-   * now. Either a timeout has stopped it, or it waits for a permit.
+   * now but may run again. Either the machine has stopped it, for example after a timeout, or it is
+   * a step that waits for a permit.
    */
   get postponedCode(): readonly string[] {
     return [
@@ -370,8 +379,8 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /**
    * Treats the invoked code that starts after the next write as if an earlier process had left it
-   * unfinished. Crash-loop isolation watches only such recovered work, so it can then blame this
-   * entity if that code crashes the process.
+   * unfinished. `crash-isolation.ts`, which looks for the entity that keeps crashing the process,
+   * watches only such work. It can then blame this entity if that code causes another crash.
    */
   treatStartsAsRecovered(): void {
     this.#recovered = this.#starting;
@@ -423,8 +432,8 @@ export class Execution implements ActorsOwner, AnswerHost {
    *
    * If the machine throws, this execution normally becomes invalid. The entity then restores a new
    * one from the record, which also undoes mutations of the context. Set `mustGoOn` if such a
-   * restore would repeat or lose work. An error then leaves the execution valid, provided that the
-   * event had no effect before it.
+   * restore would repeat or lose work. If the machine then throws before the event has had any
+   * effect, only the event is refused, and the execution stays valid.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -458,7 +467,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Converts a value from the running machine to the form in which `snapshot()` would return it.
+   * Converts a value from the running machine to the form that an application gets when it reads
+   * the entity's snapshot. Each actor in it becomes `{ id }`.
    *
    * @throws NotStorableError
    */
@@ -478,8 +488,9 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /**
    * Delivers a reply to the `askEntity` invocation that waits for it. The reply is dropped if the
-   * machine has left the invoking state. `refusal` is set if handling this reply has repeatedly
-   * crashed the process, and then makes the execution invalid.
+   * machine has left the invoking state. The caller passes a `refusal` if handling this reply has
+   * repeatedly crashed the process. The machine then does not get the reply, and this execution
+   * becomes invalid.
    */
   receiveReply(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [caller] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
@@ -557,8 +568,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs the effects of the last record, and must be called after that record is stored. Returns
-   * the requests that end because those effects did not reply to them.
+   * Runs the effects of the last record, and must be called after that record is stored. A request
+   * whose `replyTo` only these effects held can get no reply once they have run. If it is still
+   * unanswered, it gets the reply `undefined`. Returns the requests that have ended in this way.
    */
   act(): readonly Answered[] {
     this.#actors.effects.run();
@@ -572,8 +584,8 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Ignores delays and events from running code from now on. Called before this execution ends, as
-   * when its shard moves or the entity is deleted.
+   * From now on, the machine's delays do not fire, and it ignores the events from its running code.
+   * Called before this execution ends, as when its shard moves or the entity is deleted.
    */
   stopInput(): void {
     this.#actors.delays.stop();
@@ -711,18 +723,16 @@ function isAttempting(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'running';
 }
 
-/**
- * Whether the actor is a step that waits for a permit. It runs no code, so it cannot have crashed
- * the process.
- */
+/** Whether the actor is a step that waits for a permit, and so runs no code at present. */
 function isQueued(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'queued';
 }
 
 /**
- * The id under which other entities know a forwarded request. The original id is URI-encoded to
- * escape `=` and `#`. In `request-id.ts`, those characters mark a request whose reply must be
- * stored long after the call, which is not needed here.
+ * The id under which other entities know a forwarded request: `<generation id>/<original id>`. The
+ * original id is URI-encoded to escape `=` and `#`. An entity that receives an id with these
+ * characters would store its reply long after the call (see `request-id.ts`), which a forwarded
+ * request does not need.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

@@ -27,8 +27,9 @@ import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
 /**
- * A reference is stored as an array. Its first element is one of these numbers, which says what it
- * refers to.
+ * A stored value may refer to a running or ended actor of the entity, to a `replyTo`, or to
+ * something outside the entity. Such a reference is stored as an array that starts with one of
+ * these numbers.
  */
 const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
 
@@ -38,9 +39,8 @@ const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
  */
 export interface ReferenceResolver {
   /**
-   * Says how a record refers to the actor. The result has the actor's `path` from the root, or
-   * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
-   * to this entity.
+   * Finds an actor in the entity. Returns `{ path }`, with the actor ids from the root down to it,
+   * or `{ path: null }` if the actor has ended. Returns null if it never belonged to this entity.
    */
   locate(actor: AnyActorRef): { readonly path: ActorPath | null } | null;
   replyTo(request: StoredRequest): object;
@@ -112,11 +112,15 @@ export class RecordForm {
    * first, because all entities share this object.
    */
   #resolver = NO_RESOLVER;
-  /** The placeholders for the actors in the value that is being read, one for each actor. */
+  /**
+   * While a value is decoded, each actor in it becomes a placeholder, which stands for the actor
+   * until that has been restored. This map holds the one placeholder of each actor.
+   */
   readonly #actors = new Map<string, ActorPlaceholder>();
   /**
    * Called for each `replyTo` that the codec meets while writing. It gets that `replyTo`'s request,
-   * and returns the request to encode in its place.
+   * and returns the request to encode in its place. `writeEvent`, for example, uses it to give a
+   * forwarded request its new id and return address.
    */
   #met: (request: StoredRequest) => StoredRequest = (request) => request;
   /**
@@ -302,7 +306,8 @@ export class RecordForm {
   }
 
   /**
-   * Decodes a reply. Empty bytes, which `forget` leaves in place of a reply, give `undefined`.
+   * Decodes a reply. Empty bytes decode as the reply `undefined`. They remain of a stored reply
+   * after the application has erased the entity with `forget`.
    *
    * @throws MalformedError
    */

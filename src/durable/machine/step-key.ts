@@ -21,8 +21,9 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
 }
 
 /**
- * Calls the step's option `group` with its input, and returns the group in which the step queues
- * for a permit. Returns the empty string if the step lacks the option.
+ * Calls the step's option `group` with its input, and returns the step's group, such as a tenant.
+ * Groups that wait for permits are served in turn. Returns the empty string if the step lacks the
+ * option.
  *
  * @throws InvalidArgumentError, and what the option throws
  */

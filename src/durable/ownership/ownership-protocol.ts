@@ -33,7 +33,10 @@ export class OwnershipProtocol {
     this.#needs = needs;
   }
 
-  /** Sends this node's lease id to one node, or to all nodes if `node` is null. */
+  /**
+   * Sends a `hello` with this node's lease id to one node, or to all nodes if `node` is null. The
+   * receiver answers with its own `hello`, unless `isReply` is set.
+   */
   greet(node: string | null, isReply = false): void {
     const { leases, peers, reach } = this.#needs;
     const isAway = reach.reach.state === 'away';
@@ -84,13 +87,16 @@ export class OwnershipProtocol {
     void this.#probe(node, known);
   }
 
-  /** Handles a message from a peer. Malformed messages and those of later releases are ignored. */
+  /**
+   * Handles a message from a peer. A message that this release cannot parse, such as a new type
+   * from a later release, is ignored.
+   */
   receive(message: unknown, from: string): void {
     const known = readMessage(message);
     if (known !== null) this.#handle(known, from);
   }
 
-  /** Handles the end of a lease, which frees its shards. */
+  /** Handles a report that a lease has ended, which would free its shards. */
   ended(leaseId: LeaseId): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.forget(leaseId);
@@ -122,8 +128,8 @@ export class OwnershipProtocol {
   #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.add(node, leaseId);
-    // A renewal returns all leases with the kinds that they serve. Renew now, to learn the peer's
-    // kinds without waiting for the next regular renewal.
+    // Renew this node's lease now, because a renewal also reads all leases with the kinds that they
+    // serve, and so shows the peer's kinds. Skip that for a reply whose lease is already known.
     if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
     if (isReply) return balancer.scheduleRebalance();
     this.greet(node, true);
@@ -142,7 +148,8 @@ export class OwnershipProtocol {
 
   /**
    * Handles a peer's suspicion that the holder of a lease is dead. If this node is the holder, it
-   * renews rapidly to disprove the suspicion. Otherwise it forwards the message to the holder.
+   * renews rapidly, so that the peer sees in the store that it is alive. Otherwise it forwards the
+   * message to the holder.
    */
   #handleSuspicion(leaseId: LeaseId, from: string): void {
     const { leases, peers, renewals } = this.#needs;

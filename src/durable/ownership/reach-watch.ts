@@ -19,8 +19,9 @@ const MAX_WAKE_MS = 1_000;
  */
 export class ReachWatch {
   /**
-   * The shortest time without a renewal after which another node may take over. Assigning a new
-   * value does not move this class's timer until the next call of `confirm`.
+   * The shortest time without a renewal after which another node may take over. After a new value
+   * is assigned, the timer that reports the lease as running out keeps its old deadline until the
+   * next call of `confirm`.
    */
   leaseMs: number;
   readonly #clock: Clock;
@@ -32,8 +33,8 @@ export class ReachWatch {
   #confirmedAtMs: number;
   #confirmedAtWallMs: number;
   /**
-   * After a stall, the node keeps its work running until this time, while it waits for a renewal to
-   * show whether it still has its lease.
+   * After a stall (a blocked event loop or a paused process), the node keeps its work running until
+   * this time, while it waits for a renewal to show whether it still has its lease.
    */
   #wakingUntilMs = Number.NEGATIVE_INFINITY;
   #reported: StoreReach = { state: 'reachable' };
@@ -79,9 +80,9 @@ export class ReachWatch {
   }
 
   fail(cause: unknown): void {
-    // Check for a stall (a blocked event loop) first, because a stall earns extra time for a
-    // renewal only while no failure is recorded. The stall itself may have caused this failure, as
-    // a timeout that says nothing about the store.
+    // After a stall (a blocked event loop), the node gets extra time to renew its lease, but only
+    // if no failure is recorded. So check for a stall before recording this failure. It may be a
+    // timeout that the stall itself has caused, and must then not cost the node that extra time.
     this.#stalls.check();
     this.#failure ??= { cause };
     this.#report();

@@ -14,7 +14,10 @@ export interface RegistrationNeeds {
   readonly timing: OwnershipTiming;
   readonly leases: LeaseTable;
   readonly reach: ReachWatch;
-  /** The lease ids of this process, from before they are registered in the store until they end. */
+  /**
+   * The ids of all leases of this process, one for each store. An id is added before it is written
+   * to the store, so that the node never mistakes its own lease for that of an earlier run.
+   */
   readonly siblings: Set<LeaseId>;
   /** The number of shards of each kind. */
   readonly shards: number;
@@ -44,10 +47,12 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row, each with its rank: the machine version, scaled up or down
-   * (see `ranks.ts`). Scaled down, it leaves the shards to nodes of storage format 1. It is scaled
-   * up only if such a node serves the kind although the kind may already have format 2 records. In
-   * a cluster without format 1 nodes, the rank thus never changes, which saves rewriting the row.
+   * The kinds to store in the lease row. The field `version` holds a rank, by which nodes decide
+   * who gets a kind's shards (see `ranks.ts`). Normally the rank is the machine version scaled
+   * down, so that old nodes, which use storage format 1, rank higher and keep the shards. It is
+   * scaled up only if an old node serves a kind that may have format 2 records, which that node
+   * cannot read. In a cluster without old nodes the rank thus never changes, which saves rewriting
+   * the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -16,9 +16,9 @@ export interface OwnershipTiming {
   readonly leaseMs: number;
   /**
    * The longest normal gap between two successful renewals of this node. After a longer gap, the
-   * store or this node was unavailable, and the other nodes may have been unable to renew as well.
-   * So this node restarts its expiry timers for their leases. For a lease that is longer than the
-   * default, the tolerated gap grows in proportion.
+   * store may have been unavailable, and the other nodes unable to renew as well. So that it does
+   * not end their leases unfairly, this node then restarts its expiry timers for them. For a lease
+   * that is longer than the default, it tolerates a proportionally longer gap.
    */
   readonly gapMs: number;
   /**
@@ -27,10 +27,11 @@ export interface OwnershipTiming {
    */
   readonly suspicionMs: number;
   /**
-   * After losing the connection to a peer, a node renews its lease every `rapidRenewMs` for
-   * `rapidRenewForMs`, to show that it is alive.
+   * After losing the connection to a peer, a node renews its lease at this shorter interval, to
+   * show that it is alive.
    */
   readonly rapidRenewMs: number;
+  /** How long a node keeps renewing at the interval `rapidRenewMs`. */
   readonly rapidRenewForMs: number;
   /**
    * How long a free shard is reserved for the node that `preferredSuccessor` picks. After that, any
@@ -38,7 +39,8 @@ export interface OwnershipTiming {
    */
   readonly successorMs: number;
   /**
-   * The interval for polling the shard map in an idle cluster, which makes up for lost messages.
+   * The interval at which a node of an idle cluster reads the owners of the shards from the store,
+   * in case it has missed a message about a change.
    */
   readonly mapMs: number;
   /** The delay before a retry after a store failure. */
@@ -46,12 +48,13 @@ export interface OwnershipTiming {
   /** The debounce time for rebalancing: changes within it are handled together. */
   readonly debounceMs: number;
   /**
-   * The grace period for running promises in a hand-over, unless the kind or the node sets another.
+   * How long a hand-over waits for the entities' running promises to finish, unless the kind or the
+   * node sets another time.
    */
   readonly gracePeriodMs: number;
   /**
-   * The warm-up time of a node. For this long after it joins, it is handed only one shard, because
-   * it is slow until V8 has compiled its code.
+   * The warm-up time of a node. For this long after it joins, the other nodes hand it only one
+   * shard, because it is slow until V8 has compiled its code.
    */
   readonly warmMs: number;
   /**

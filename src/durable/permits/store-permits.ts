@@ -14,8 +14,9 @@ export class StorePermits implements PermitSource {
   readonly #limits = new Map<string, SharedPermits>();
 
   /**
-   * `local` provides the semaphores of steps without a `limit()`. A step's option `concurrency`
-   * limits it on the whole node, so all stores of the node share `local`.
+   * `local` provides the semaphores of steps without a `limit()`. It is passed in because all
+   * stores of the node must use the same semaphores: a step's option `concurrency` applies to the
+   * whole node.
    */
   constructor(local: PermitSource, host: LimitHost) {
     this.#local = local;
@@ -44,7 +45,7 @@ export class StorePermits implements PermitSource {
     this.#limits.get(limit)?.pauseWrites(pauseMs);
   }
 
-  /** The length of each queue, with the name of its limit. */
+  /** The name of each limit, with the number of steps on this node that wait for its permits. */
   get queues(): readonly (readonly [name: string, length: number])[] {
     return [...this.#limits].map(([name, { queued }]) => [name, queued]);
   }

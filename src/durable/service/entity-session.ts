@@ -37,7 +37,7 @@ interface Wanted {
 export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'routed' | 'feeds'> {
   /** Called when a node has announced which kinds it serves. */
   announced(): void;
-  /** The store of `Cluster.start`. */
+  /** The store that was passed to `Cluster.start`; null if there is none. */
   store(): EntityStore | null;
   /** Called when the node has stopped. */
   stopped(): void;
@@ -122,7 +122,7 @@ export class EntitySession {
     this.#announce();
   }
 
-  /** Resolves when the owners of all shards of the kind are known. */
+  /** Starts serving a kind on this node. Resolves when the owners of all its shards are known. */
   serve(kind: EntityKind, store: EntityStore): Promise<void> {
     const present = this.#wanted.get(kind.name);
     if (present?.kind === kind) return present.started;
@@ -148,9 +148,9 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // If the kind has its own store, warn if the store of `Cluster.start` still has entities of
-      // the kind, since they no longer run. A failure of this background check is ignored, because
-      // node discovery uses the same store and reports its failures.
+      // If the kind has its own store, any entities of it that remain in the store of
+      // `Cluster.start` never run, so warn about them. A failure of this background check is
+      // ignored, because node discovery uses that store, too, and reports its failures.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -187,8 +187,8 @@ export class EntitySession {
     const store = this.#wanted.get(kind)?.store;
     this.#wanted.delete(kind);
     if (store === undefined) return;
-    // Look the server up now. By the time this stop runs, the application may serve the kind from
-    // another store, and a lookup would then find the wrong server.
+    // Look the server up now, because `#stop` below first waits for earlier stops. By then the
+    // application may serve the kind from another store, and a lookup would find the wrong server.
     const server = this.#serving.get(kind);
     const before = this.#stops.get(store) ?? Promise.resolve();
     this.#leaving.add(kind);

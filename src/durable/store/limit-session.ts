@@ -11,7 +11,7 @@ export interface LimitRow {
 
 export interface LimitSwap {
   readonly name: string;
-  /** The compare-and-swap tag that the row must have, if there is a row. */
+  /** The compare-and-swap tag that the row must still have; null if the caller has found no row. */
   readonly was: number | null;
   readonly tag: number;
   readonly body: Uint8Array;

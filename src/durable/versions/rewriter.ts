@@ -27,8 +27,8 @@ const MAX_ROUNDS = 20;
 const DOUBT_MS = 30_000;
 /**
  * If a migration makes an entity due within this time, the entity is woken with a message. Its
- * owner looks for due entities only once a minute, each time two minutes ahead. So the owner may
- * already have looked at the period into which the new due time falls.
+ * owner looks for due entities only once a minute, each time two minutes ahead. If the owner has
+ * already looked at the period into which the new due time falls, it would miss that time.
  */
 const UNSEEN_MS = 120_000;
 

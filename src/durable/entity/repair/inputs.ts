@@ -62,8 +62,8 @@ export interface Work {
 
 /**
  * The operator's decisions about unfinished work. Each item that `newKeys` names gets a new
- * idempotency key, `<old key>-<number>`. `number` is the next value of the record's counter, so no
- * earlier repair has used it.
+ * idempotency key, `<old key>-<number>`. `number` comes from a counter in the entity's record, so
+ * no earlier repair has used it.
  */
 export interface Decisions extends Pick<Repair, 'inputs' | 'newKeys'> {
   readonly number: number;
@@ -141,7 +141,7 @@ export function keyOf(
   return { value: isNew ? `${key}-${number}` : key, isNew };
 }
 
-/** Merges objects recursively. Any other value replaces the current one. */
+/** Merges `change` into `present`, recursively. Unless both are plain objects, `change` wins. */
 export function merged(present: unknown, change: unknown): unknown {
   if (!isPlain(present) || !isPlain(change)) return change;
   const changed = Object.entries(change).map(([name, part]) => [name, merged(present[name], part)]);
@@ -149,8 +149,8 @@ export function merged(present: unknown, change: unknown): unknown {
 }
 
 /**
- * Merges the operator's change into an input. The change `{}` means "keep the input as it is", even
- * if the input is not an object.
+ * Merges the operator's change into an input. With the change `{}`, the operator settles a `Doubt`
+ * by accepting the input as it is. That also works for an input that is not an object.
  */
 export function decided(input: unknown, change: unknown): unknown {
   return isDeepStrictEqual(change, {}) ? input : merged(input, change);
@@ -185,10 +185,10 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // Decide whether the result is certain. A promise or a step has its input stored, so the result
-    // is certain if the old context reproduces that input. A child machine stores only its context,
-    // which is left as it is. That is certainly right only if the old and the new context give the
-    // same input.
+    // Decide whether the value that is returned below is certain. A promise or a step has its input
+    // stored. If the old context reproduces that input, the new context can be trusted to give the
+    // new one. A child machine stores only its context, which the repair leaves as it is. That is
+    // certainly right only if the parent's old and new context give the same input.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {

@@ -56,8 +56,8 @@ export class History {
   }
 
   /**
-   * Deletes up to `limit` history rows of a key, and returns how many it deleted. It keeps the rows
-   * of the generation `spared`, which is a new entity that has been created with the same key.
+   * Deletes up to `limit` history rows of a key, and returns how many it deleted. If a new entity
+   * has since been created with the same key, `spared` is its generation, and its rows are kept.
    */
   erase(kind: string, key: string, spared: number | null, limit: number): number {
     const between = (first: number, last: number, most: number) => {

@@ -1,6 +1,6 @@
 /**
- * Detects database objects that were left behind when the tables were moved to another server or
- * schema: the value of the inbox's id sequence, or a trigger's function.
+ * Detects two things that may be left behind when an operator moves the tables to another server or
+ * schema: the current value of the inbox's id sequence, and the function of a trigger.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -81,9 +81,10 @@ const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
  * Builds a query to append to a statement that inserts messages in the CTE `inserted`. It fails the
- * statement if a waiting message has a higher id than the new ones, which means that the id
- * sequence is behind. Otherwise it returns no row. `checkSequence` makes the same check in advance;
- * this one protects nodes that keep running while the tables are moved.
+ * statement if a waiting message has a higher id than the new ones. The id sequence is then behind,
+ * and the new messages would overtake the waiting ones. Otherwise it returns no row.
+ * `checkSequence` makes the same check in advance; this one protects nodes that keep running while
+ * the tables are moved.
  *
  * Concurrent inserts with higher ids cause no failure: the statement took its snapshot before it
  * drew its ids, so it does not see them. The error comes from an invalid cast, since plain SQL has

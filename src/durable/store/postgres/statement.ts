@@ -20,7 +20,10 @@ export interface WireConnection {
 }
 
 export interface Statement {
-  /** A SQL comment that identifies the connection. It is prepended to `text`. */
+  /**
+   * A SQL comment that is prepended to `text`. It holds a unique id of the connection, by which the
+   * statement can be found in `pg_stat_activity`.
+   */
   readonly comment: string;
   readonly text: string;
   readonly values: readonly Parameter[];
@@ -43,7 +46,10 @@ export interface Result {
   readonly isReadOnly: boolean;
 }
 
-/** Makes this transaction's commit wait for the disk, and keeps any stricter setting. */
+/**
+ * Makes this transaction's commit wait for the disk, by turning `synchronous_commit` on if it is
+ * off. Any other value, such as `remote_apply`, is kept.
+ */
 export const DURABLE_COMMIT = `set_config('synchronous_commit', case current_setting('synchronous_commit')
     when 'off' then 'on' else current_setting('synchronous_commit') end, true)`;
 

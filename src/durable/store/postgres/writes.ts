@@ -45,8 +45,9 @@ updated as (
 ), stored as (select tag from updated union all select tag from inserted)`;
 
 /**
- * SQL condition on a write `w`: the inbox rows from which it was computed still exist. Returns an
- * empty string if no write of the batch has such rows.
+ * Builds the SQL condition on a write `w` that the inbox rows from which it was computed still
+ * exist. If the store has lost such a row together with its sender's write, the message must have
+ * no effect. Returns an empty string if no write of the batch has such rows.
  *
  * A row must also match in its insert time `at`. That is compared as `float8`, the precision of a
  * JavaScript number, because a row inserted with plain SQL may have a `bigint` time that was
@@ -197,9 +198,9 @@ refused as (
 };
 
 /**
- * Deletes dead letters whose idempotency key has since been processed. For an entity without dead
- * letters this costs one index lookup. Dead letters that this same statement inserts (in the CTE
- * `refused`) are not visible here, and so remain.
+ * Deletes dead letters whose idempotency key has since been processed, because resending one could
+ * run its event twice. For an entity without dead letters this costs one index lookup. Dead letters
+ * that this same statement inserts (in the CTE `refused`) are not visible here, and so remain.
  */
 const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));
@@ -294,8 +295,8 @@ const PARTS = [
 ];
 
 /**
- * Builds the statement for a batch of writes. It returns the compare-and-swap tags of the records
- * that were stored.
+ * Builds the statement for a batch of writes. The statement's result rows are the compare-and-swap
+ * tags of the records that were stored.
  */
 export function writeStatement(cluster: string, requests: readonly WriteRequest[]) {
   // Sort by key, so that all processes lock rows in the same order and cannot deadlock.

@@ -33,7 +33,8 @@ export async function* recordsIn(
     for (; limit < sizes.length && bytes < DURABLE.scanBytes; limit += 1) {
       bytes += sizes[limit]?.size ?? 0;
     }
-    // Tables of format 1 have no `fields` column.
+    // Storage format 2 has added the column `fields` together with the table `chartmesh_store`, so
+    // a file without that table lacks the column.
     const column = hasTable(connection, 'chartmesh_store') ? 'fields' : 'null as fields';
     const rows = connection.all<Row>(`select key, body, ${column} ${AFTER}`, { ...values, limit });
     return rows.map(({ key, body, fields }) => ({ key, body, ...fieldsIn(fields) }));

@@ -11,6 +11,7 @@ import { describeSqlite, newFile } from '../support/sqlite.ts';
 
 const pathOf = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const MODULE = pathOf('bookings.mjs');
+const WITHOUT_KINDS = pathOf('../../campaigns/support/goals.mjs');
 
 /** Two rooms in `new`, and one in `old`. */
 async function storedRooms(): Promise<string> {
@@ -141,7 +142,7 @@ test.each([
   [['check', MODULE], 'name the store by --store, or in CHARTMESH_STORE'],
   [['migrate'], 'usage: chartmesh migrate MODULE'],
   [['check', 'none.mjs', '--store', MODULE], 'there is no file'],
-  [['check', pathOf('../../package.json'), '--store', MODULE], 'exports no kind of defineKind()'],
+  [['check', WITHOUT_KINDS, '--store', MODULE], 'exports no kind of defineKind()'],
 ])('the wrong call %j ends with code 2', async (args, message) => {
   const { code, stderr } = await callProgram(args);
   expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });

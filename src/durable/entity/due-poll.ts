@@ -8,8 +8,8 @@ import { Alarm } from '../support/timers.ts';
 import { type Alarms, HORIZON_MS } from './alarms.ts';
 
 /**
- * The poll interval. Each poll looks `HORIZON_MS` ahead. Polling twice as often as that means that
- * no due time is missed even if a poll is late.
+ * The poll interval. Each poll finds the entities that become due within the next `HORIZON_MS`.
+ * With an interval of half that time, the polls overlap, so no due time is missed if one is late.
  */
 const POLL_MS = HORIZON_MS / 2;
 /**

@@ -1,7 +1,8 @@
 /**
- * Keeps refused calls in memory until their entity's next write stores them, so that a refusal
- * needs no write of its own. A refusal must be remembered because its reply may get lost. The
- * caller then retries, and the call must not run after later calls have changed the state.
+ * Remembers the calls that an entity has refused, so that a retry gets the same refusal. A caller
+ * retries if the reply was lost. Later calls may have changed the state by then, so the entity
+ * might accept the retry, and run it out of order. Refusals stay in memory until the entity's next
+ * write stores them, so that they need no write of their own.
  */
 import { LRUCache } from 'lru-cache';
 import type { EntityErrorReason } from '../../errors/durable.ts';
@@ -16,8 +17,8 @@ import type { Entry } from './queue.ts';
  */
 const MAX_REFUSALS = 100_000;
 /**
- * Maximum number of refusals for one entity, since one write stores them all. Only an entity that
- * cannot write reaches this limit.
+ * Maximum number of refusals in memory for one entity, since one write must store them all. An
+ * entity normally stores them at `WRITE_THRESHOLD`, so it gets this far only if it cannot write.
  */
 const MAX_PER_ENTITY = 10_000;
 /** Once an entity has this many refusals in memory, it makes a write just to store them. */
@@ -77,9 +78,9 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // Remember a refusal only under an id that was generated for one call. A `callId` for which
-    // `isPersistent` is true comes from a node of the release with storage format 1. Such a node
-    // resends a refused message on purpose, so each try needs a new decision.
+    // Remember a refusal only if `callId` was generated for this one call. Otherwise
+    // (`isPersistent`) the call is a message from a node of an old release, with storage format 1.
+    // Such a node resends a refused message on purpose, so each try needs a new decision.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

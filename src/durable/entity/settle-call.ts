@@ -29,9 +29,10 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // This is a retry of an ask that reached a finished entity, and so was answered with the
-      // entity's output. Its receipt has only the refusal reason `finished`, and not that output.
-      // So apply the ask again to get the output.
+      // The first try of this ask may have reached a finished entity, and been answered with the
+      // entity's output. Its receipt then has only the refusal reason `finished`, and not that
+      // output. So apply the ask again: the finished machine refuses the event once more, and
+      // `refuse` replies with the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -44,14 +45,15 @@ export function settleCall(
     case 'forgotten':
       return failed('forgotten', 'yes', undefined);
     case 'created':
-      // Record the request, so that a late duplicate of it does not create the entity again after a
-      // `forget`.
+      // Track the request, so that its reply is stored as a receipt. A `forget` deletes the entity
+      // but keeps its receipts, so a late duplicate of the request is still recognised, and does
+      // not create the entity again.
       decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
     case 'exists':
       // The entity exists already, so this `create` does nothing. If it has an idempotency key,
-      // store its reply anyway. Otherwise a repeat of it after a `forget` would create the entity
-      // again.
+      // store a receipt anyway. The receipt outlives a `forget`, and keeps a repeat of this
+      // `create` from creating the deleted entity again.
       if (isPersistent(id)) parts.addReceipt(id, hash, host.form.nothing);
       return DONE;
     case 'taken':
@@ -76,8 +78,9 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // The request is already tracked, so this ask has created the entity, which finished before it
-  // could take the event. Store the reply, so that a retry does not create the entity again.
+  // An entity that has already finished refuses an ask without adding it to `asks`. So if this ask
+  // is pending there, it has created the entity, which then finished before it could take the
+  // event. Store the reply, so that a retry does not create the entity again.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -85,9 +88,10 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // Only messages between entities from the release with storage format 1 have a persistent id (see
-  // `request-id.ts`) but no event hash. Their sender resends them until it has recorded the
-  // outcome. Store the refusal, so that each repeat gets the same one.
+  // A request with a persistent id (see `request-id.ts`) but no event hash is a message from
+  // another entity, left by an old release (storage format 1). The sending entity repeats such a
+  // message until it has recorded the outcome. Store the refusal as a receipt, so that each repeat
+  // gets the same outcome.
   if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -104,10 +108,11 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty `answer` means that a `forget` has erased the stored reply. A caller that has retried
-  // automatically would mistake it for the reply `undefined`, so fail the call. If the erased reply
-  // was a refusal, fail with its reason. `StoredEntity` has copied that reason into `print`, which
-  // a `forget` keeps.
+  // An empty `answer` means that a `forget` has erased the stored reply. If this request is an
+  // automatic retry, its caller is still waiting for the real reply, and would mistake the empty
+  // one for `undefined`. So fail the call. If the erased reply was a refusal, fail with its reason.
+  // `StoredEntity` has copied that reason into the receipt's field `print`, which otherwise holds
+  // the hash of the event, and which a `forget` keeps.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);
@@ -134,8 +139,8 @@ function storedOutcome(
 }
 
 /**
- * Whether a finished entity answers this ask with its output. A web request, which is recognised by
- * its `expect`, never gets the output.
+ * Whether a finished entity answers this ask with its output. A web request never gets the output.
+ * It is recognised by `expect`, a precondition on the entity's state that only web requests carry.
  */
 function answersWithOutput({ kind }: Settlement, { expect }: EventRequest): boolean {
   return kind.policies.finishedEntity === 'answers_with_output' && expect === undefined;

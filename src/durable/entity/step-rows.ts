@@ -62,8 +62,9 @@ export function rowsOfSteps(
   const fed: Outgoing[] = [];
   for (const { hidden, open, by, from, to, at: wallTime } of list) {
     seq += 1;
-    // Never let the time decrease, even if the clock was set back. Old entries are deleted by their
-    // time, so a decrease could leave a hole in the middle of the history.
+    // Never let the time decrease, even if the clock was set back. History rows expire by this
+    // time, so a row with a lower time would be deleted before its predecessors, and leave a hole
+    // in the history.
     at = Math.max(at, Math.floor(wallTime));
     const step = { seq, at, by, version, from, to };
     if (hidden)

@@ -71,7 +71,7 @@ export class Waking {
     return this.#waiting.size <= MAX_ACTIVE;
   }
 
-  /** Resolves when `hasRoom` is true. */
+  /** Resolves when the queue is short enough for a poll to read more entities (`hasRoom`). */
   room(): Promise<void> {
     if (this.hasRoom) return Promise.resolve();
     return new Promise((resolve) => this.#whenRoom.push(resolve));
@@ -107,9 +107,9 @@ export class Waking {
   }
 
   /**
-   * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`.
-   * Entities that wait for the store or for a `maxAwake` slot still count, because any further
-   * entity that was woken would have to wait as well.
+   * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`, so
+   * that more can be woken. Entities that wait for a failed store or for a `maxAwake` slot keep
+   * counting: waking more would not help, because those would wait for the same thing.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;

@@ -2,8 +2,8 @@
  * Delivers stored messages to their receivers. The kinds of a cluster may use different stores, and
  * a message is first written to the inbox of its sender's store. If the receiver uses that store
  * too, the relay only notifies the receiver's node. Otherwise it forwards the message to the
- * receiver's store in a batch. Batches are numbered, so any node may send one again without
- * duplicating its messages.
+ * receiver's store in a batch. That store recognises a repeated batch by its number, so any node
+ * may send a batch again without duplicating its messages.
  */
 import { LRUCache } from 'lru-cache';
 import { MessagesWaitError } from '../../errors/durable.ts';
@@ -27,8 +27,9 @@ const REPORT_AFTER_MS = 10_000;
 const REPLY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
 /**
- * The most batches that this node keeps while it waits for their remaining chunks. A few suffice,
- * because nearly all batches fit into one chunk.
+ * A large batch of forwarded messages arrives in several chunks. This is the most incomplete
+ * batches that the receiving node keeps. A few suffice, because nearly all batches fit into one
+ * chunk.
  */
 const MAX_UNFINISHED = 16;
 
@@ -55,9 +56,9 @@ export interface RelayHost {
  */
 interface Lane {
   /**
-   * When this lane was created or last forwarded a batch, in `clock.now()` time. Messages that wait
-   * too long after that are reported. The time is then set to Infinity, so that they are not
-   * reported again.
+   * When this lane was created or last forwarded a batch, in `clock.now()` time. If its messages
+   * still wait `REPORT_AFTER_MS` later, that is reported, and this field is set to Infinity to
+   * prevent a second report.
    */
   waitsSince: number;
   isForwarding: boolean;
@@ -89,7 +90,8 @@ export class Relay {
 
   /**
    * Called after inbox rows were, or may have been, inserted. Notifies the nodes that own the
-   * receivers, or forwards the rows if no node serves their kind from this store.
+   * receivers. If no node serves a receiver's kind from this store, its rows are instead forwarded
+   * to the store that the kind uses.
    */
   posted(rows: readonly { readonly kind: string; readonly key: string }[]): void {
     const ownership = this.#host.ownership();
@@ -122,10 +124,10 @@ export class Relay {
   }
 
   /**
-   * Called with all kinds that have a batch on its way to another store. Reports the kinds that
-   * have meanwhile moved back to this store, because their batch is now stuck. Delivering the batch
-   * here would be wrong: the other store may have received it already, and newer messages in this
-   * store would have overtaken it.
+   * Called with all kinds that have a batch on its way to another store. Reports those that are
+   * meanwhile served from this store again, because nothing forwards their batch until the kind
+   * returns to the other store. Delivering the batch here would be wrong: the other store may have
+   * received it already, and newer messages in this store would have overtaken it.
    */
   batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -148,7 +150,11 @@ export class Relay {
     this.#retry.stop();
   }
 
-  /** Receives a chunk of a batch from another store. Resolves to the id of this store. */
+  /**
+   * Receives a chunk of a batch from another store. Resolves to the id of this store, with which
+   * the sender checks that it is not forwarding to its own store. An empty request only asks for
+   * that id.
+   */
   async receive(kind: string, from: string, part: RelayRequest): Promise<string> {
     const { store } = this.#host;
     const { source, offset, total, bytes } = part;

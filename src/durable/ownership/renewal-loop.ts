@@ -54,7 +54,10 @@ export class RenewalLoop {
     this.#alarm.stop();
   }
 
-  /** Renews rapidly for a while, because other nodes may be checking whether this node is alive. */
+  /**
+   * Renews rapidly for a while. Call it when another node may suspect that this one has died, as
+   * after the loss of a link. The rising renewal counter shows that node that this one is alive.
+   */
   renewRapidly(): void {
     if (this.#leaseId === null) return;
     this.#rapidUntilMs = this.#clock.now() + this.#timing.rapidRenewForMs;

@@ -22,12 +22,12 @@ export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migr
 export interface Position {
   /** The state as it is stored, before any migration. */
   readonly stored: StateValue;
-  /** The paths of all active states, including their ancestors. */
+  /** The paths of all active states and their ancestors, after the migrations. */
   readonly paths: readonly string[];
   readonly isFinal: boolean;
 }
 
-/** The paths of all states that the filter `in` may name. */
+/** The paths of all states that the option `in` of a query may name, such as `paying.card`. */
 export function statePathsOf({ machine: { source } }: EntityKind): readonly string[] {
   if (!isMachine(source)) return [];
   const nodes = statesOf(coreOf(source).root).map(([, node]) => node);
@@ -72,9 +72,9 @@ export function valueIn(state: string): StateValue {
 }
 
 /**
- * Translates a state that machine version `version` has stored to the states of the current
- * machine. This works only if the migrations from that version can be applied to a state name
- * alone, which the caller must first check with `traceFault`.
+ * Translates `state`, a value of the column `state` that machine version `version` has stored, to
+ * the states of the current machine. The record is not loaded, so migrations can be applied only if
+ * they are tables of renames and not functions. The caller must first check that with `traceFault`.
  */
 export function positionOf(kind: StateSource, state: string, version: number): Position {
   const source = kind.machine?.source;

@@ -53,7 +53,10 @@ export interface MeshHost {
 export interface Listener {
   /** Receives the reply. `answer` is null if none will come, as after the loss of the link. */
   answered(answer: EntityAnswer | null): void;
-  /** Reports progress of a request that is still pending. `cause` is what it waits for. */
+  /**
+   * Reports progress of a request that is still pending. `delivered` says whether its event is
+   * stored, and `cause` is what the request waits for.
+   */
   noticed?(delivered: Delivered, cause: unknown): void;
 }
 
@@ -91,8 +94,8 @@ export class Response {
       association.send(this.#endpoint, wire, false);
     } catch (error) {
       const isFinal = error instanceof NotSerializableError;
-      // The reply may have failed only because of the entity's state that it carries (`after`), so
-      // try again without that state. The caller then reads the state separately, and gets the
+      // A reply can carry the entity's new state (`after`), and that state alone may be what cannot
+      // be sent. So try again without it. The caller then reads the state separately, and gets the
       // error from that read.
       if (answer.type === 'answer' && answer.after)
         return this.answer({ ...answer, after: undefined });
@@ -292,8 +295,6 @@ export class EntityMesh implements EndpointHandler {
     this.#host.stopped();
   }
 
-  // -----------------------------------------------------------------------------------------------
-
   #retryPending(association: Association): void {
     for (const waiting of this.#waiting.values()) {
       if (waiting.association === association) this.#done(waiting.number, null);
@@ -338,9 +339,9 @@ function unknownRequest(): EntityAnswer {
 }
 
 /**
- * Sends an ownership message to a guest (a client without entities), and adds the id of the node
- * that owns the shards. The message itself names the owner only by its lease id. A guest learns a
- * node's lease id from that node, so it could not identify an owner to which it has no link.
+ * Sends an ownership message to a guest (a client without entities), and adds the owner's node id.
+ * The message itself names the owner only by its lease id. A guest learns which node has a lease
+ * only from that node, so without a link to the owner it could not tell which node is meant.
  */
 function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);

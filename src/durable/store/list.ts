@@ -1,4 +1,6 @@
-/** `StoreSession.list` for every store, as an adapter to `find`. */
+/**
+ * Implements `StoreSession.list` for every store, by translating the query into calls of `find`.
+ */
 import type { EntityQuery, EntityRow } from './entity-store.ts';
 import type { Searches } from './search.ts';
 

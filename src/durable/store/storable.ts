@@ -34,8 +34,8 @@ const MAX_INT32 = 2_147_483_647;
 const maxIdBytes = maxKeyBytes + 1;
 
 /**
- * The `state` of a tombstone: the row of a deleted entity, which has no body. PostgreSQL has an
- * index on these rows.
+ * The `state` of a tombstone: the row of a deleted entity, which has no body. The stores' SQL and
+ * PostgreSQL's index `chartmesh_entity_forgotten` select tombstones by this value.
  */
 const FORGOTTEN = 'forgotten';
 

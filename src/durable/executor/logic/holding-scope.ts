@@ -33,7 +33,10 @@ import { keptStateOf } from './placeholders.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 
-/** The scope in which one actor's logic computes its transitions. */
+/**
+ * Wraps the XState scope in which one actor computes its transitions. Effects such as custom
+ * actions and emitted events are not run, but held until the entity's record is stored.
+ */
 export class HoldingScope {
   readonly hosted: HostedSystem;
   readonly #scope: AnyActorScope;
@@ -83,8 +86,9 @@ export class HoldingScope {
   }
 
   /**
-   * Starts a transition, and returns the scope to run it in. With `mayBeRefused`, the calls on that
-   * scope are buffered until `release`.
+   * Starts a transition, and returns the scope to run it in. `mayBeRefused` says that the entity
+   * may still refuse the event, for example if the transition throws. The calls on the scope are
+   * then buffered, until `release` runs them or `discard` drops them.
    */
   begin(mayBeRefused: boolean): AnyActorScope {
     this.#step = this.hosted.host.step;
@@ -104,7 +108,11 @@ export class HoldingScope {
     this.#waiting = null;
   }
 
-  /** Returns the snapshot with each unnamed child listed under its generated id. */
+  /**
+   * Returns the snapshot with each unnamed child listed under its generated id. XState lists a
+   * child that `spawnChild` creates without an id under the key `undefined`, where each such child
+   * replaces the previous one.
+   */
   finish(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
     if (this.#unnamed.length === 0) return snapshot;
     const { undefined: _last, ...children }: Record<string, AnyActorRef> = snapshot.children;
@@ -158,8 +166,8 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
-    // Skip the stub that stands in for an ended child. The stub has no parent, so XState would
-    // throw when stopping it.
+    // A child that has ended may be restored as a mere stub (see `endedActor`). Do not stop such a
+    // stub: it has no parent, so XState would throw.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {

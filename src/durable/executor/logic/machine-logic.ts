@@ -43,8 +43,9 @@ export interface Kind {
 }
 
 /**
- * A placeholder for the context while XState persists or restores a snapshot. The executor stores
- * and restores the real context itself.
+ * Stands in for the context while XState persists or restores a snapshot, so that XState does not
+ * process the real context. That may refer to the entity's actors, and the executor stores and
+ * restores it by itself.
  */
 const NO_CONTEXT = {};
 
@@ -146,7 +147,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     transition: (snapshot, event, scope) => {
       const { host } = hostedOf(scope);
       // Ignore events during a restore. A restored child sends its snapshot to its parent again,
-      // although the parent has already processed it.
+      // but the parent had processed that snapshot before the record was stored.
       if (host.isRestoring) return snapshot;
       throwIfFailed(event);
       const invoke = invokerOf(event);
@@ -178,8 +179,9 @@ function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
 }
 
 /**
- * Wraps a child's logic when XState creates the child. Wrapping it this late lets a machine spawn
- * itself, or call `spawn(logic)`.
+ * Wraps a child's logic at the moment when XState creates the child, and not in advance together
+ * with its parent. So this also works for a machine that spawns itself, and for logic that is known
+ * only at run time, as in `spawn(logic)`.
  */
 function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string, kind: Kind): void {
   const logic = logicOf(child);

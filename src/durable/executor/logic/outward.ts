@@ -10,7 +10,8 @@ import type { Foreign } from '../../../wire/payload/foreign.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
- * Copies the value, replacing the root actor with the entity's reference.
+ * Copies a value that leaves the entity. The root actor has no address outside the entity, so it is
+ * replaced with `self`, the entity's reference.
  *
  * @throws NotStorableError if the value contains a child actor of the entity
  */
@@ -62,8 +63,9 @@ export function isOutside(value: unknown): value is ActorRefBase {
 }
 
 /**
- * A codec plug-in that accepts every actor reference. It is for checks that run without a node, and
- * only encode a value to test it. Only a node knows which references it can really store.
+ * A codec plug-in that accepts every actor reference. Checks that run without a node use it to test
+ * whether a value can be encoded. They have to accept all references, because only a node knows
+ * which ones it can really store.
  */
 export const ANY_REFERENCE: Foreign = {
   toParts: (value) => (isActor(value) || value instanceof ActorRefBase ? [value.id] : null),

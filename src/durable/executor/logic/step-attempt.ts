@@ -42,8 +42,9 @@ export function stepName({ src, id }: AnyActorRef): string {
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * Getting a permit updates `advancedAt` only after a wait longer than this. That update keeps an
- * entity that has waited long from being reported as stuck. A short wait does not need it.
+ * An entity that stays in one state for too long is reported as stuck, unless its step has made
+ * progress recently (`advancedAt`). Getting a permit counts as progress if the wait was longer than
+ * this, so that the time spent in the queue does not make the entity look stuck.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
@@ -140,8 +141,9 @@ export class StepAttempt implements TicketHolder {
     if (now - this.#position.queuedAt > NOTABLE_WAIT_MS) this.advancedAt = now;
     this.#leaveGate = this.#host.gate.enter(this.#rules.timeoutMs);
     this.#hold('start', () => {
-      // Check again that the attempt may start. During the write, the machine may have left the
-      // state, or the shard may have started to move.
+      // This effect runs only after the entity's record is stored. Meanwhile the machine may have
+      // left the state, or the shard may have started to move, so check again that the attempt may
+      // start.
       if (!this.#isActive || this.#leaveGate === null) return;
       const ticket = this.#ticket;
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
@@ -184,8 +186,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Aborts and closes the attempt once the next record is stored. Called when the step's actor
-   * stops, because its state was left or the execution is being discarded.
+   * Called when the step's actor stops. If the machine has left the step's state, this aborts and
+   * closes the attempt once the next record is stored. If the execution is being discarded, as
+   * after a failed write, that happens without a write.
    */
   stopOnceStored(): void {
     this.#hold('stop', () => {
@@ -241,9 +244,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Removes the attempt from the running attempts that the shard's `AttemptGate` and the entity
-   * count. If the attempt never started, this also releases its permit. Otherwise the permit is
-   * held until the promise of the step's function settles.
+   * Stops counting the attempt as running, both in the shard's `AttemptGate` and in the entity's
+   * `openAttempts`. If the attempt never started, this also releases its permit. Otherwise the
+   * permit is held until the promise of the step's function settles.
    */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);

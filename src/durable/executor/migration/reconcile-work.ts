@@ -40,8 +40,10 @@ export interface MigratedActor {
    */
   readonly leaves: readonly Leaf[];
   /**
-   * States that XState may have entered although the stored value omits them (see
-   * `Chart.hiddenBeside`). Their stored work continues, but no new work is started in them.
+   * States that may be active although the stored state value does not list them. Through a quirk,
+   * XState can enter two children of a non-parallel state and list only one (see
+   * `Chart.hiddenBeside`). Stored delays and children of these states continue, but no new ones are
+   * started.
    */
   readonly hidden: readonly StateNode[];
   /** The actor's context after the migrations. */
@@ -120,8 +122,8 @@ interface ReconciledDelays {
 
 /**
  * Matches an actor's stored delays to the `after` entries of its states. `waiting` has the event
- * types of the pending delays, and `spent` those of the fired ones, or null if the record does not
- * list them.
+ * types of the pending delays, and `spent` those of the fired ones. `spent` is null if the record
+ * does not say which delays have fired.
  */
 export function reconcileDelays(
   actor: MigratedActor,
@@ -136,9 +138,9 @@ export function reconcileDelays(
     ...stages.flatMap(({ names }) => Object.keys(names.delays ?? {})),
   ];
   const read = (type: string) => {
-    // The event type joins the delay's name and the state's id with a dot. Both may contain dots
-    // themselves, so the split is ambiguous. If a current `after` has exactly this type, use its
-    // name.
+    // The event type contains the delay's name and the state's id, as in
+    // `xstate.after.packing.order.paid`. Both may contain dots, so it is unclear where the name
+    // ends. If an `after` of an active state has exactly this event type, take the name from it.
     const same = [...slots, ...hidden].find((slot) => slot.type === type);
     const { delay, stateId } = afterIn(type, same ? [same.name] : known);
     const name = renamed('delays', delay, stages);
@@ -205,7 +207,11 @@ function aftersOf(node: StateNode): readonly After[] {
   return [...names].map(([type, name]) => ({ name, type, node }));
 }
 
-/** Whether the delay can fire without leaving its state. */
+/**
+ * Whether the machine can still be in the state after this delay has fired, without having entered
+ * it anew. That happens if all transitions of the delay have guards, which may fail, or if one
+ * transition stays inside the state.
+ */
 function mayStay({ node, type }: After): boolean {
   const isInside = (target: StateNode | undefined): boolean =>
     target !== undefined && (target === node || isInside(target.parent));
@@ -245,8 +251,9 @@ export interface ReconciledChild {
 }
 
 /**
- * Matches an actor's stored children to the current chart. Returns them under their current names,
- * with the invocations that a migration starts.
+ * Matches an actor's stored children to the current chart, and returns them under their current
+ * names. It also returns `starts`: the `invoke` entries that have no stored child, and whose actor
+ * a migration asks to start.
  *
  * @throws IncompatibilityError when a migration function fails
  */
@@ -288,8 +295,9 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
   const made = placeInId(id);
   const inline = traced(placeInSrc(migrated.src));
   // Records of storage format 1 do not say whether a child was invoked or spawned. For those, treat
-  // a child as invoked if its id or `src` has the form that XState generates for an `invoke`. A
-  // child with a custom id cannot be recognised that way, and counts as spawned.
+  // a child as invoked if its id or `src` has the form that XState generates for an `invoke`, such
+  // as the id `0.order.paying`. A child with a custom id and a named `src` cannot be recognised
+  // that way, and counts as spawned.
   const machineIds = [actor.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -301,8 +309,9 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
 /**
  * Handles a machine whose id has changed, and whose root state invokes one actor several times.
  * XState builds the ids of those children from the machine's id, as in `0.order` and `1.order`, so
- * they now name no known state. Such a child is assigned to the root state, provided that the root
- * is the only active state that invokes this actor and has no stored child for it.
+ * they now name no known state. To find the state of such a child, this looks for active states
+ * that invoke the child's actor, but that no stored child of that actor names in its id. If the
+ * root is the only such state, the child is assigned to it.
  */
 function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -321,9 +330,10 @@ function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Chil
  */
 const idAt = ({ definition }: Invocation) => String(definition.id);
 // Whether a child's generated id refers to this `invoke`. XState builds such an id from the index
-// of the `invoke` and the id of its state, as in `0.order.paying`. The root state has the id of the
-// machine, as in `0.order`. So an unknown state id without a path may be the machine's former id,
-// and is taken to mean the root state.
+// of the `invoke` and the id of its state: `0.order.paying` in the state `paying`, and `0.order` in
+// the root state of the machine `order`. For a bare state id such as `order`, `at.path` is null.
+// Such an id is accepted for the root state even if it is unknown, because the machine's id may
+// have changed.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, slot: Invocation) =>
@@ -357,8 +367,8 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
   pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && !hasOtherCandidate(actor, c, slot));
   // Finally match by id alone. This covers an `invoke` that has kept its id but now has another
   // `src`. A running child then continues with its old logic, which must still be in `setup`. An
-  // ended child is matched this way only if its old logic is no longer in `setup`, which suggests
-  // that the logic was merely renamed.
+  // ended child is matched only if its old `src` has disappeared from `setup`, because the new
+  // `src` is then probably the same logic under a new name.
   const keepsSlot = (child: Child) =>
     isRunning(child)
       ? child.byId === null || actor.removedWork === 'continues'
@@ -421,15 +431,16 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // If the child has kept its id or its state (`hasStayed`), accept the match when this `invoke`
-  // gives the stored input. Also accept it when no input is stored, since the new version may
-  // simply have added an `input` to the `invoke`.
+  // If the child has kept its id or its state (`hasStayed`), accept the match when the `input` of
+  // this `invoke` equals the child's stored input (`isOwn`). Also accept it when no input is
+  // stored, since the new version may simply have added an `input` to the `invoke`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.slotOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // A state may invoke this actor several times without ids. Those other `invoke` entries do not
-  // count as alternatives here, because `pairDuplicates` already reports that ambiguity.
+  // The child's own state may have more `invoke` entries with the same `src` and no id. Leave them
+  // out of the candidates, because `pairDuplicates` already reports that their children may be
+  // mixed up.
   const isDuplicate = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const candidates = all.filter((each) => !served.includes(each.definition) && !isDuplicate(each));
@@ -485,8 +496,9 @@ function pairDuplicates(
     if (matching) pairInOrder(duplicates, matching, pairs);
     const matters = duplicates.some(isRunning) || started('actors', actor.stages).includes(src);
     if (!actor.isActive || !matters || matching?.length === 1) continue;
-    // If the numbers of children and invokes differ, halt only if the version has changed. Within
-    // one version they may differ merely because the machine has used `stopChild`.
+    // If the state has more or fewer stored children than `invoke` entries, halt only if the
+    // machine's version has changed. Within one version, a child may be missing merely because the
+    // machine has removed it with `stopChild`.
     const isChanged = !matching && actor.removedWork === 'halts' && actor.stages.length > 0;
     const incompatibility = isChanged
       ? incompatibilities.unmatchedDuplicate
@@ -496,9 +508,10 @@ function pairDuplicates(
 }
 
 /**
- * Pairs stored children with the `invoke` entries of the same actor: the first with the first, and
- * so on. A new version may have reordered those entries. So a child whose input equals the constant
- * `input` of an entry is paired with that entry, whatever its position.
+ * Pairs stored children with `invoke` entries, where all belong to one state and have the same
+ * `src`. By default the first child gets the first entry, and so on. But a new version may have
+ * reordered the entries, so a child whose stored input equals the constant `input` of an entry gets
+ * that entry, whatever its position.
  */
 function pairInOrder(
   duplicates: readonly Child[],
@@ -511,9 +524,10 @@ function pairInOrder(
     const slot = slots[at];
     if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
   }
-  // Search other positions only for a child whose input differs from the constant `input` of the
-  // `invoke` at its own position. An input function is not called here, so it cannot rule the child
-  // out. The child is then paired by order, even if another `invoke` has an equal input.
+  // A child counts as moved only if the `invoke` at its own position has a constant `input` that
+  // differs from the child's stored input. If that `invoke` has an input function, nothing is
+  // known, because the function is not called here. Such a child is paired by order below, even if
+  // the `input` of another `invoke` equals its own.
   const moved = duplicates.filter(
     (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
   );

@@ -49,8 +49,9 @@ export class MemorySearches {
 
   /**
    * Updates the index of entities by field value. If `notesShape` is set, it also stores a note
-   * that the kind has records with this machine version and these index names (`SignatureNote`).
-   * Call it after the record has been stored.
+   * that the kind has records with this machine version and these index names. From such notes a
+   * query can tell whether it could miss records (see `SignatureNote`). Call it after the record
+   * has been stored.
    */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) {
@@ -191,7 +192,7 @@ function stateGroupOf({ columns: { state, version, status } }: Row): StateGroup 
   return { state, version, isOld: status === null };
 }
 
-/** NUL is a safe separator, because stored strings never contain it. */
+/** Builds a key of the field index. NUL is a safe separator, as no stored string contains it. */
 function idOf(kind: string, { field, value }: FieldValue): string {
   return `${kind}\0${field}\0${value}`;
 }

@@ -67,7 +67,8 @@ from page`;
 
 /**
  * Deletes queued transitions of a feed. It skips rows that a handler has locked, so that it never
- * waits. If that handler succeeds, its transaction deletes the row. Otherwise a later call does.
+ * waits. If that handler succeeds, its transaction deletes the row. Otherwise a later run of this
+ * statement does.
  */
 export const DROP_STEPS = `
 with dropped as (
@@ -156,8 +157,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
     const timeout = this.#taken > 0 ? lockTimeout(FEEDS.conflictMs) : '';
     this.#hasSavepoint = true;
     // Inline the values, because a query with parameters cannot hold several statements, and each
-    // would need its own round trip. Wrapping the comparison in `is true` makes it unusable for an
-    // index, so the planner finds the row by its primary key.
+    // would need its own round trip. The `is true` keeps the planner from using an index for the
+    // comparison of cluster, kind and key, so it finds the row by its primary key `id`.
     const [[body] = []] = await this.#run(`${release} ${timeout} savepoint chartmesh_step;
       delete from ${table} where id = (
         select id from ${table} where id = ${id}

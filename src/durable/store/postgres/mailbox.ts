@@ -50,7 +50,7 @@ const NOT_PERMITTED = '42501';
 export class PostgresMailbox implements Mailbox {
   readonly #connections: Connections;
   readonly #clock: Clock;
-  /** The time of the last exchange, by the clock of the server. */
+  /** When this process last sent and received packets (`exchange`), by the server's clock. */
   #readAt = 0;
   /**
    * The time at which to delete old packets next. It stays infinite on a guest (a client of the
@@ -69,15 +69,16 @@ export class PostgresMailbox implements Mailbox {
 
   /**
    * Whether this process can rely on NOTIFY to learn of new packets. This is false for a while
-   * after one of its own NOTIFY calls has failed, since those of the senders then probably fail
-   * too.
+   * after one of its own NOTIFY calls has failed. The causes of such a failure are server-wide, so
+   * the processes that send to this one probably cannot notify it either.
    */
   get isNotified(): boolean {
     return this.#connections.isListening === true && this.#clock.now() >= this.#notifyFromMs;
   }
 
   /**
-   * Creates the table of packets if it is missing, and checks that it is usable.
+   * Creates the table `chartmesh_packet`, through which nodes send each other their traffic, if it
+   * is missing. Then checks that the table is usable.
    *
    * @throws StoreError, StoreSetupError
    */
@@ -106,8 +107,9 @@ export class PostgresMailbox implements Mailbox {
     } catch (error) {
       const state = stateIn(error);
       if (state !== LOCK_TIMEOUT && state !== NOTIFY_QUEUE_FULL) throw error;
-      // Another application is blocking NOTIFY, so do without it for a while. The statement was
-      // rolled back, so repeating it loses nothing.
+      // NOTIFY has failed, because another application holds its server-wide lock or has let its
+      // queue fill up. Do without NOTIFY for a while. The statement was rolled back, so repeating
+      // it loses nothing.
       this.#notifyFromMs = this.#clock.now() + STORE_LINKS.withoutNotifyMs;
       return this.#run(uid, parcels, false);
     }

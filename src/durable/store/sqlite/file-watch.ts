@@ -64,8 +64,8 @@ export class FileWatch {
   }
 
   /**
-   * Increments the stored commit counter, by which `count` detects lost commits. Call it in every
-   * write transaction.
+   * Increments the stored commit counter. Call it in every write transaction, so that the method
+   * `count` can detect lost commits by a counter that has gone backwards.
    */
   incrementCommits(): void {
     this.#connection.run('update chartmesh_store set commits = commits + 1');

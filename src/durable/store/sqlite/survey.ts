@@ -33,8 +33,9 @@ select halted, isUnreadable, count(*) as count, min(key) as key from (
 ) group by halted, isUnreadable order by count desc, key limit :maxGroups`;
 
 /**
- * Finds entities with an overdue timer (a delayed event). It queries each shard separately, because
- * the index on `due` is ordered by shard first.
+ * Finds entities with an overdue timer (a delayed event). The index on `due` is ordered by shard
+ * first, so the condition `shard in (...)` lists all shards, which lets SQLite search the index
+ * within each shard.
  */
 const LATE_DELAYS = `
 select key, due from chartmesh_entity indexed by chartmesh_entity_due
@@ -43,8 +44,9 @@ where ${OF_KIND} and shard in (select shard from chartmesh_shard where ${OF_KIND
 
 /**
  * Lists the clusters whose overdue inbox messages this node reports: its own, and any cluster that
- * has messages but no shards, such as a misspelled name in a plain SQL insert. No node serves such
- * a cluster, so its messages would otherwise go unreported.
+ * has messages but no shards. That happens if an application inserts a message by plain SQL and
+ * misspells the cluster's name. No node serves such a cluster, so its messages would otherwise go
+ * unreported.
  */
 const CLUSTERS = `
 with recursive found (name) as (

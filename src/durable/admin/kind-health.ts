@@ -35,8 +35,8 @@ const MAX_CAUSES = 20;
  */
 const VERSION_PAGE = 2_000;
 /**
- * The count of entities with an old machine version pauses after each page, for this multiple of
- * the time that the page took.
+ * After each page of `VERSION_PAGE` rows, counting pauses for this multiple of the time that the
+ * page took.
  */
 const VERSION_PAUSE = 4;
 /**
@@ -68,9 +68,10 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // Put no upper limit on how long the count of entities with an old machine version is cached,
-    // because it scans the whole kind. A stale value is harmless: the Prometheus alert on this
-    // count, `ChartmeshOldVersions`, fires only after a day.
+    // The longer a result takes to compute, the longer it is cached, normally up to a maximum. Lift
+    // that maximum for the count of entities with an old machine version, because it scans the
+    // whole kind. A stale value is harmless: the Prometheus alert on this count,
+    // `ChartmeshOldVersions`, fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });

@@ -16,7 +16,8 @@ export async function hasLeftEntities(
   clock: Clock,
 ): Promise<boolean> {
   const { own, ofCluster } = stores;
-  // Compare the addresses, since two store objects may lead to the same tables.
+  // Compare where the tables of the stores are, since two store objects may lead to the same
+  // tables.
   const [here, there] = [own.addressOf?.(cluster), ofCluster?.addressOf?.(cluster)];
   if (!here || !there || isDeepStrictEqual(here, there)) return false;
   for await (const page of ofCluster?.records?.(cluster, kind, clock) ?? []) {

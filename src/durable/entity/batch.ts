@@ -29,13 +29,14 @@ export class Batch implements Settlement {
   readonly kind: Settlement['kind'];
   readonly host: EntityHost;
   /**
-   * True if the batch must store its refused calls even when the record is unchanged. Refusals
-   * normally wait in memory for the entity's next write, but too many have piled up there.
+   * The trace span of each inbox message, and whether the message was refused. The spans end when
+   * the write has succeeded.
    */
   readonly #traces: (readonly [Work, boolean])[] = [];
   /**
-   * Refused calls are normally kept in memory until the entity's next write. This is true if so
-   * many have piled up that the batch must store them, even though the record is unchanged.
+   * True if the batch must store its refused calls even though the record is unchanged. Refusals
+   * normally wait in memory for the entity's next write (see `refusals.ts`), but too many have
+   * piled up there.
    */
   readonly #storesRefusals: boolean;
 
@@ -66,8 +67,8 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the next entry. If the machine throws on it, `execution.invalidation` may be set
-   * afterwards. The code that fills the batch must check that, and then discard the whole batch.
+   * Runs the next entry of the queue. The caller must then check `execution.invalidation`, which an
+   * error in the machine can set, and discard the whole batch if it is set.
    */
   add(entry: Entry): void {
     const { request } = entry;
@@ -77,7 +78,7 @@ export class Batch implements Settlement {
     this.verdicts.push(DONE);
   }
 
-  /** Adds an entry that gets this outcome without running. */
+  /** Passes over the next entry of the queue without running it. Its caller gets `outcome`. */
   skip(outcome: Outcome): void {
     this.verdicts.push(outcome);
   }
@@ -147,18 +148,18 @@ export class Batch implements Settlement {
     this.reportDeadLetters('no');
     for (const [work, hasFailed] of this.#traces) work.end(hasFailed);
     if (written === null) this.#notify(waiting);
-    // If this batch needed no write, its refused calls are not stored yet. Keep them in memory
-    // until the entity's next write.
+    // A refusal must be remembered, so that a retry of the refused call does not run later. If this
+    // batch needed no write, keep its refusals in memory until the entity's next write stores them.
     const unstored = written === null && !this.hasParts ? this.parts.refusedCalls : [];
     for (const call of unstored) this.host.refusals.add(this.entity, call);
     return waiting;
   }
 
   /**
-   * Reports the batch's dead letters. `delivered` goes into each error, and says whether the
-   * refused message can have an effect. It is `no` once the write has stored the refusals. It is
-   * `maybe` if the write's outcome is unknown, since the messages may then still be in the inbox
-   * and run again.
+   * Reports the inbox messages that the batch has refused (dead letters). Each error gets the
+   * status `delivered`. It is `no` if the write has stored the refusals, which makes them final. It
+   * is `maybe` if the write's outcome is unknown: the messages may then still be in the inbox, and
+   * run again.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
@@ -169,8 +170,8 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the effects of the record that was just stored, and sends the replies that this completes.
-   * `waiting` has the entries that still wait for a reply, as `commit` returned them.
+   * Runs the effects of the record that was just stored, and sends any replies that result from
+   * them. `waiting` has the entries that still wait for a reply, as `commit` returned them.
    */
   act(queue: Queue, waiting: readonly Entry[]): void {
     sendReplies(queue, this.execution?.act() ?? []);

@@ -28,7 +28,10 @@ export function isIndex(value: unknown): boolean {
 
 export const SORT_RULE = `an object with at most ${LISTS.maxSorts} entries { by, within }, named like indexes, where by is a function and within is optional`;
 
-/** Whether `value` is valid for the option `sort`, apart from the names in `within`. */
+/**
+ * Whether `value` is valid for the option `sort`. That each `within` names an existing index is
+ * checked separately, in `options.ts`.
+ */
 export function isSort(value: unknown): boolean {
   if (Object.prototype.toString.call(value) !== '[object Object]') return false;
   const entries = Object.entries(fieldsOf(value));
@@ -138,10 +141,9 @@ export function forgetNotes(store: StoreSession): void {
 }
 
 /**
- * Returns the ids of the leases under which this node has stored the kind's schema signature: its
- * version and index names. Queries use the stored signatures to tell whether they could miss
- * records. A node stores its signature with its first write under each lease, and the caller then
- * adds that lease to this set.
+ * A node stores a kind's schema signature (its version and index names) with its first write under
+ * each lease. Queries use these signatures to tell whether they could miss records. This returns
+ * the set of leases under which the signature is already stored, and the caller adds to that set.
  */
 export function leasesWithSignature(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);

@@ -10,8 +10,8 @@ import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
 export interface Purge {
   /**
-   * What the write that deletes the entity must store: refusals for the entities that still wait
-   * for its reply, and the receipts by which retries of its requests are recognised.
+   * The rows to store in the write that deletes the entity: refusals for other entities that still
+   * wait for a reply from it, and receipts, so that retried requests to it do not run again.
    */
   readonly removal: Parts;
   /**

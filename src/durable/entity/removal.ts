@@ -26,8 +26,8 @@ const EMPTY = new Uint8Array();
 
 /**
  * Builds the replies, receipts and feed entries to store in the write that deletes an entity.
- * `isErased` is true for a `forget`, which also erases the contents of stored replies. It is false
- * when `forgetAfterMs` deletes the entity.
+ * `isErased` is true for a call of `forget`: the receipts then keep their ids, but lose the values
+ * that the machine replied. It is false when the option `forgetAfterMs` deletes the entity.
  */
 export function removalOf(
   assignment: EntityAssignment,

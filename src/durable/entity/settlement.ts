@@ -18,7 +18,8 @@ export interface Settlement {
 
 /**
  * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused. An
- * `askEntity` needs that to know whether its event was delivered.
+ * `askEntity` compares that with the entity that it asked. If they are the same, its event had no
+ * effect. Otherwise the asked entity had accepted the event, and for example forwarded it.
  */
 export function replyOfRefusal(
   { entity, host }: Settlement,

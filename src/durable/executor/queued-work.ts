@@ -12,8 +12,9 @@ import { latestAttempts } from './logic/step-attempt.ts';
 /** The part of an unloaded entity that stays in memory while its steps wait for permits. */
 export interface QueuedSteps {
   /**
-   * Each waiting step's ticket (its place in the queue for permits), with the step's path in the
-   * entity. A step has no ticket while its shard is moving and holds new attempts back.
+   * The tickets (places in the queues for permits) of the waiting steps, each with the step's path
+   * in the entity. The list can lack steps: while a shard is moving, its new attempts are held back
+   * and get no ticket.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -21,9 +22,9 @@ export interface QueuedSteps {
 }
 
 /**
- * Computes the column `due`, which tells a new owner when to load the entity, for an entity with
- * unfinished work. Such work is an active promise, callback, observable or step, or a pending
- * action (`hasOtherWork`). Returns null if there is none. `due-times.ts` explains the values.
+ * Computes the column `due`, which tells a new owner when to load the entity, from the entity's
+ * unfinished work. That is an active promise, callback, observable or step, or a pending action
+ * (`hasOtherWork`). Returns null if no work is unfinished. `due-times.ts` explains the values.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);

@@ -13,7 +13,10 @@ import { EntityReplyTo } from './logic/entity-reply-to.ts';
  */
 const MAX_VALUES = 2_000;
 
-/** Returns a path per request id, such as `context.asker` or `children.work.input.replyTo`. */
+/**
+ * Returns, by request id, the path at which the machine keeps that request's `replyTo`, such as
+ * `context.asker` or `children.work.input.replyTo`.
+ */
 export function replyToPaths(root: AnyActorRef): ReadonlyMap<string, string> {
   const paths = new Map<string, string>();
   const found: (readonly [path: string, value: unknown])[] = [];

@@ -1,7 +1,7 @@
 /**
  * Collects the root machine's transitions since the last record, for the history and the feeds.
- * They get their sequence numbers only when they are written, since an invalid execution is
- * discarded together with its log.
+ * They get their sequence numbers only when they are written, because a failure before the write
+ * discards the running machine together with its log.
  */
 import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -28,10 +28,11 @@ export interface Step {
   readonly from: StateValue | null;
   readonly to: StateValue;
   /**
-   * The transition's event and emitted events, encoded twice. `hidden` has secrets redacted, and is
-   * null without a history. `open` is not redacted, and is null without feeds.
+   * The encoded event and emitted events for the history, with secrets redacted. Null if there is
+   * no history.
    */
   readonly hidden: Uint8Array | null;
+  /** The encoded event and emitted events for the feeds, not redacted. Null without feeds. */
   readonly open: Uint8Array | null;
 }
 

@@ -182,9 +182,9 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
-      // Another node may have asked this one to pause, because its writes keep losing the
-      // compare-and-swap. Ignore that request while this node's writes are losing too. Otherwise
-      // both nodes would pause for each other.
+      // A node whose writes keep losing the compare-and-swap asks the others to pause. Ignore such
+      // a request while this node's writes are losing too, or both nodes would pause for each
+      // other.
       const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
       if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
       // Wait for the end of this event-loop tick, so that all changes made in it share one write.
@@ -298,9 +298,9 @@ export class SharedPermits extends Permits {
 
   /**
    * The number of permits to request for each group (such as a tenant) that has waiting attempts,
-   * at most `most` each. The list ends after the first `maxWantedGroups` groups of the queue. A
-   * group that is already at its `perGroup` limit is listed but not counted, since it cannot get a
-   * permit now.
+   * at most `most` each. The list follows the queue, and ends once it has `maxWantedGroups` groups
+   * that can get a permit. Groups that are already at their `perGroup` limit cannot, so they are
+   * listed in addition.
    */
   #wants({ members }: Ledger, most: number): GroupCounts {
     const held = heldByGroup(members);
@@ -317,9 +317,9 @@ export class SharedPermits extends Permits {
 }
 
 /**
- * Serialises the parts of a node's report that require a write of the ledger when they change. It
- * lists the groups that want permits, but not how many they want, so a growing queue causes no
- * writes.
+ * Serialises this node's entry in the ledger (its `Report`), so that a change shows that a write is
+ * needed. The summary says which groups, such as tenants, want permits, but not how many they want.
+ * So a growing queue causes no writes.
  */
 function summaryOf({ rules, held, reserved, starts, wants }: Report): string {
   const groups = wants.map(([group]) => group);

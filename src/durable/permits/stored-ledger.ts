@@ -42,8 +42,8 @@ export class StoredLedger {
   }
 
   /**
-   * Returns the ledger and the store's time. It reads them from the store if `mustRead` is set or
-   * this node's copy is old.
+   * Returns the ledger, and a lower and an upper bound for the current time on the store's clock.
+   * It reads from the store if `mustRead` is set or this node's copy is old.
    */
   async get(mustRead: boolean): Promise<{ readonly ledger: Ledger; readonly time: StoreTime }> {
     const { store, clock } = this.#host;

@@ -11,8 +11,9 @@ import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
 /**
- * Finds the matching keys, or their totals if `limit` is null. The statements scan disjoint ranges
- * of keys, so an entity that changes during the search appears at most once.
+ * Finds up to `limit` matching keys that follow the key `first`. If `limit` is null, it counts the
+ * matching entities by state instead. Each statement continues where the previous one stopped, so
+ * an entity that changes during the search appears at most once.
  *
  * @throws StoreError
  */

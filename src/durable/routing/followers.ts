@@ -223,9 +223,9 @@ class Follower {
 }
 
 /**
- * Whether the entity of the previous state `last` has since been deleted, and perhaps created
- * again. If either state has no generation id, because a node of storage format 1 sent it, only a
- * deletion is detected.
+ * Whether the entity was deleted, and perhaps created again, between the states `last` and `shown`.
+ * A new entity is recognised by its generation id. Nodes of an earlier release (storage format 1)
+ * send no such id, and then only a missing entity counts.
  */
 function isOtherGeneration(shown: ShownState, last: ShownState): boolean {
   return (
@@ -243,9 +243,8 @@ function isSameState(one: ShownState, other: ShownState): boolean {
 }
 
 /**
- * Deep equality in which the order of Sets, Maps and object keys matters, since a machine may use
- * one as a queue. `isDeepStrictEqual` alone would ignore that order. It would also treat two
- * invalid dates as different, while they are equal here.
+ * Deep equality that differs from `isDeepStrictEqual` in two ways. The order of Sets, Maps and
+ * object keys matters, since a machine may use one as a queue. And two invalid dates are equal.
  */
 function isSameInOrder(one: unknown, other: unknown): boolean {
   const [parts, others] = [partsOf(one), partsOf(other)];

@@ -1,6 +1,7 @@
 /**
  * The caller's side of `result()`: long-polls the entity's owner until the entity has ended. An
- * owner that runs an earlier release treats each poll as a request for the next state.
+ * owner that runs an earlier release replies with each new state instead of the result, and the
+ * caller then checks whether that state is final.
  */
 import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs } from '../../actors/association/deadlines.ts';
@@ -60,9 +61,10 @@ export class ResultCall {
   /**
    * The tag (write id) of the last state that the owner has sent, so that the next poll waits for a
    * different state. Only an owner on an earlier release sends states; a current one waits for the
-   * result itself. `#missingSince` also serves only such earlier owners.
+   * result itself.
    */
   #tag: number | null = NO_TAG;
+  /** When an owner on an earlier release first reported the entity as missing (see `INBOX_MS`). */
   #missingSince: number | null = null;
 
   constructor(route: ResultRoute) {

@@ -89,8 +89,9 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to other nodes. If the message names the lease of another
-   * `EntityServer` in this process as the new owner of shards, that server receives it as well.
+   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. If the
+   * message hands shards to another `EntityServer` in this process, that server receives it as
+   * well.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -121,12 +122,12 @@ export class EntityServer {
   readonly #split = new Set<string>();
   readonly #arrivals = new Arrivals();
   readonly #sweep: Alarm;
-  /**
-   * The number of unanswered requests in the queues of entities. `#open` counts those of them whose
-   * event is already stored, and which only wait for the machine's reply. Only the rest count
-   * towards the overload limit.
-   */
+  /** The number of unanswered requests in the queues of entities. */
   #queued = 0;
+  /**
+   * The number of requests in `#queued` whose event is already stored, and which only wait for the
+   * machine's reply. They do not count towards the overload limit.
+   */
   #open = 0;
   #stopped: Promise<void> | null = null;
 
@@ -349,8 +350,8 @@ export class EntityServer {
     this.#queued += 1;
     if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
     entity.add(queued, {
-      // `isStored` marks a message from an entity on a node of storage format 1. That node waits
-      // for the outcome indefinitely, so the request gets no deadline.
+      // `isStored` marks a message from an entity on a node of an earlier release (storage format
+      // 1). That node waits for the outcome indefinitely, so the request gets no deadline.
       givenUpAt: isStored ? Number.POSITIVE_INFINITY : clock.now() + timeoutMs,
       isRepeated,
       work,
@@ -438,7 +439,10 @@ export class EntityServer {
     inventory.stored.set(`entity:${kind.name}`, listed);
   }
 
-  /** Resolves when the owners of all shards of the kind are known. */
+  /**
+   * Starts to take part in the ownership of shards, and waits until each shard of the kind has a
+   * known owner.
+   */
   async start(kind: string): Promise<void> {
     const { clock } = this.#nodeRun.ports;
     // Wait until the end of the tick, so that all kinds that the application registers in this tick
@@ -506,7 +510,10 @@ export class EntityServer {
     for (const kind of this.table.kinds) this.table.stopAttempts(kind);
   }
 
-  /** Hands all shards over to other nodes, within the longest `handOverMs` of the served kinds. */
+  /**
+   * Hands all shards over to other nodes. Each kind has a time limit for that (`handOverMs`), and
+   * the longest one applies.
+   */
   async leave(): Promise<void> {
     this.stopAttempts();
     this.#feeds.leave();

@@ -172,9 +172,9 @@ export class DryRun {
       const written = execution.record();
       const refusal = this.#references.takeRefusal();
       if (refusal) throw refusal;
-      // Detect pending requests that the migration has dropped. When a machine no longer holds a
-      // request's `replyTo`, the execution answers that request with `undefined` (`form.nothing`).
-      // So such a reply reveals a dropped request.
+      // Detect whether the migration has removed the `replyTo` of a request that still waits for
+      // its reply. The execution answers such a request with `undefined` (`form.nothing`), so look
+      // for that reply.
       const isUnheld = written.answered.some(({ reply }) => reply === this.form.nothing);
       if (
         execution.nested.hasDropped ||
@@ -196,9 +196,10 @@ export class DryRun {
 }
 
 /**
- * Returns the names of the context fields that have a value in a new entity. If the kind has no
- * `input` function, the context is computed from the input `{}`, which many machines accept. The
- * list is empty if computing the context throws.
+ * Returns the names of the context fields that have a value in a new entity, so that stored
+ * entities that lack one can be reported. If the kind has no `input` function, the context is
+ * computed from the input `{}`, which many machines accept. The list is empty if computing the
+ * context throws.
  */
 function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
   try {

@@ -47,8 +47,8 @@ export interface Effect {
    */
   readonly step: number | null;
   /**
-   * The effects `start` and `stop` start and stop invoked code: a promise, a callback, an
-   * observable or a step. All remaining effects are `other`.
+   * Whether the effect starts or stops invoked code (a promise, a callback, an observable or a
+   * step), or does something else.
    */
   readonly kind: 'start' | 'stop' | 'other';
 }
@@ -63,8 +63,8 @@ export interface RootState {
 export interface StepWatch {
   begin(): void;
   /**
-   * Called when the machine takes a transition of its chart, even one that leaves the snapshot
-   * unchanged.
+   * Called when the event has triggered a transition that the chart defines, such as one in `on`,
+   * even if the snapshot stays the same.
    */
   tookEdge(): void;
   emit(event: unknown): void;
@@ -74,7 +74,10 @@ export interface StepWatch {
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean;
 }
 
-/** The services that an entity's execution provides to its wrapped actor logic. */
+/**
+ * The services that an entity's `Execution` provides to its actors, whose logic is wrapped so that
+ * their effects wait for the write of the record.
+ */
 export interface EffectHost {
   /** The entity, as `kind/key`. */
   readonly id: string;
@@ -89,7 +92,10 @@ export interface EffectHost {
    * The codec for values that contain none of the entity's own actors, such as progress reports.
    */
   readonly codec: RecordCodec;
-  /** The number of step attempts that have started and whose outcome is not stored yet. */
+  /**
+   * The number of step attempts that have started and whose outcome is not stored yet. These steps
+   * would run again if the execution were discarded now.
+   */
   openAttempts: number;
   /**
    * The reason to put in the abort signal of invoked code when it is stopped. It is `cancelled`,

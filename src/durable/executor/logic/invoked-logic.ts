@@ -74,8 +74,8 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       ...scope,
       system: withRelay(system, (...message) => {
         if (early) early.push(() => relay(inside.system, ...message));
-        // Deliver the event only if the actor is still active and the entity still accepts input.
-        // Otherwise this code is about to be stopped, and its events are dropped.
+        // Drop the event if the actor has ended or the entity accepts no more input. The invoked
+        // code that sent the event is then about to be stopped.
         else if (!host.isInputStopped && self.getSnapshot().status === 'active') {
           relay(system, ...message);
           host.releaseDeferred();

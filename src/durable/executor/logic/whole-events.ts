@@ -15,8 +15,8 @@ import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
  * The symbol that marks a received event, and so also each copy made by object spread. Its value is
- * the event's original `replyTo`. If a copy has a different `replyTo`, the machine has set that one
- * on purpose, so it is not removed.
+ * the event's original `replyTo`. Only that `replyTo` is later removed from a marked object. If a
+ * copy has a different one, the machine has set it on purpose, so it stays.
  */
 const WHOLE = Symbol('event');
 
@@ -37,8 +37,8 @@ export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
 }
 
 /**
- * Prepares an event for forwarding. It keeps its own `replyTo`, but any received event that was
- * copied into it as a whole loses its `replyTo`.
+ * Prepares an event for forwarding. The event keeps its own `replyTo`, but a received event that is
+ * nested in it, as in `{ type: 'wrap', inner: event }`, loses its `replyTo`.
  */
 export function withoutInnerReplyTo(event: EventObject): EventObject {
   if (!isPlain(event)) return event;

@@ -34,7 +34,8 @@ export interface Incompatibility {
   readonly ofOne: string;
   /**
    * The description of the problem for a group of entities, as `check` prints it. It starts with a
-   * verb, because the report puts the number of entities and their state before it.
+   * verb, as in "have no migration from version 1 to 2", because the report puts the number of
+   * entities and their state before it.
    */
   readonly ofMany: string;
   /** How to fix the problem, in words. */
@@ -47,8 +48,8 @@ export interface Incompatibility {
   readonly state?: string | null;
   readonly cause?: unknown;
   /**
-   * If true, loading the entity emits a warning about this incompatibility. Without this flag, only
-   * a few values of `reason`, such as `dropped`, cause a warning on load.
+   * If true, loading the entity emits a warning about this incompatibility. One with the reason
+   * `dropped` causes that warning even without this flag.
    */
   readonly warnsOnLoad?: boolean;
 }
@@ -79,8 +80,8 @@ export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
 }
 
 /**
- * The entry of the option `migrate` in which a fix belongs. `isNew` is true if the user has to
- * create that entry.
+ * Where the user should put a fix: in `migrate[version]` of the kind's options. `isNew` is true if
+ * the user has to create that entry, and raise the kind's version.
  */
 export interface Entry {
   readonly version: number;
@@ -106,7 +107,10 @@ export function placed(
   };
 }
 
-/** The error that halts an incompatible entity. `id` is `kind/key`. */
+/**
+ * Builds the error that halts an incompatible entity. `id` is `kind/key`, or null for a message
+ * that does not name the entity.
+ */
 export function unreadable(
   id: string | null,
   incompatibilities: readonly Placed[],
@@ -145,10 +149,7 @@ export function noMigration(stored: number, present: number, from: number): Inco
   };
 }
 
-/**
- * A migration function has failed. `what` completes the sentence "the migration from version 1
- * ...".
- */
+/** The migration from version `from` has failed. `what` says how, such as "has thrown". */
 export function failedMigration(from: number, what: string, cause?: unknown): Incompatibility {
   const failure = `the migration from version ${from} ${what}`;
   return {
@@ -162,8 +163,8 @@ export function failedMigration(from: number, what: string, cause?: unknown): In
 }
 
 /**
- * The incompatibility of a record whose names all match the machine, but that throws when it is
- * restored or encoded again.
+ * The machine has every state, actor, delay and action that the record names, but restoring the
+ * record or encoding it again throws.
  */
 export function failedRestore(version: number, cause: unknown): Incompatibility {
   return {
@@ -264,8 +265,9 @@ const whichOf = (id: string, state: string, candidate: string) =>
   `lead \`states\` to '${candidate}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /**
- * A running invocation was matched to the `invoke` in `state`. But its stored input matches the
- * `invoke` in the state `candidate`, so its result would probably go to the wrong state.
+ * In the current machine, a stored running invocation would continue as the `invoke` of `state`.
+ * But its stored input matches the `invoke` of the state `candidate`, so its result would probably
+ * go to the wrong state.
  */
 export function movedInvocation(
   src: string,
@@ -415,8 +417,8 @@ export function forgottenWork(
 }
 
 /**
- * The record has a pending action that the machine lacks. `stored` is its full name, with the path
- * to its machine; `name` is the name without that path.
+ * The record has a pending action that the machine lacks. `stored` is its name with the kind and
+ * any child machines, such as `orders/worker:notify`. `name` is the short form, `notify`.
  */
 export function unknownAction(stored: string, name: string): Incompatibility {
   return {
@@ -429,8 +431,8 @@ export function unknownAction(stored: string, name: string): Incompatibility {
 }
 
 /**
- * A pending inline action cannot be identified: its state has several similar ones, or code that
- * may belong to another action.
+ * The record has a pending inline action, and its closest match in the current machine may be a
+ * different action, for example because the state has several similar ones.
  */
 export function ambiguousAction(stored: string, name: string): Incompatibility {
   return {

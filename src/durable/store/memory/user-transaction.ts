@@ -8,8 +8,9 @@ import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * A query that finds out whether a `tx` belongs to the memory store. The memory store's `tx`
- * recognizes it, and returns a `Receiver` as the only row. A real database just selects 1.
+ * The query by which a post checks that the application's `tx` belongs to the memory store. The
+ * memory store's `tx` recognizes it, and returns a `Receiver` as the only row. A real database just
+ * selects 1, and the post then fails with a `TransactionError`.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

@@ -69,10 +69,7 @@ const NAME = 'postgres';
 const UNKNOWN_SIZE_TIMEOUT_MS = timeoutForSizeMs(DURABLE.maxBodyBytes, 0);
 
 export interface SessionConnections {
-  /**
-   * Used to poll for messages and due entities. These queries are kept apart from the others
-   * because they can become slow, when an old snapshot keeps vacuum from removing dead rows.
-   */
+  /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
   readonly leases: Connections;
   /**
    * Used to poll for messages and due entities. These queries become slow while an old snapshot
@@ -140,8 +137,8 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly #searches: PostgresSearches;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
   /**
-   * The last promise in the chain of potentially slow statements. They run one at a time, so that
-   * they occupy at most one connection.
+   * The last promise in the chain of potentially slow statements, such as counts and cleanups.
+   * `#runSlow` runs them one at a time, so that they occupy at most one connection.
    */
   #slow: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;

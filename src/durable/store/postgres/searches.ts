@@ -27,8 +27,9 @@ const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
  * conditions from making the planner choose another index.
  */
 const along = (index: keyof typeof ORDERS, condition: string, descending = false) => {
-  // Write the equality on the key as `between`. With `=`, the planner would treat the key as a
-  // constant and drop `order by e.key`, which is what makes it choose the primary key.
+  // The `order by e.key` below makes the planner choose the primary key. With `e.key = f.key`, the
+  // planner would treat the key as a constant and drop that `order by`. So write the equality as
+  // `between`.
   const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
   const order = `${ORDERS[index]} ${sql.direction(descending)}`;
   return `(select * from chartmesh_entity e where ${ranged} order by ${order} offset 0) e`;
@@ -152,8 +153,9 @@ export class PostgresSearches implements Searches {
 }
 
 /**
- * Returns the CTE builders that maintain chartmesh_field in the statement of `writes.ts`.
- * `isStored` is the SQL condition that the write to which row `p` belongs has succeeded.
+ * Returns the builders of the CTEs that update the index table chartmesh_field. They are part of
+ * the statement in `writes.ts`, which stores several entities at once. The CTEs name each input row
+ * `p`, and `isStored` is a SQL condition on `p`: that the write of its entity has succeeded.
  */
 export function fieldParts(isStored: string) {
   const changed = (writes: readonly WriteRequest[], part: 'added' | 'removed', to: Parameters) => {

@@ -37,8 +37,8 @@ export interface AdminCalls {
    * Resumes an entity that has halted (stopped after an error). Resolves to false if there was
    * nothing to retry or restart.
    *
-   * @throws InvalidEntityOptionError; EntityError, `not_served` if the entity's node runs a release
-   * that lacks one of the given options
+   * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
+   * the entity's node runs a release that lacks one of the given options.
    */
   retry(key: string, options: RetryOptions): Promise<boolean>;
   /** Resumes an entity that has halted (stopped after an error). @throws EntityError */
@@ -53,8 +53,8 @@ export interface AdminCalls {
   /**
    * Removes an entity and its state.
    *
-   * @throws InvalidEntityOptionError; EntityError. Its reason is `not_served` if `purge` is set and
-   * the entity's node runs a release that lacks this option.
+   * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
+   * `purge` is set and the entity's node runs a release that lacks this option.
    */
   forget(key: string, options: ForgetOptions): Promise<void>;
   /** Removes an entity and its state. @throws EntityError */
@@ -97,8 +97,8 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
  * index that `keys.map(forget)` passes.
  */
 function optionsOf(call: string, given: AskOptions | undefined): AskOptions {
-  // Refuse `tx`: these calls take effect at once, so a rollback of the transaction could not undo
-  // them.
+  // Refuse the option `tx`, with which an application passes its own database transaction. These
+  // calls take effect at once, so a rollback of that transaction could not undo them.
   if (fieldsOf(given).tx !== undefined) {
     throw new InvalidEntityOptionError(`${call}() takes no \`tx\`: call it after the commit`);
   }

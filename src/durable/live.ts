@@ -32,8 +32,8 @@ export interface Seen {
    */
   readonly life: string;
   /**
-   * A counter that increases with each write of this entity. It may stay the same if only `halted`
-   * has changed.
+   * A counter that increases each time the entity's record is saved. Marking the entity as halted
+   * need not save a record, so two states with the same revision may differ in `state.halted`.
    */
   readonly revision: number;
   /** The version of the machine that `state` conforms to. */
@@ -104,7 +104,9 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * The event that the machine would get for `{ type }`, with the defaults of the kind's schema.
+   * Builds the event that the machine would get if a caller sent only `{ type }`: the kind's schema
+   * adds its default values. `chartmesh/web` passes this event to the machine's guards, to find out
+   * whether a page may offer it.
    */
   withDefaults(type: string): EventObject {
     const checked = this.schema && check(this.schema, { type });

@@ -31,7 +31,7 @@ export class Alarms {
   readonly #waking: Pick<Waking, 'add' | 'room'>;
   readonly #timers = new ByShard<Timer>();
   readonly #shards = new Map<string, ShardName>();
-  /** The shards whose due entities have yet to be read. */
+  /** The shards for which the store has yet to be asked which entities are due. */
   readonly #unread = new Map<string, ShardName>();
   /**
    * The shards that have not been polled since this node acquired them. The first poll of a shard

@@ -15,7 +15,10 @@ import { Alarm } from '../support/timers.ts';
 import { shardOf } from './shard-of.ts';
 import type { Waking } from './waking.ts';
 
-/** The poll interval doubles from the minimum to the maximum, so an idle node rarely queries. */
+/**
+ * The shortest interval between periodic polls. Each poll that finds nothing to do doubles the
+ * interval, up to `MAX_INTERVAL_MS`, so an idle node rarely queries.
+ */
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
 /**
@@ -25,8 +28,9 @@ const MAX_INTERVAL_MS = 15_000;
  */
 const POLLING_SHARE = 1 / 5;
 /**
- * The inbox rows of halted entities are marked as parked, and ordinary polls skip them. One poll in
- * this interval includes them, because a `retry` may have resumed their entity meanwhile.
+ * How often a poll also reads the parked inbox rows. These are the rows of halted or unreadable
+ * entities, which ordinary polls skip. They must be read now and then, because a `retry` may have
+ * resumed their entity meanwhile.
  */
 const SWEEP_MS = 60_000;
 /** The maximum number of keys that one statement of a poll returns. */
@@ -78,7 +82,10 @@ export class InboxPoll {
     this.#alarm = new Alarm(host.clock, () => void this.#poll());
   }
 
-  /** Polls soon, because notifications may have been lost. */
+  /**
+   * Schedules a poll without waiting for the periodic one. Call it when the inbox may have messages
+   * of which this node was not notified, as after a peer has crashed.
+   */
   soon(): void {
     this.#intervalMs = MIN_INTERVAL_MS;
     this.#mustPollAgain = true;
@@ -159,8 +166,8 @@ export class InboxPoll {
   }
 
   /**
-   * Marks the messages of halted entities as parked, so that only one poll per `SWEEP_MS` reads
-   * them.
+   * Marks the inbox rows of these halted or unreadable entities as parked. Ordinary polls skip
+   * parked rows, which are read again only every `SWEEP_MS`, or when this node acquires a shard.
    */
   async #park(kind: string, cursors: readonly InboxPosition[]): Promise<void> {
     let parked: number = cursors.length === 0 ? 0 : DURABLE.maxCleaned;
@@ -175,8 +182,9 @@ export class InboxPoll {
     const result = await statement;
     const now = clock.now();
     const until = Math.max(now, this.#cooldownUntil) + (now - sentAt) / POLLING_SHARE;
-    // Cap the wait until the next poll. The statement may have seemed slow only because this
-    // process was paused or overloaded.
+    // The slower the statement was, the longer the next poll waits (see `POLLING_SHARE`). Cap that
+    // wait, because the statement may have seemed slow only because this process was paused or
+    // overloaded.
     this.#cooldownUntil = Math.min(until, now + MAX_INTERVAL_MS);
     return result;
   }

@@ -33,8 +33,9 @@ export function launch(
   const { clock, random, form, node, counters, inventory } = host;
   const { wasHalted, wake, delegated, answered } = given;
   const id = `${kind.name}/${key}`;
-  // Apply the repair only to the record that it was planned for. The repair's `stamp` is the hash
-  // of that record. Storing the repair changes the record, so it cannot be applied twice.
+  // Apply the repair only to the record that it was planned for: the repair's `stamp` is the hash
+  // of that record. Once the repaired record is stored, its hash no longer matches the stamp, so
+  // the repair is not applied a second time.
   const repair =
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {

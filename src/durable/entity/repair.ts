@@ -35,10 +35,11 @@ export interface Difference {
   /** The value's path, such as `context.address.zip` or `input of charge.currency`. */
   readonly path: string;
   /**
-   * The value before the repair. Both `from` and `to` are shortened for display. Their secrets are
-   * redacted, unless the repair sets `reveals`.
+   * The value before the repair, shortened for display. Its secrets are redacted, unless the repair
+   * sets `reveals`.
    */
   readonly from: unknown;
+  /** The value after the repair, shortened and redacted like `from`. */
   readonly to: unknown;
   /**
    * The types, such as `BigInt` and `Date`, that occur in `from` but not in `to`. They are listed
@@ -57,7 +58,8 @@ export interface PlannedWork
     'name' | 'part' | 'key' | 'isChanged' | 'doubt' | 'event' | 'due' | 'receiver'
   > {
   /**
-   * The value that this work continues with after the repair, shortened and redacted for display.
+   * The item's value after the repair, shortened and redacted for display. `part` says which value
+   * this is, such as the `input` of an invocation or the `params` of an action.
    */
   readonly value: unknown;
 }
@@ -65,8 +67,8 @@ export interface PlannedWork
 /** What a repair would change. Its values are shortened and redacted for display. */
 export interface RepairPlan {
   /**
-   * A hash of the stored record and the kind's version. The repair is applied only if both are
-   * still the same as when this plan was made.
+   * A hash of the stored record and of the kind's machine version. The repair is applied only if
+   * both are still the same as when this plan was made.
    */
   readonly stamp: string;
   readonly differences: readonly Difference[];
@@ -90,10 +92,10 @@ export interface RepairPlan {
 }
 
 /**
- * Hashes the stored record, so that a repair can check that the record has not changed since it was
- * planned. The row's compare-and-swap tag would not do, because it also changes when only other
- * columns are written. The hash includes the kind's version, because a repair applies to the
- * migrated context, which depends on that version.
+ * Hashes the stored record, so that a node can check that the record has not changed between
+ * planning a repair and applying it. The row's compare-and-swap tag would not do, because it also
+ * changes when only other columns are written. The hash includes the kind's version, because a
+ * repair applies to the migrated context, which depends on that version.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,
@@ -104,11 +106,12 @@ export function stampOf(
 }
 
 /**
- * Decides whether a repair may start. Returns null if it may, and otherwise the operator's answer.
+ * Decides whether a repair may start. Returns null if it may, and otherwise the reply to send to
+ * the operator.
  *
  * A repair takes two requests. The first has no `stamp`, and is answered with a plan whose `stamp`
- * is a hash of the record. The second request carries that stamp. It may start if the record is
- * still the same, and otherwise gets the answer `changed`.
+ * is a hash of the record. The second request carries that stamp. The repair starts if the record
+ * is still the same; otherwise the reply is `changed`.
  */
 export function answerTo(
   repair: Repair,

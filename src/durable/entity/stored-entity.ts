@@ -55,13 +55,14 @@ export interface Parts {
   readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
   /**
-   * The hash of the input of `create`. Only the write that creates the entity sets it, and it is
-   * stored in the `Envelope`.
+   * The hash of the input of `create`, by which a repeated `create` with the same input is
+   * recognised. Only the write that creates the entity sets it, and it is stored in the `Envelope`.
    */
   readonly inputHash?: string | null;
   /**
-   * The calls that this batch has refused. The write stores them together with earlier refusals
-   * that `Refusals` has kept in memory.
+   * The calls that the entity has refused in the batch of events that this write stores. Each gets
+   * a receipt, so that a retry of the call is refused too. The write also stores the earlier
+   * refusals that `Refusals` has kept in memory.
    */
   readonly refusedCalls?: readonly RefusedCall[];
 }
@@ -238,7 +239,10 @@ export class StoredEntity {
     return found;
   }
 
-  /** Stores the record of an execution. */
+  /**
+   * Writes the machine's new record (`written`) to the entity's row, together with the columns that
+   * are derived from it, such as `state`, `status` and the values of the indexes.
+   */
   async save(written: Written, generation: string, attempts: number, parts: Parts, kept?: Kept) {
     const { body, due, nextDelay, awaitedUntil, snapshot } = written;
     const { version, forgetAfterMs } = this.#assignment.kind;
@@ -246,16 +250,16 @@ export class StoredEntity {
     const before = this.envelope;
     const state = textOf(snapshot);
     // Keep `since`, the time at which the state was entered, if the machine has stayed in its
-    // state. If the version has changed, do not compare the names of the states, because a
-    // migration may have renamed the state.
+    // state. If the version has changed, a migration may have renamed the state, so ignore the
+    // state's name and rely on `hasMoved` alone.
     const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not schedule the deletion of a finished entity while it has deferred events. The entity
-    // refuses each of them by sending it to its own inbox, where it becomes a dead letter. If the
-    // entity were deleted first, that inbox row would create it again.
+    // Do not schedule the deletion of a finished entity while it has deferred events. Those events
+    // can no longer run, so the entity moves them to its own inbox, and then turns them into dead
+    // letters. If the entity were deleted first, such an inbox row would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
@@ -289,9 +293,9 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
     } as const;
-    // The envelope stays in memory, and `bytes` contains a copy of `body`, so let `record` point to
-    // that copy. `body` itself is a slice of a larger buffer that other records share, and a
-    // reference to it would keep that whole buffer in memory.
+    // `envelope.record` is still `body`, a slice of a larger buffer that other records share. The
+    // envelope stays in memory, and would keep that whole buffer alive. So point `record` to the
+    // copy of `body` inside `bytes`, the encoded envelope.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -318,7 +322,10 @@ export class StoredEntity {
     return withKeptAwake(kind, key, old, fields);
   }
 
-  /** Rewrites the row with the same record, to change columns or to store `parts`. */
+  /**
+   * Rewrites the row without changing its record. This updates `columns`, or commits the changes in
+   * `parts`, such as receipts and deletions from the inbox.
+   */
   async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
     const row = this.#sameRow();
     const marked = { ...row, columns: { ...row.columns, ...columns } };
@@ -381,9 +388,9 @@ export class StoredEntity {
   }
 
   /**
-   * Whether to retry a statement after this error. With `retriesFailures`, errors that an operator
-   * can fix are retried too, such as a missing permission. A statement with a value that the store
-   * refuses is never retried.
+   * Whether to retry a statement after this error. A transient (`retryable`) error is always
+   * retried. While `retriesFailures` is set, so is an error that an operator can fix, such as a
+   * missing permission. A statement with a value that the store refuses is never retried.
    */
   #isWorthRetrying(error: unknown): boolean {
     if (!(error instanceof StoreError)) return false;
@@ -533,9 +540,9 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Copy the refusal's reason into `print`, which normally holds the event's hash. A `forget`
-      // erases `answer` but keeps `print`, so a later retry can still be refused for the same
-      // reason.
+      // Copy the refusal's reason into `print`, which normally holds the event's hash. If the
+      // entity is deleted with `forget`, its receipts lose their `answer` but keep their `print`. A
+      // retry of this call can then still be refused for the same reason.
       return { id, print: reason, until, answer: bytes };
     });
   }

@@ -25,8 +25,8 @@ const UNTIDY_BYTES = 200;
 const RECEIPT_BYTES = 4;
 
 /**
- * Bit flags that say which parts of a record hold a request's `replyTo`: its state, its effects, or
- * both.
+ * Bit flags that say where a record refers to a request's `replyTo`, the reference through which
+ * the machine replies: in the machine's state, in its pending effects, or in both.
  */
 export const HOLDER = { state: 1, effects: 2 } as const;
 
@@ -117,12 +117,16 @@ export class Asks {
     return ask;
   }
 
-  /** Forgets a request whose event had no effect, or to which another entity will reply. */
+  /**
+   * Forgets a request, and keeps no receipt for it. This is for a request whose event had no
+   * effect, or that the machine has forwarded to another entity, which replies to the sender
+   * directly.
+   */
   drop(id: string): void {
     this.#asks.delete(id);
   }
 
-  /** Sets the reply of a request. The first reply wins. */
+  /** Sets the reply of a request. Does nothing if the request already has a reply. */
   close(ask: Ask, reply: Reply): void {
     if (ask.answer !== null) return;
     ask.answer = reply.bytes;
@@ -130,7 +134,10 @@ export class Asks {
     this.#answeredBytes += reply.bytes.length;
   }
 
-  /** Replies to a request without storing the reply, so that its idempotency key stays unused. */
+  /**
+   * Replies to a request whose event has not run, and stores no receipt. A receipt would mark the
+   * idempotency key as used, so that a later request with that key would count as a duplicate.
+   */
   closeWithoutReceipt(ask: Ask, reply: Reply): void {
     this.close(ask, reply);
     this.drop(ask.id);
@@ -210,10 +217,14 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep a pending request. An ordinary call is kept until its expiry time, `until`. A
- * request that has an idempotency key, or that comes from another entity, is kept however late the
- * machine replies. The exception is one whose `replyTo` was passed on (`isLent`): it is dropped
- * once `delegatedUntil`, which lags behind `now` by `delegationMs`, reaches `until`.
+ * Whether to keep a pending request.
+ *
+ * - An ordinary call is kept until its expiry time, `until`.
+ * - A request that has an idempotency key, or that comes from another entity, is kept however late
+ *   the machine replies.
+ * - But if the machine has forwarded such a request's `replyTo` (`isLent`), the request is kept
+ *   only until `delegationMs` after `until`. The caller passes `now - delegationMs` as
+ *   `delegatedUntil`.
  */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;

@@ -11,7 +11,7 @@ const NONE: Effect[] = [];
 export class EffectQueue {
   /** The trace span to which newly held effects belong; null outside a trace. */
   work: Work | null = null;
-  /** The trace span of each effect. Null until an event belongs to a trace. */
+  /** The trace span of each effect that has one. The map is created for the first such effect. */
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
   #held = NONE;
@@ -38,12 +38,18 @@ export class EffectQueue {
     else this.#held.push(effect);
   }
 
-  /** Moves the effects of a restored record to the end of the queue, in their stored order. */
+  /**
+   * Queues the effects of a restored record in their stored order. Restoring the actors has already
+   * queued some of them, in a different order, so those are removed from the queue first.
+   */
   repeat(effects: readonly Effect[]): void {
     this.#held = [...this.#held.filter((effect) => !effects.includes(effect)), ...effects];
   }
 
-  /** Takes the held effects for the next record, and returns their stored forms. */
+  /**
+   * Removes the queued effects and sets them aside for `run`. Returns their stored forms, which go
+   * into the next record.
+   */
   take(): readonly StoredEffect[] {
     this.#leaving = this.#held;
     this.#held = NONE;
@@ -65,7 +71,10 @@ export class EffectQueue {
     }
   }
 
-  /** Drops all effects, except those that stop running code. */
+  /**
+   * Empties the queue. Effects that stop an invoked actor, such as a running promise or callback,
+   * run at once. All other effects are dropped.
+   */
   stop(): void {
     this.#isStopped = true;
     const effects = [...this.#leaving, ...this.#held];

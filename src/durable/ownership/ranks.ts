@@ -44,8 +44,8 @@ export function isOld(rank: number): boolean {
 /**
  * The leases that may own shards of a kind: those that serve the kind's newest machine version in
  * the cluster. Pass `isMarked` if a node of storage format 2 is known to have owned shards of the
- * kind. Format 1 nodes could not read its records, so they are then excluded, whatever their
- * machine version.
+ * kind. Format 1 nodes cannot read the records that such a node has written, so they are then
+ * excluded, whatever their machine version.
  */
 export function candidatesFor(
   kind: string,

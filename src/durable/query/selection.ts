@@ -22,7 +22,8 @@ import {
 export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
   /**
    * Set for a sorted list. `name` is the name of the sort, and `field` is the name under which each
-   * record stores its sort value. The query fails as `outdated` if a record lacks that field.
+   * record stores its sort value. If a record lacks that field, as when it was written before the
+   * sort was added, the query fails with the reason `outdated`.
    */
   readonly sorted?: { readonly name: string; readonly field: string } | undefined;
   /**

@@ -103,8 +103,8 @@ export class Signatures {
       this.#witnesses.delete(signature);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
       // `#check` has not thrown, so the record that made an earlier query fail has since been
-      // migrated or deleted. Continue scanning from its key: `migrateAll` works in key order, so
-      // the next outdated record probably follows it.
+      // migrated or deleted. Scan from its key before starting a full scan: `migrateAll` works in
+      // key order, so any remaining outdated record probably follows this one, and is found sooner.
       await this.#signaturesAfter(key, judge);
     }
   }

@@ -20,8 +20,8 @@ export const AT_ONCE = 1;
 export const DUE_BAND = 100_000_000_000_000;
 
 /**
- * The `due` value of an entity whose work only waits for permits. The index on `due` orders such
- * entities by how long they have waited.
+ * The `due` value of an entity whose only work is steps that wait for a permit of `limit()`. The
+ * index on `due` orders such entities by how long they have waited.
  */
 export function queuedDue(queuedAt: number): number {
   return Math.floor(queuedAt) - 2 * DUE_BAND;
@@ -41,9 +41,9 @@ export function advancedDue(advancedAt: number): number {
 }
 
 /**
- * The count of stuck entities includes those that have been in one state since before the time
- * `since`. This returns true if the `due` value exempts an entity from that count: the entity waits
- * for a permit, or its work has made progress at or after `since`.
+ * Whether an entity that has been in one state since before the time `since` should still not be
+ * counted as stuck. That is so if its `due` value shows that it waits for a permit of `limit()`, or
+ * that its work has made progress at or after `since`.
  */
 export function isExcused(due: number | null, since: number): boolean {
   return due !== null && due < 0 && (isQueuedDue(due) || due >= advancedDue(since));

@@ -47,9 +47,9 @@ export class Arrivals {
   readonly #busy = new Map<string, ChannelState>();
 
   /**
-   * Accepts a request if it is the next one in its channel, and returns the channel's entry, to be
-   * passed to `ended`. Returns null for a request that is out of order, which the caller must
-   * resend.
+   * Accepts a request if it is the next one in its channel, and returns the channel's state. Pass
+   * that state to `ended` when the request is no longer pending. Returns null for a request that is
+   * out of order, which its sender must resend.
    */
   accept(node: string, { channel, series, index }: Sequence): ChannelState | null {
     const id = `${node} ${channel}`;
@@ -74,8 +74,8 @@ export class Arrivals {
   }
 
   /**
-   * Whether an accepted request that has been waiting may still run without breaking the order. It
-   * may not if another request of its series was lost or returned unprocessed. Nor may it if the
+   * Whether an accepted request that has been waiting may still run without breaking the order.
+   * Returns false if another request of its series was lost or returned unprocessed, or if the
    * caller has already begun to resend its requests in a new series.
    */
   isPresent(known: ChannelState, { series }: Sequence): boolean {

@@ -1,4 +1,7 @@
-/** The wire format of entity messages. Frames are arrays, to which later releases may append. */
+/**
+ * The wire format of the messages that nodes exchange about entities. Each frame is an array, so
+ * that a later release can add fields at its end.
+ */
 
 import type { Delivered } from '../../errors/actors.ts';
 import {
@@ -105,8 +108,9 @@ export interface RelayRequest {
    * of each sender. It is `RelayBatch.origin` if that is set, and otherwise the sending store's id.
    */
   readonly source: string;
-  /** The byte offset of this chunk in the batch. `total` is the size of the batch. */
+  /** The byte offset of this chunk in the batch. */
   readonly offset: number;
+  /** The size of the whole batch in bytes. */
   readonly total: number;
   readonly bytes: Uint8Array;
 }
@@ -151,13 +155,14 @@ export type EntityAnswer =
       readonly value: unknown;
       /**
        * True if the value is the result of a read, such as a query, rather than a machine's reply
-       * to an event. The replying node uses the flag to choose the error for a value that is too
-       * large to send. It is not sent on the wire.
+       * to an event. The flag is not sent on the wire. It selects the error for a value that is too
+       * large to send: a read fails as `too_large`, whereas the error for an event says that the
+       * event was delivered.
        */
       readonly isResult?: boolean;
       /**
-       * The stored state after the event. It is included only if the ask had a precondition
-       * (`expect`).
+       * The stored state after the event. It is included only if the ask has `expect`. Such asks
+       * come from `LiveKind.ask`, which returns this state together with the reply.
        */
       readonly after?: ShownState | undefined;
     }
@@ -184,9 +189,9 @@ export type EntityAnswer =
     };
 
 /**
- * Whether the sender will send this request again after this failure reply. Only a node of the
- * older storage format 1 does so, and only for a message from one entity to another (`isStored`).
- * It retries after any failure whose cause an operator could fix.
+ * Whether the sender of `request` will resend it after getting `answer`. That happens only with a
+ * message from an entity on a node of the older storage format 1 (`isStored`). Such a node retries
+ * after any failure whose cause an operator could fix.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;
@@ -212,7 +217,10 @@ export function readDelivered(text: unknown): Delivered {
   return text === 'no' || text === 'yes' ? text : 'maybe';
 }
 
-/** Encodes a request. `from` is the number of the endpoint that waits for the reply. */
+/**
+ * Encodes a request. `from` is the number of the endpoint that waits for the reply. `number`
+ * identifies the request, so that the calling node can match the reply to it.
+ */
 export function writeRequest(
   from: number,
   number: number,

@@ -1,8 +1,9 @@
 /**
  * Applies a repair to the values in a record that belong to no actor: pending actions, undelivered
  * events and the output. An earlier transition computed those values, and the record does not say
- * whether it used the context. So when the context changes, each value gets a `Doubt` until the
- * operator decides it in the repair.
+ * whether it used the context. So when a repair changes the context, each such value may be out of
+ * date. The repair's plan flags it with a `Doubt`, until the operator says in the repair's `inputs`
+ * what the value should be.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';
@@ -19,8 +20,9 @@ import { type Decisions, type Doubt, decided, followed, keyOf, type Work } from 
 type Naming = Pick<Work, 'name' | 'names'>;
 
 /**
- * Applies a repair to the record's pending actions, undelivered events and output. The second
- * argument is the root actor with the repair already applied, as `withContext` returns it.
+ * Applies a repair to the record's pending actions, undelivered events and output. Returns the
+ * changed record, and a description (`Work`) of each of those items for the repair's plan. The
+ * second argument is the root actor with the repair already applied, as `withContext` returns it.
  */
 export function withWaiting(
   before: EntityRecord,
@@ -62,8 +64,9 @@ export function withWaiting(
   const eventFor = (event: EventObject, receiver: unknown, due?: number): EventObject => {
     const { type, ...fields } = event;
     const from = Object.keys(fields).length > 0 ? fields : undefined;
-    // The event's fields and its receiver may have been computed from the old context. So if the
-    // context changes, the operator must decide about each event that has fields or a receiver.
+    // The event's fields and its receiver may have been computed from the old context, and so be
+    // wrong for the new one. If the context changes, the operator must therefore confirm or correct
+    // each event that has fields or a receiver.
     const doubt = doubtOf(from ?? receiver);
     const each = { ...decide(nameOf(`event:${type}`), 'fields', from, from, doubt), due, receiver };
     const changed = isPlain(each.to) ? { type, ...each.to } : null;

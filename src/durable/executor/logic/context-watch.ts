@@ -1,4 +1,7 @@
-/** Detects code that mutates a context, by comparing the encoded context before and after it. */
+/**
+ * Detects code that mutates a machine's context in place. The context is encoded before and after
+ * that code runs, and the bytes are compared.
+ */
 import { Writer } from '../../../wire/payload/writer.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
@@ -10,7 +13,10 @@ const WATCHED = { maxValues: 10_000, maxBytes: 262_144 };
 
 const writer = new Writer(ANY_REFERENCE, true);
 
-/** Returns a function that says whether the context has changed since this call. */
+/**
+ * Encodes the context now, and returns a function that says whether that same object has been
+ * mutated since.
+ */
 export function contextWatch(context: unknown): () => boolean {
   const before = bytesOf(context);
   return () => {

@@ -18,8 +18,9 @@ export interface EndedState {
   readonly value?: StateValue;
   readonly tags?: ReadonlySet<string>;
   /**
-   * For a machine: the `src` of each actor on the path from the root, by which its logic can be
-   * found again. It is not part of the snapshot.
+   * Set if the ended actor ran a machine. It lists the `src` of each actor from the root down to
+   * this one, so that the machine's definition can be looked up again. Unlike the other fields, it
+   * is not part of the snapshot.
    */
   readonly sources?: readonly string[];
 }
@@ -72,8 +73,8 @@ export function endedPlaceholder([id, state, number]: readonly unknown[]):
   | undefined {
   if (!isActorId(id)) return undefined;
   const isState = typeof state === 'object' && state !== null && 'status' in state;
-  // A record of storage format 1 stores only the id of an ended actor, so use the id as the
-  // placeholder's identity.
+  // A record of storage format 1 stores only `[id]`. Without a `number`, treat all references with
+  // the same id as the same actor.
   if (!isState) return new ActorPlaceholder(null, id, STOPPED, `id ${id}`);
   const identity = typeof number === 'number' ? `number ${number}` : null;
   return new ActorPlaceholder(null, id, state as EndedState, identity);
@@ -138,8 +139,10 @@ type ActorAt = (placeholder: ActorPlaceholder) => unknown;
 
 /**
  * Replaces each `ActorPlaceholder` in the value with its actor. A value without placeholders is
- * returned as it is. The value may hold errors that lost fields when they were stored. `warn` is
- * called if the machine later reads such a field.
+ * returned as it is.
+ *
+ * An `Error` in the value was stored without those of its fields that could not be encoded. `warn`
+ * is called if the machine later reads such a missing field.
  */
 export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
   return replaced(value, actorAt, warn) as T;

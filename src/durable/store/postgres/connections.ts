@@ -35,7 +35,10 @@ interface Connection {
    * True if the connection leads directly to the server, false behind a pooler such as PgBouncer.
    */
   isDirect: boolean;
-  /** Whether the connection receives notifications. Null until `listen` is called on it. */
+  /**
+   * True if the connection receives notifications. False if `listen` did nothing because the
+   * connection is behind a pooler. Null until `listen` is called on it.
+   */
   isListening: boolean | null;
 }
 
@@ -436,8 +439,8 @@ export class Connections {
     const { clock } = this.#options;
     let timer: unknown;
     const timedOut = new Promise<never>((_, reject) => {
-      // Poll for I/O before timing out: after a process pause, the reply may already be waiting in
-      // the socket.
+      // When the timer fires, let the event loop read its sockets once more before rejecting. After
+      // a process pause, the reply may already be waiting there.
       timer = clock.setTimeout(() => clock.afterPoll(() => reject(timeoutError())), limitMs);
     });
     try {

@@ -1,4 +1,7 @@
-/** The setup script for links. `sql/postgres-links.sql` is a copy; a test keeps the two equal. */
+/**
+ * The setup script for the option `links`, with which nodes connect through PostgreSQL instead of
+ * TCP. `sql/postgres-links.sql` is a copy; a test keeps the two equal.
+ */
 export const LINKS_SCHEMA = `\
 -- The table for links through the store (the option \`links\`). A node with that option runs this
 -- file itself, if its role has the rights. Otherwise run it after postgres.sql, as the owner of the

@@ -10,7 +10,10 @@ export type SqliteValues = Readonly<Record<string, string | number | bigint | nu
 export interface SqliteStatement {
   run(values: SqliteValues): { readonly changes: number | bigint };
   all(values: SqliteValues): readonly unknown[];
-  /** `better-sqlite3` sets this to false if the statement returns no rows; `all()` then throws. */
+  /**
+   * `better-sqlite3` sets this to false for a statement without a result set, such as a plain
+   * `update`. Its `all()` throws for such a statement.
+   */
   readonly reader?: boolean;
   /**
    * Only `node:sqlite` has these two setters. The store uses them to override options that the
@@ -53,7 +56,8 @@ export async function loadDriver(): Promise<Driver> {
 }
 
 async function importBetterSqlite(): Promise<unknown> {
-  // Turbopack treats an import as optional only inside a `try` block.
+  // Keep the import inside a `try` block: only there does Turbopack, the bundler of Next.js, accept
+  // that the package may be missing.
   try {
     // @ts-expect-error: an optional package, whose types need not be installed either.
     return await import('better-sqlite3');

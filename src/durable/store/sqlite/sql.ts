@@ -1,4 +1,4 @@
-/** The statements on SQLite. Each has the parameter `:cluster`. */
+/** The SQL statements of the SQLite store. Each has the parameter `:cluster`. */
 import { ONCE_FIELD } from '../letters.ts';
 
 const isLeaseActive = (life: string) => `exists (

@@ -103,8 +103,8 @@ export class SqliteSession extends TableSession {
   }
 
   /**
-   * Checkpoints the WAL into the database file. SQLite does that by itself only when the last
-   * connection to the file is closed.
+   * Checkpoints the WAL into the database file before the connection closes. Closing does that by
+   * itself only if no other connection has the file open.
    */
   #checkpoint(): void {
     try {
@@ -132,7 +132,8 @@ export class SqliteSession extends TableSession {
 
   /**
    * Runs `work` in a transaction, and resolves only when everything that it wrote or read is
-   * flushed to disk.
+   * flushed to disk. A read waits too, because it may have seen a commit that is not flushed yet,
+   * and that a power failure would undo.
    */
   async #transact<Result>(
     operation: Operation,

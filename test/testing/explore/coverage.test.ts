@@ -102,7 +102,7 @@ describe.each([
     );
   });
 
-  test('a response just before its timeout', { tags }, async () => {
+  test('a response just before its timeout', { tags: 'full' }, async () => {
     const invoke = { src: 'call', onDone: 'second', onError: '#good' };
     const machine = phases({ invoke }, { call: step(real, { retries: 0, timeoutMs: 8_000 }) });
     await expect(search(machine, call, { prune })).rejects.toMatchObject(

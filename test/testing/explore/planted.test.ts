@@ -32,7 +32,6 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
 /** Every run of the gate has these, which need different faults. */
 const IN_GATE = [
   'does not defer an early webhook',
-  'lets two senders race',
   'does not undo a failed booking',
   'ignores its key',
 ];

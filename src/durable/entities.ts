@@ -213,7 +213,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
   /**
    * Creates an entity, and resolves when its first state is stored. Repeating the call with an
    * equal input does nothing. With `tx`, it resolves once the request is inserted in that
-   * transaction, and a later refusal becomes a dead letter.
+   * transaction, and the entity is created after the commit. If that creation is refused, the
+   * request becomes a dead letter.
    *
    * @throws EntityError, with the reason `exists` for another input unless `ifExists` is 'keep'
    */
@@ -228,7 +229,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * than `limit`. The result reflects every event that has been answered, and no entity is loaded.
    *
    * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
-   * earlier definition of the kind could be missed
+   * earlier definition of the kind could be missed, such as records that were stored before an
+   * index was added
    */
   list(
     query: Filter<TKind> & SortedPage<SortOf<TKind>>,
@@ -240,7 +242,8 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * is loaded.
    *
    * @throws InvalidEntityOptionError; EntityError, with the reason `outdated` if records of an
-   * earlier definition of the kind could be missed
+   * earlier definition of the kind could be missed, such as records that were stored before an
+   * index was added
    */
   list(
     query?: Filter<TKind> & Page<string> & { readonly descending?: boolean | undefined },

@@ -58,7 +58,11 @@ export interface KindOptions<
    * handler registered with `feed()` has processed it. Default: none.
    */
   readonly feeds?: readonly string[] | undefined;
-  /** Computes the values that `where` can filter by. They are written with the state. */
+  /**
+   * The values by which the filter `where` of `list` and `count` can select entities. Each has a
+   * name and a function, as in `{ customer: ({ context }) => context.customerId }`. The values are
+   * written with the state.
+   */
   readonly index?: {
     readonly [TKey in keyof TIndex]: (state: {
       readonly context: ContextOf<NoInfer<TMachine>>;
@@ -86,12 +90,16 @@ export interface KindOptions<
   readonly version?: TVersion | undefined;
   /**
    * Migrations, keyed by the version that they start from. Each takes a stored state one version
-   * closer to `version`, and is an object of renamings or a function. Default: none.
+   * closer to `version`. It is a function, or an object that maps old names to new ones:
+   * `{ 1: { states: { open: 'unpaid' } } }` renames a state of version 1. Default: none.
    */
   readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
 }
 
-/** A type-only brand. It has no value at run time. */
+/**
+ * The key of a property that exists only for TypeScript. It carries the types of a kind's events,
+ * indexes and sorts, which `EventOf`, `IndexOf` and `SortOf` read.
+ */
 declare const TYPES: unique symbol;
 
 export interface AnyKind {
@@ -222,7 +230,11 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
   return definition;
 }
 
-/** Builds a definition with the defaults of `entities(cluster, { name, machine, store })`. */
+/**
+ * Builds a definition with the defaults of the deprecated form
+ * `entities(cluster, { name, machine, store })`. For a kind from `defineKind`, `definitionOf`
+ * overrides some of them.
+ */
 export function entityKindOf(options: Options): EntityKind {
   const { name, machine, forgetAfterMs } = options;
   checkXState();

@@ -1,4 +1,7 @@
-/** The caller's side of `repair`: fetches the plan from the owner, checks it and applies it. */
+/**
+ * The caller's side of `repair`. It asks the entity's owner for a plan, which is a preview of what
+ * the repair would change. It checks that plan, and then has the owner apply the repair.
+ */
 import type { AskOptions } from '../actors/association/association.ts';
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
@@ -21,7 +24,8 @@ export type RepairChanges = Readonly<Record<string, unknown>>;
 export interface RepairOptions extends AskOptions {
   /**
    * Fields to merge into the inputs of unfinished invocations, keyed by the invocations' names in
-   * the repair plan. An empty object confirms the input that the plan shows.
+   * the repair plan. A repair is refused if it cannot recompute an input from the new context. To
+   * keep the input that the plan shows in that case, pass an empty object, as in `{ charge: {} }`.
    */
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
   /**
@@ -129,9 +133,9 @@ async function apply(
 
 /**
  * Refuses the repair if it is uncertain with which input an unfinished invocation should continue,
- * for example because the input cannot be recomputed from the repaired context. The caller settles
- * such a doubt by naming the invocation in `inputs` or `newKeys`. A name there that matches no
- * invocation is refused too.
+ * for example because the input cannot be recomputed from the repaired context. The caller must
+ * then decide, by giving the invocation an entry in `inputs` (`{}` accepts the input in the plan)
+ * or by listing it in `newKeys`. A name in those options that matches no invocation is refused too.
  */
 function checkPlan(entity: string, plan: RepairPlan): void {
   const { invocations, unknownNames } = plan;

@@ -45,7 +45,8 @@ export class StoreHealth implements CallWatch {
   /** Current failures, by store operation. */
   readonly #failing = new Map<string, Failing>();
   /**
-   * Current failures, by operation and entity. `since` becomes infinite once a failure has been
+   * Current failures of single entities, keyed by operation and entity, so that `#watch` can report
+   * an entity that fails while others succeed. `since` becomes infinite once a failure has been
    * reported, so that it is reported only once.
    */
   readonly #stuck = new Map<string, Failing>();
@@ -103,8 +104,8 @@ export class StoreHealth implements CallWatch {
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || this.#isStopped) return;
-    // The reasons `refused` and `closed` do not mean that the store is unhealthy. A refused
-    // statement is reported by the entity that sent it.
+    // Two errors do not mean that the store is unhealthy: the session is `closed`, or the store has
+    // `refused` the values of a statement. The entity that sent such a statement reports it.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();
     const since = this.#failing.get(operation)?.since ?? at;

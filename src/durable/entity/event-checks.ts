@@ -22,7 +22,8 @@ export function checkEvent(event: unknown): asserts event is EventObject {
 
 /**
  * Validates the event, and returns the schema's output. If another actor has forwarded the event
- * with a `replyTo`, that field is hidden from the schema and added back afterwards.
+ * with a `replyTo`, that field is hidden from the schema, which might reject or strip it, and is
+ * added back afterwards.
  *
  * @throws InvalidEventError
  */

@@ -1,16 +1,18 @@
 /**
- * Defines how a kind's option `sort` is stored. Each sort is stored as a field, like an index, with
- * its numbers encoded as strings that have the same order.
+ * Defines how a kind's option `sort` is stored. Like an index, each sort is a named field with rows
+ * in the table `chartmesh_field`. Its numbers are encoded as strings that have the same order.
  *
- * A release without sorts removes such a field when it writes the entity. A sorted `list` notices
- * that the field is missing, and fails as `outdated` instead of silently omitting the entity.
+ * An older release of chartmesh that does not know sorts removes such a field when it writes the
+ * entity. A sorted `list` notices that the field is missing, and fails with the reason `outdated`
+ * instead of silently omitting the entity.
  */
 
 export interface Sort {
   /**
    * The field name under which the sort's values are stored, such as `total/customer` for the sort
    * `total` within the index `customer`. If the option `within` changes, so does this name.
-   * Existing records then lack the field, and count as outdated.
+   * Existing records then lack the field, so a `list` by this sort fails with the reason
+   * `outdated`.
    */
   readonly field: string;
   readonly by: (state: { readonly context: unknown }) => unknown;
@@ -26,9 +28,9 @@ export type SortOptions = Readonly<
 >;
 
 /**
- * The value of a field that is listed in the entity's own column `fields`, but gets no row in the
- * table `chartmesh_field`, which lists search. For example, a sort has this value if its `by`
- * returns null.
+ * The value that marks a field as having no row in the table `chartmesh_field`, so that `list` does
+ * not find the entity by this field. The field still appears in the entity's own column `fields`.
+ * For example, a sort has this value if its `by` returns null.
  */
 export const NO_ROW = '';
 

@@ -15,7 +15,8 @@ import {
 export class ActorTree {
   readonly root: AnyActorRef;
   /**
-   * Stubs for actors that have ended but are still referenced by a stored value. They are keyed by
+   * Stubs for actors that have ended but are still referenced by a stored value. A stub has the
+   * actor's last snapshot, and drops all events. The stubs are keyed by
    * `ActorPlaceholder.identity`. The map is created on first use, since most entities have none.
    */
   #standIns: Map<string, AnyActorRef> | null = null;
@@ -48,7 +49,10 @@ export class ActorTree {
 
   readonly warn = (error: unknown): void => hostOf(this.root).warn(error);
 
-  /** Returns a stored value with its placeholders replaced by actors. */
+  /**
+   * Returns a stored value with its actor references restored. A record cannot hold actors, so it
+   * has a placeholder for each reference, which is replaced here by the actor or its stub.
+   */
   restored<T>(value: T): T {
     return withActors(value, this.at, this.warn);
   }

@@ -3,10 +3,10 @@
  * same connection. For example, the application awaits several posts with `Promise.all`. At the
  * first rejection it rolls back and releases its client, while other posts are still queued.
  *
- * Queued posts send their statements back to back. So one of them runs between the rollback and the
- * next `begin`, finds no open transaction, and fails. Every post that was called before that
- * statement was sent then fails with the same error. The posts of the next transaction are not
- * affected, because they are called later, after its `begin`.
+ * A connection runs statements in order, and queued posts send theirs back to back. So one of these
+ * statements runs between the rollback and the next `begin`, finds no open transaction, and fails.
+ * Every post that was called before that statement was sent then fails with the same error. The
+ * posts of the next transaction are not affected, because they are called later, after its `begin`.
  */
 import type { Transaction } from '../store/transaction.ts';
 
@@ -15,7 +15,8 @@ export interface PostScope {
   readonly tx: Transaction;
   /**
    * A post must call this after it has awaited anything other than a SQL statement, such as the
-   * reply of another node. If the post then fails, all posts of `tx` that were called up to this
+   * reply of another node. The transaction may have ended during that wait, and more of its posts
+   * may have been queued. If the post then fails, all posts of `tx` that were called up to this
    * moment fail with the same error.
    */
   waited(): void;

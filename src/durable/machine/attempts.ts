@@ -10,8 +10,9 @@ import type { Limit } from './limit.ts';
 export interface StepArgs<TInput, TProgress = unknown> {
   readonly input: TInput;
   /**
-   * The idempotency key. It is the same in each attempt and after each crash. Without the option
-   * `key` it is new each time the machine enters the state.
+   * The idempotency key. It is the same in each attempt and after each crash. The machine gets a
+   * new key each time it enters the invoking state, unless the option `key` of `step()` computes
+   * the key.
    */
   readonly key: string;
   /** The number of this attempt, from 1. */
@@ -72,7 +73,7 @@ export interface AttemptOwner {
    * late report cannot replace that of a newer attempt.
    */
   reported(progress: unknown): void;
-  /** Called when `run` has settled, which may be long after its timeout or abort. */
+  /** Called when the step's function has settled, which may be long after the timeout or abort. */
   settled(): void;
 }
 
@@ -119,15 +120,17 @@ export function runAttempt<TTimer>(
 
 /**
  * Whether the step fails for good with this error, instead of being retried. `counted` is the
- * number of attempts so far that count against `retries`.
+ * number of attempts so far that count against `retries`. For example, an attempt that was aborted
+ * because the entity moved to another node does not count.
  */
 export function isLastError({ retries }: StepRules, counted: number, error: unknown): boolean {
   return counted > retries || fieldsOf(error).retryable === false;
 }
 
 /**
- * The backoff after a failed attempt. It is at least the `retryAfterMs` of the attempt's error.
- * `jitter` is a random number from 0 to 1.
+ * The backoff after a failed attempt. It doubles with `counted`, the number of attempts so far that
+ * count against `retries`, and is at least the `retryAfterMs` of the attempt's error. `jitter` is a
+ * random number from 0 to 1.
  */
 export function retryDelayMs(
   { minDelayMs, maxDelayMs }: StepRules,

@@ -4,8 +4,8 @@ import { clockOf } from '../../xstate/actors.ts';
 
 /**
  * The current time in milliseconds since 1970, given a machine's `self`. Unlike `Date.now()`, it
- * follows a simulation's clock. In an entity it does not go back before the deadline of a delay
- * that has fired, even if the node's clock is a little behind.
+ * follows a simulation's clock. In an entity, it is never earlier than the deadline of a delay that
+ * has already fired, even if the node's clock is a little behind.
  */
 export function now(self: ActorRefLike): number {
   return clockOf(self).now?.() ?? plainDate();

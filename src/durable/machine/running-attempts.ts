@@ -45,7 +45,7 @@ export class RunningAttempts {
     if (this.#ended.push({ attempt, at: this.#clock.now() }) > MAX_ENDED) this.#ended.shift();
   }
 
-  /** The attempts that ran at or after `sinceMs`, by `clock.now`. Ended ones come first. */
+  /** The attempts that ran at or after `sinceMs`, a time of `clock.now()`, the ended ones first. */
   recent(sinceMs: number): readonly AttemptName[] {
     const ended = this.#ended.filter(({ at }) => at >= sinceMs).map(({ attempt }) => attempt);
     return [...ended, ...this.#running];

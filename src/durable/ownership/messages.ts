@@ -25,7 +25,7 @@ const MESSAGE = v.variant('type', [
     life: natural,
     shards: v.array(v.tuple([v.string(), natural, natural])),
   }),
-  /** The lease holder is handing its shards over, and accepts no new ones. */
+  /** The holder of the lease `life` is handing its shards over, and accepts no new ones. */
   v.object({ type: v.literal('leaving'), life: natural }),
   v.object({ type: v.literal('ended'), life: natural }),
   /** The sender cannot reach the lease holder, and is watching the store for its renewals. */

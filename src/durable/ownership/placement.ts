@@ -2,9 +2,9 @@
 import type { LeaseId } from '../store/entity-store.ts';
 
 /**
- * The lease that may claim a free shard first, chosen by rendezvous hashing. The shards of a dead
- * node therefore spread over all remaining nodes at once, without coordination. Returns null if
- * `leaseIds` is empty.
+ * Chooses, by rendezvous hashing, the lease that may claim a free shard at once. All other leases
+ * must wait for `successorMs`. The shards of a dead node therefore spread over all remaining nodes
+ * without coordination. Returns null if `leaseIds` is empty.
  */
 export function preferredSuccessor(
   kind: string,
@@ -24,9 +24,9 @@ export function preferredSuccessor(
 }
 
 /**
- * Assigns an owner to each shard of a kind. `owners` holds the current owners, indexed by shard. In
- * the result, the leases' shard counts differ by at most one. It moves as few shards as possible.
- * It is empty if `leaseIds` is empty.
+ * Assigns an owner to each shard of a kind, and moves as few shards as possible. `owners` and the
+ * result are both indexed by shard. In the result, the leases' shard counts differ by at most one.
+ * The result is empty if `leaseIds` is empty.
  */
 export function evenOut(
   kind: string,
@@ -50,9 +50,9 @@ export function evenOut(
 }
 
 /**
- * Lets `owner` keep one of its shards, if `freeSlots` says that it may still have one more. It then
- * uses up that slot and returns the owner. Otherwise it returns null, and the shard needs a new
- * owner.
+ * Decides whether a shard stays with its current `owner`. `freeSlots` says how many more shards
+ * each lease may have. If the owner has a free slot, this function uses it up and returns the
+ * owner. Otherwise it returns null, and the shard needs a new owner.
  */
 function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId | null {
   const slots = owner === null ? 0 : (freeSlots.get(owner) ?? 0);

@@ -3,7 +3,10 @@
 export interface ShardHost {
   /** This node now owns the shard. The host looks up the due work of the shard's entities. */
   gained(kind: string, shard: number, epoch: number): void;
-  /** This node no longer owns the shard. The host drops its entities and replies "moved". */
+  /**
+   * This node no longer owns the shard. The host drops the shard's entities from memory, and
+   * answers their waiting requests with "moved".
+   */
   lost(kind: string, shard: number): void;
   /** The shard is about to move, so the host holds back new work in it. `kept` undoes this. */
   drain?(kind: string, shard: number): void;
@@ -19,7 +22,7 @@ export interface ShardHost {
    * hand-over waits for this, but only until its grace period expires.
    */
   isQuiet(kind: string, shard: number): boolean;
-  /** True if some of the shard's entities are in use. */
+  /** True if at least one entity of the shard is loaded in memory. */
   isAwake(kind: string, shard: number): boolean;
   /** The hand-over was cancelled and the shard stays here. This may be called after `finish`. */
   kept(kind: string, shard: number): void;
@@ -37,14 +40,14 @@ export type StoreReach =
   | {
       readonly state: 'away';
       /**
-       * The wall-clock time in ms at which the last successful renewal of the lease was sent.
-       * Before the first, it is the time at which this node started to use the store.
+       * The wall-clock time in ms at which the last successful renewal of the lease was sent. If no
+       * renewal has succeeded yet, it is the time at which this node started to use the store.
        */
       readonly since: number;
       /**
-       * The error of the first attempt to register or renew the lease that has failed since then.
-       * Null if none has failed, and the renewal is merely overdue, as after this process was
-       * frozen.
+       * The error of the first failed attempt to register or renew the lease after the time
+       * `since`. Null if none has failed, and the renewal is merely overdue, as after this process
+       * was frozen.
        */
       readonly cause: unknown;
       /**

@@ -7,8 +7,8 @@ import type { RenewalLoop } from './renewal-loop.ts';
 import type { OwnershipTiming } from './timing.ts';
 
 /**
- * Maximum number of attempts to end a suspected lease. The first can fail because the dead
- * process's last renewal was still in flight.
+ * Maximum number of attempts to end a suspected lease. The first can fail although the holder is
+ * dead: its last renewal may reach the store late, and so make it look alive.
  */
 const ATTEMPTS = 2;
 
@@ -64,7 +64,7 @@ export class Suspicion {
     const { clock, leases, peers } = this.#needs;
     // Do nothing if this node has not reached the store recently. Its event loop may have been
     // blocked. It may then have noticed the lost connection so late that a live holder has already
-    // stopped renewing rapidly.
+    // stopped renewing rapidly. That holder would look dead, and would lose its lease.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });
@@ -74,16 +74,19 @@ export class Suspicion {
     this.#suspected.delete(leaseId);
   }
 
-  /** Ends the lease unless it is renewed shortly. Returns true if no further attempt is needed. */
+  /**
+   * Ends the suspected lease, unless its holder renews it during a short pause. `sinceMs` is when
+   * the connection to the holder was lost. Returns true if no further attempt is needed.
+   */
   async #endUnlessRenewed(leaseId: LeaseId, sinceMs: number): Promise<boolean> {
     const { clock, timing, leases, renewals } = this.#needs;
     const sentAtMs = clock.now();
     if (!(await renewals.renew())) return false;
     const row = leases.get(leaseId);
     if (row === undefined) return true;
-    // Stop trying if the connection was lost too long ago, and leave the lease to expire normally.
-    // A live holder would stop renewing rapidly before the pause below ends, so a missing renewal
-    // during that pause would not prove that it is dead.
+    // A live holder renews rapidly only for `rapidRenewForMs` after it has lost a connection. If
+    // that period would end during the pause below, a missing renewal would not prove that the
+    // holder is dead. So stop trying, and leave the lease to expire normally.
     if (clock.now() - sinceMs > timing.rapidRenewForMs - timing.suspicionMs) return true;
     const tookMs = clock.now() - sentAtMs;
     await pause(clock, Math.max(timing.suspicionMs, ROUND_TRIPS * tookMs));

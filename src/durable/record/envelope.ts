@@ -38,14 +38,18 @@ export interface Envelope {
   readonly isOver: boolean;
   /**
    * The root machine's state value as a string: a plain name such as `paid`, or JSON for nested and
-   * parallel states. `since` is when the machine entered that state.
+   * parallel states.
    */
   readonly state: string;
+  /** When the machine entered `state`, in milliseconds since 1970. */
   readonly since: number;
-  /** When the entity must run without a request, in milliseconds since 1970; null if never. */
+  /**
+   * When the entity must be woken even if no request arrives, for example because a delay ends. It
+   * is in milliseconds since 1970, or null if never.
+   */
   readonly due: number | null;
   readonly record: Uint8Array;
-  /** The entity's latest transition. Missing until it has written one to its history or a feed. */
+  /** The entity's latest transition. Missing until the entity writes to its history or a feed. */
   readonly lastStep?: LastStep | undefined;
 }
 

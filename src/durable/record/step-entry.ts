@@ -45,8 +45,8 @@ export interface HistoryEntry<
     | (Question<EventFromLogic<TKind['machine']>> & { readonly type: string })
     | { type: `xstate.${string}` | `chartmesh.${string}` };
   /**
-   * The machine's version at the time. `from` and `to` use that version's state names, so
-   * TypeScript cannot check them against the current machine.
+   * The machine's version at the time of the transition. The fields `from` and `to` have the state
+   * names of that version, which is why they are not typed by the current machine.
    */
   readonly version: number;
   readonly from: StateValue | null;

@@ -110,21 +110,21 @@ export class Router implements EntityRouter {
     );
   }
 
-  // ---- what references do -----------------------------------------------------------------------
+  // ---- called by entity references --------------------------------------------------------------
 
   /**
-   * Sends an event, and resolves to the entity's reply. Rejects with EntityError or
+   * Sends an event, and resolves to the entity's reply. The promise rejects with EntityError or
    * NotSerializableError.
    *
-   * @throws InvalidEntityOptionError
+   * @throws InvalidEntityOptionError synchronously, for an invalid option
    */
   ask(kind: string, key: string, event: unknown, options: EntityAskOptions = {}): Promise<unknown> {
     return this.#ask(kind, key, event, options, undefined, valueIn);
   }
 
   /**
-   * Like `ask`, but fails unless the entity's state meets the precondition `expect`. It is used by
-   * `LiveKind.ask`.
+   * Like `ask`, but fails unless the entity's state meets the precondition `expect`. The HTTP
+   * handler of `chartmesh/web` uses it, through `LiveKind.ask`.
    */
   askIf(
     kind: string,
@@ -333,9 +333,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Fails the pending calls because the node has stopped. Watches of an entity's states are not
-   * failed: they wait until the node restarts. Calls that are made after the stop also wait for a
-   * restart.
+   * Fails the calls that are pending when the node stops, except for watches of an entity's states.
+   * Those watches wait until the node restarts, as do calls that are made after the stop.
    */
   stop(): void {
     this.mesh = null;
@@ -351,8 +350,6 @@ export class Router implements EntityRouter {
   #rest(): void {
     if (this.mesh === null && this.#open === 0) this.#deadlines.rest();
   }
-
-  // -----------------------------------------------------------------------------------------------
 
   #eventRequest(
     kind: string,
@@ -431,7 +428,8 @@ export class Router implements EntityRouter {
           fail(this.#noReplyReason(kind), delivered, cause ?? this.#problemOf(kind, key)),
         answered: (answer, hasCopy) => {
           // An acknowledgement lets the entity delete the stored reply that deduplicates this
-          // request. So acknowledge only if no duplicate can still arrive.
+          // request. So do not acknowledge if an earlier, unanswered copy of the request may still
+          // arrive (`hasCopy`): the entity would run its event a second time.
           if (request.type === 'ask' && !hasCopy) this.#acknowledgements.add(about, request.callId);
           if (answer.type === 'failed') {
             return refused(errorOf(about, answer, { isRepeatable, subject }));
@@ -508,8 +506,8 @@ export class Router implements EntityRouter {
 }
 
 /**
- * The words with which an error message names a call that sends no event, such as "The call list()
- * for orders". Undefined for other calls.
+ * The words with which an error message names a query or a wait for an entity's result, such as
+ * "The call list() for orders". `about` names the kind or the entity. Undefined for other requests.
  */
 function subjectOf(request: EntityRequest, about: string): string | undefined {
   if (request.type === 'result') return resultSubject(about);

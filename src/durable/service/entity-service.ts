@@ -55,8 +55,8 @@ export class EntityService {
   /** The current run of the node, or the last one while the node is stopped. */
   #nodeRun: Life | null = null;
   /**
-   * Warnings that were raised before the node first started, and are emitted when it does. The
-   * router limits how many it raises.
+   * Warnings that were raised before the node first started, and are emitted when it does. The list
+   * stays short, because the router raises only a limited number of warnings.
    */
   readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
@@ -248,8 +248,9 @@ export class EntityService {
       if (this.#poster) return this.#poster.post(type, kind, key, event, options ?? {});
       const refusal = this.idleCopyError();
       if (refusal) throw refusal;
-      // The node is not running. A post in a transaction fails instead of waiting for the start,
-      // because the transaction holds locks, and may end in the meantime.
+      // The node is not running. A post in a transaction fails instead of waiting for the start.
+      // The transaction would hold its locks during that wait, and might end before the node
+      // starts.
       if (options?.tx !== undefined) throw new EntityError(`${kind}/${key}`, 'stopped', 'no');
       return this.#earlyPosts.hold(`${kind}/${key}`, options ?? {}, (remaining) =>
         this.post(type, kind, key, event, remaining),
@@ -282,9 +283,9 @@ export class EntityService {
   }
 
   /**
-   * Hands the entities over before the node stops. It also waits for pending `send` calls, which
-   * the application cannot await. It does so before the hand-over, and again afterwards for the
-   * sends that the entities' last actions have made.
+   * Hands the entities over before the node stops. It also waits for pending `send` calls, because
+   * `send` returns no promise that the application could await. It does so before the hand-over,
+   * and again afterwards for the sends that the entities' last actions have made.
    */
   async #leave(): Promise<void> {
     this.#session?.stopAttempts();

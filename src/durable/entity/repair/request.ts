@@ -1,4 +1,4 @@
-/** An operator's changes to a halted or unreadable entity, which `repair.ts` applies. */
+/** An operator's changes to a halted or unreadable entity, which `entity/repair.ts` applies. */
 export interface Repair {
   /** Changes to the context. Objects are merged, and any other value replaces the current one. */
   readonly changes: Readonly<Record<string, unknown>>;
@@ -10,8 +10,9 @@ export interface Repair {
   /** The names of the invocations that get a new idempotency key. */
   readonly newKeys: readonly string[];
   /**
-   * The `stamp` (the hash of the record) from the plan that the operator has seen. Null requests a
-   * plan, and changes nothing.
+   * The hash of the entity's record, copied from the plan (the preview of the repair) that the
+   * operator has seen. The repair is applied only if the record still has this hash. Null requests
+   * a plan, and changes nothing.
    */
   readonly stamp: string | null;
   /** If true, the plan does not redact secret fields. */

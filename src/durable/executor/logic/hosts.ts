@@ -19,21 +19,23 @@ import type { EffectHost } from './effects.ts';
 export interface Computing {
   readonly name: string;
   /**
-   * True if this logic's microsteps are counted to detect endless loops. False for logic without
-   * microsteps, and for a machine with a `maxIterations` of its own.
+   * True if each microstep of this logic counts towards the limit that detects endless loops. If
+   * false, each event counts once instead. It is false for logic without microsteps, and for a
+   * machine whose option `maxIterations` already limits them.
    */
   readonly countsMicrosteps: boolean;
   /**
    * Called when XState creates a child of this logic. It wraps the child's logic, so that the
-   * child's effects also wait for the write.
+   * child's effects also wait until the entity's record is stored.
    */
   adopt(child: AnyActorRef): void;
 }
 
 export class HostedSystem {
   readonly host: EffectHost;
-  /** The actor that is computing a transition or being restored, and its logic. */
+  /** The actor that is computing a transition or being restored. */
   #self: AnyActorRef | null = null;
+  /** The logic of `#self`. */
   #logic: Computing | null = null;
   /**
    * The list to which the children of `#self` are added as XState creates them; null if they are
@@ -41,8 +43,9 @@ export class HostedSystem {
    */
   #made: AnyActorRef[] | null = null;
   /**
-   * The number of `follow` calls on the stack. If it is above 0, an event that is sent now comes
-   * from the handling of another event. At 0 it comes from a caller, a delay or running code.
+   * The nesting depth of `follow`, which wraps transitions and the code that they cause. Above 0,
+   * an event that is sent now comes from the handling of another event. At 0 it comes from a
+   * caller, a delay or running code.
    */
   #depth = 0;
   /**
@@ -65,14 +68,18 @@ export class HostedSystem {
   }
 
   /**
-   * Whether the event came from outside the actor system and has had no effect so far, so that it
-   * can still be refused. An effect here is creating an actor or sending another event.
+   * Whether the event came from outside the actor system, and has not yet created an actor or sent
+   * another event. If the root machine throws on such an event, the entity can refuse the event and
+   * keep its previous state, because nothing has to be undone.
    */
   hasHadNoEffect(event: EventObject): boolean {
     return this.#eventWithoutEffect === event;
   }
 
-  /** Notes that the event has had an effect that cannot be rolled back. */
+  /**
+   * Notes that the event being processed has done something that cannot be rolled back, such as
+   * creating an actor. From now on, `hasHadNoEffect` returns false for that event.
+   */
   noteEffect(): void {
     this.#eventWithoutEffect = null;
   }
@@ -96,8 +103,8 @@ export class HostedSystem {
 
   /**
    * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that this
-   * code sends count as internal. Only an external event resets `#steps`, the count of transitions
-   * by which an endless loop is detected.
+   * code sends do not reset `#steps`, as external events do. So actors that send each other events
+   * forever reach the limit of `countStep`.
    */
   follow<T>(run: () => T): T {
     this.#depth += 1;
@@ -135,8 +142,8 @@ export class HostedSystem {
       inspection.type === '@xstate.actor' &&
       parentOf(inspection.actorRef) === this.#self
     ) {
-      // Wrap the child's logic before calling `noteEffect`. If `adopt` throws, the event then still
-      // counts as having had no effect, and can be refused.
+      // Call `adopt` before `noteEffect`. If `adopt` throws, the event being processed then still
+      // counts as having had no effect, so the entity can refuse it and keep its previous state.
       const child = inspection.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);
@@ -147,8 +154,8 @@ export class HostedSystem {
 
 const systems = new WeakMap<System, HostedSystem>();
 /**
- * The host of the root actor that `createRoot` is creating. XState runs the actor's logic before
- * its system can be registered in `systems`.
+ * The host of the root actor that `createRoot` is creating. XState runs that actor's logic before
+ * its system can be registered in `systems`, so `hostedOf` takes the host from this variable.
  */
 let opening: EffectHost | null = null;
 

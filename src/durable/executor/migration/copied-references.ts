@@ -8,9 +8,9 @@ import { fieldsOf } from '../../../fields.ts';
 import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**
- * Returns a function that checks whether a migration's result has a plain copy of one of the
- * references in `old`. Call `watchReferences` before the migration runs, since the migration may
- * mutate `old`.
+ * Returns a function that checks whether a migration's result has a plain copy of one of the actor
+ * references in `old`, the stored data before the migration. Such a copy cannot receive events.
+ * Call `watchReferences` before the migration runs, since the migration may mutate `old`.
  *
  * A copy of an entity reference is just an object with the entity's `kind` and `key`, which could
  * also be ordinary data. So it counts as a copy only if the result has the real reference fewer
@@ -41,7 +41,10 @@ function isReference(value: object): boolean {
   return value instanceof ActorPlaceholder || value instanceof ActorRefBase;
 }
 
-/** The fields that are not undefined, which both `structuredClone` and JSON keep. */
+/**
+ * The names of the object's fields that are not undefined. A plain copy of a reference is
+ * recognised by these names, because it has them whether `structuredClone` or JSON made it.
+ */
 function definedFields(value: object): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));
 }

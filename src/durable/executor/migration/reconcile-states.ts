@@ -19,8 +19,8 @@ export interface Traced {
   /** The state's path after the migrations. Null for a custom id, which does not reveal a path. */
   readonly path: Path | null;
   /**
-   * The name by which the last migration would have to refer to this state in `states`. Error
-   * messages use it to suggest a fix.
+   * The state's name before the last migration, such as `form.address` or `#customId`. An error
+   * message uses it to suggest an entry for that migration's `states`, which maps old names to new.
    */
   readonly before: string;
 }
@@ -46,8 +46,9 @@ export class Chart {
     definition: StateNode['invoke'][number];
   }[];
   /**
-   * Each state that has a history state as a child, and a transition to that history state from
-   * within itself. Such a transition can trigger the XState quirk that `#mayOverlap` describes.
+   * The states in which a transition leads to the state's own history state, such as `form` if
+   * `form.address` has a transition to `form.hist`. Such a transition can trigger the XState quirk
+   * that `#mayOverlap` describes.
    */
   readonly #loops: readonly StateNode[];
 
@@ -81,8 +82,9 @@ export class Chart {
 
   /**
    * Whether a quirk of XState may make two children of this state active at once, although the
-   * state is not parallel. The quirk occurs when one event triggers two transitions. One leads to a
-   * history state from inside that history state's parent, and the other is in a parallel region.
+   * state is not parallel. The quirk occurs when one event triggers two transitions. The first
+   * leads to a history state from inside its parent, such as from `form.address` to `form.hist`.
+   * The second is in a parallel region.
    */
   #mayOverlap(node: StateNode): boolean {
     return this.#loops.some((loop) => isWithin(loop, node) || isWithin(node, loop));
@@ -109,7 +111,7 @@ export class Chart {
    * The machine's id may have changed since, and may have contained dots. So `shop.v1.paying` could
    * mean the state `v1.paying` of `shop`, or the state `paying` of `shop.v1`. The machine's current
    * id, or else the first segment, is tried first. If that finds no state, longer and longer
-   * prefixes are tried, until all `ids` lead to states that `suit` accepts.
+   * prefixes are tried, until all `ids` lead to existing states that pass the caller's test `suit`.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -131,8 +133,9 @@ export class Chart {
   }
 
   /**
-   * Finds the current state for a stored state id, by applying the migrations. The id is either one
-   * that the application has set, or the machine's id followed by the state's path.
+   * Finds the state of the current machine that a stored state id refers to, by applying the
+   * migrations. The id is either one that the application has set, or the machine's id followed by
+   * the state's path, as in `shop.paying`.
    */
   #trace(id: string, stages: readonly Stage[], machine = this.#root.id): Traced {
     const rest = id.startsWith(`${machine}.`) ? id.slice(machine.length) : id;
@@ -154,8 +157,9 @@ export class Chart {
   }
 
   /**
-   * Returns all active states of an actor with these leaf states. As in XState, a state that has
-   * gained child states or regions enters the initial ones.
+   * Expands an actor's stored leaf states into its state value and the list of all its active
+   * states. If the current machine has added children or regions to a stored state, their initial
+   * states become active, as in XState.
    *
    * @throws IncompatibilityError
    */
@@ -192,10 +196,10 @@ export class Chart {
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // A non-parallel state normally has only one active child, so a second one is an error. Allow
-      // it if it may result from a quirk of XState (see `#mayOverlap`), and not from a migration.
-      // The quirk cannot explain it if the first child is atomic, because XState would then have
-      // listed only that child in the state value.
+      // A non-parallel state normally has only one active child, so a second child is an error. The
+      // exception is a quirk of XState (see `#mayOverlap`). The quirk is ruled out if a migration
+      // has moved the state. It is also ruled out if the first child (`other`) is atomic, because
+      // XState would then have listed only that child in the state value.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
         return twoStates(pathString(other), pathString(child), old);
@@ -262,10 +266,11 @@ export class Chart {
   }
 
   /**
-   * Detects that the parent of a stored history state was probably renamed, and returns the
-   * incompatibility for that. For example, the record has `form.hist`, which remembers
-   * `form.address`. The machine has no `form`, but it has `wizard.address`, and `wizard.hist` is
-   * among the history states that match no stored one (`free`).
+   * Detects that the parent of a stored history state was probably renamed, and returns an
+   * incompatibility that reports the old parent as unknown. Returns null otherwise. For example,
+   * the record has `form.hist`, which remembers `form.address`. The machine has no `form`, but it
+   * has `wizard.address`, and `wizard.hist` is among the history states that match no stored one
+   * (`free`).
    */
   #renamedParent({ path, before }: Traced, gone: readonly Traced[], free: readonly StateNode[]) {
     const outer = path?.slice(0, -1);
@@ -280,8 +285,8 @@ export class Chart {
 /**
  * Finds an active state that a new version has made final. XState reacts to a final state only on
  * entering it. So a restored machine would stay there, and never finish or take the `onDone` of the
- * enclosing state. If that `onDone` has a guard or no target, the final state is not returned,
- * because staying in it is then normal.
+ * enclosing state. If that `onDone` has a guard or no target, staying in the final state is normal,
+ * so this function ignores that state.
  */
 export function unfinishedIn(nodes: readonly StateNode[]): StateNode | undefined {
   const finals = nodes.filter(({ type }) => type === 'final');

@@ -3,8 +3,8 @@ import type { Exchange } from '../../../ports.ts';
 
 interface Box {
   /**
-   * When the mailbox was created. A mailbox whose owner has stopped reading it is removed after a
-   * while.
+   * When the mailbox was created. It is removed if its owner has not read it within
+   * `STORE_LINKS.keptMs`.
    */
   readonly at: number;
   readonly bodies: Uint8Array[];

@@ -94,9 +94,9 @@ export interface FeedFile {
 
 /**
  * Runs the feed transactions of a session one at a time. A feed transaction locks the whole file.
- * So after each one, the scheduler pauses for as long as that transaction took. It also retries a
- * busy lock less often than other writers do. Both measures leave time for lease renewals, however
- * slow the handlers are.
+ * So after each one, the scheduler leaves the file to other writers for as long as that transaction
+ * took. It also retries a busy lock less often than other writers do. Both measures leave time for
+ * lease renewals, however slow the handlers are.
  *
  * The transactions use a second connection, because the first may be shared with the application.
  * The application's statements would otherwise join a transaction that is waiting for a handler,

@@ -1,4 +1,7 @@
-/** Implements `Searches` on SQLite, and maintains the rows of chartmesh_field. */
+/**
+ * Implements `Searches` on SQLite. It also maintains `chartmesh_field`, the table of the entities'
+ * index and sort values.
+ */
 import type { WriteRequest } from '../entity-store.ts';
 import {
   type AnySearch,
@@ -49,7 +52,11 @@ export class SqliteSearches {
     this.#statements = statements;
   }
 
-  /** Updates chartmesh_field for a write. Call it after the record was stored. */
+  /**
+   * Updates `chartmesh_field`, the table in which lists find entities by index or sort value. If
+   * `notesShape` is set, it also stores a note that the kind has records with this machine version
+   * and these index names (`SignatureNote`). Call it after the record has been stored.
+   */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) this.#statements.run(REMOVE, { kind, key, ...row });
     for (const row of index?.added ?? []) this.#statements.run(ADD, { kind, key, ...row });

@@ -1,6 +1,6 @@
 /**
- * Implements `create`: as a call to the entity's owner, or as an inbox row in the application's
- * transaction.
+ * Implements `create`. Normally it calls the node that serves the entity. With the option `tx`, it
+ * instead inserts an inbox row within that transaction of the application.
  */
 import { checkAskOptions } from '../actors/association/deadlines.ts';
 import type { EntityPostOptions } from '../actors/refs/entity-ref.ts';
@@ -14,8 +14,8 @@ import { isDatabase } from './store/sqlite/driver.ts';
 type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | undefined };
 
 /**
- * Creates an entity. Errors reject the promise, unless `tx` is a SQLite database. They are then
- * thrown, because a synchronous transaction could commit before it saw a rejection.
+ * Creates an entity. Errors normally reject the promise. But if `tx` is a SQLite database, they are
+ * thrown synchronously, because a synchronous transaction could commit before it saw a rejection.
  */
 export function createEntity(
   service: EntityService,

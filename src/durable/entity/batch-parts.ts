@@ -19,7 +19,9 @@ export class BatchParts implements Parts {
    * if one of them no longer exists.
    */
   readonly consumed: InboxRowId[] = [];
-  /** The ids of the processed inbox rows that the write deletes without leaving a dead letter. */
+  /**
+   * The ids of the `consumed` rows that the write simply deletes, without leaving a dead letter.
+   */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];
@@ -37,8 +39,8 @@ export class BatchParts implements Parts {
    */
   inputHash: string | null = null;
   /**
-   * For each inbox row in `refused` that has a request id, this maps the row's id to that request
-   * id.
+   * Maps the id of each row in `refused` to its request id, if it has one. `noteRun` uses this to
+   * find the refused rows that have the same idempotency key as an event that has run.
    */
   #refusedIds: Map<number, string> | null = null;
 

@@ -47,7 +47,10 @@ export interface EntityHost {
    */
   readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
-  /** Notifies the receivers of messages that were written to the inbox, or may have been. */
+  /**
+   * Notifies the receivers of messages in the inbox. It is also called if the outcome of the write
+   * that inserts the messages is unknown.
+   */
   posted(rows: readonly SentRow[]): void;
   /** Called when a read or write finds that this node no longer owns the entity's shard. */
   refused(assignment: EntityAssignment): void;

@@ -43,7 +43,8 @@ export interface TableHost extends EntityHost {
   reached(reach: StoreReach): void;
   /**
    * Called after each inbox poll. `kinds` are the kinds that have messages in the inbox.
-   * `forwarding` are the kinds with a batch of messages that is being forwarded to another store.
+   * `forwarding` are the kinds that use another store, and to which a batch of messages is still
+   * being forwarded from this one.
    */
   waiting(kinds: readonly string[], forwarding: readonly string[]): void;
 }
@@ -188,7 +189,6 @@ export class EntityTable implements ShardHost, EntityOwner {
     return this.shards.flatMap(({ kind, shard }) => (kind === name ? [shard] : []));
   }
 
-  /** The shards of this node. */
   get shards(): readonly ShardClaim[] {
     return [...this.#owned.values()];
   }
@@ -407,7 +407,10 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#resume(kind, shard);
   }
 
-  /** Drops the entities whose final write before a hand-over has timed out. */
+  /**
+   * Called when this node keeps a shard that it had begun to give up. Unloads the entities that are
+   * still leaving, because their final write has timed out.
+   */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
     // Make the callers that watch entities of this shard read the state again. A write that timed
@@ -416,9 +419,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // Stop tracking the shard's unloaded entities whose steps wait for permits. Those steps may
-    // have been taken out of the queues for permits while the shard was not served. The poll for
-    // due entities finds the entities in the store, and wakes them so that they queue again.
+    // The shard's unloaded entities that wait for permits of `limit()` may have lost their places
+    // in the queues while the shard was not served. So discard what this node remembers about them.
+    // A scan of the store finds these entities again, and wakes them so that they queue anew.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);
@@ -487,9 +490,9 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { clock, store } = this.#host;
     try {
       let isFull = this.#owned.size > 0;
-      // Save the history's retention time again, since a database restore or a node with an older
-      // definition may have replaced it. Each cleanup does this for only one kind, so that idle
-      // traffic does not grow with the number of kinds.
+      // Save `keepHistoryMs` in the store again, since a database restore or a node with an older
+      // definition of the kind may have replaced the value. The kinds take turns, one per cleanup,
+      // so that the traffic of an idle node does not grow with the number of kinds.
       const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
       this.#cleanups += 1;
       for (const [index, kind] of kinds.entries()) {

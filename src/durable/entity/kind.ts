@@ -38,7 +38,8 @@ export interface EntityKind {
   /** How long a stopping node may take to hand the kind's entities over to other nodes. */
   readonly handOverMs: number;
   /**
-   * The maximum number of entities that are loaded at once on this node. Others wait for a slot.
+   * The maximum number of this kind's entities that are loaded at once on this node. Further
+   * entities wait until there is room.
    */
   readonly maxAwake: number;
   /** The keys of the entities that start by themselves and are never unloaded (singletons). */

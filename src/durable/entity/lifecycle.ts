@@ -14,7 +14,7 @@
 export const LIFECYCLE = {
   /** The entity has not been loaded from the store yet. */
   asleep: { woken: 'waiting' },
-  /** The entity waits for a slot, if the kind sets `maxAwake`. */
+  /** If the kind limits its loaded entities (`maxAwake`), the entity waits until there is room. */
   waiting: { admitted: 'reading' },
   /**
    * The entity reads its record, its inbox rows and its receipts (stored replies) from the store.
@@ -28,8 +28,9 @@ export const LIFECYCLE = {
   },
   /**
    * Another process left work of this entity unfinished, and that work may have crashed the
-   * process. The entity waits until crash-loop isolation admits it, and stores its count of
-   * attempts before it runs.
+   * process. To find the cause of repeated crashes, the node runs such entities in ever smaller
+   * groups (`CrashIsolation`). The entity waits for its turn, and stores its count of attempts
+   * before it runs.
    */
   isolating: { admitted: 'running', mustHalt: 'halting', failed: 'backingOff' },
   /** The entity fires its due delays and runs the first requests of its queue, in memory only. */
@@ -49,10 +50,11 @@ export const LIFECYCLE = {
   /** The queue is empty. Invoked code and timers keep running. */
   idle: { woken: 'running' },
   /**
-   * The entity marks its stored row as halted or unreadable. The last good record stays as it is.
+   * The entity marks its stored row as `halted`, or as `unreadable` if the record is incompatible
+   * with the machine. The last good record stays as it is.
    */
   halting: { marked: 'halted', failed: 'backingOff' },
-  /** The entity refuses its queued requests, until it reaches a `retry` or a `forget`. */
+  /** The entity refuses its queued requests, until the next one is a `retry` or a `forget`. */
   halted: {
     retry: 'running',
     mustRead: 'reading',

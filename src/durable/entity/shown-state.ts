@@ -42,7 +42,7 @@ export interface ShownState {
   readonly revision: number;
   /**
    * The machine version that `state` conforms to. It is 0 if the entity does not exist, or if the
-   * node that replied runs the release with storage format 1.
+   * node that replied runs an older release (storage format 1).
    */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
@@ -119,7 +119,10 @@ function readState(
   };
 }
 
-/** The earliest delay of each name. A record lists its delays in the order of their due times. */
+/**
+ * Lists the root machine's pending delays, keeping only the earliest of each name. That is the
+ * first one found, because a record lists its delays in the order of their due times.
+ */
 function shownDelays(delays: readonly StoredDelay[], kind: EntityKind): readonly ShownDelay[] {
   const { source } = kind.machine;
   if (delays.length === 0 || !isMachine(source)) return [];

@@ -54,7 +54,10 @@ export interface ActorsHost {
    * per transition.
    */
   readonly inspect?: Inspect | undefined;
-  /** True if the record from which the entity is restored is marked as halted or unreadable. */
+  /**
+   * True if the entity is restored from a record that is marked as halted or unreadable, as when an
+   * operator calls `retry`. A step that has used up its attempts in crashes then gets one more.
+   */
   readonly wasHalted: boolean;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
   readonly self: EntityRef;
@@ -62,7 +65,9 @@ export interface ActorsHost {
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
-   * Collects the transitions for the entity's history and feeds. Null if it has never had either.
+   * Collects the transitions for the entity's history and feeds. Null if the entity has neither,
+   * and never had. An entity that once had one keeps numbering its transitions, so that a gap in
+   * the numbers shows if some are missing.
    */
   readonly steps: StepLog | null;
   /** Called when a delay fires, with the time since its deadline. */
@@ -90,8 +95,9 @@ export interface ActorsOwner {
   moved(): void;
   threw(error: unknown): void;
   /**
-   * Called when the root machine throws before its event has had any effect. Returns true if the
-   * event is refused and the machine continues, false if the machine fails.
+   * Called when the root machine throws before its event has had any effect. Returns true if only
+   * the event fails, and the machine continues from its previous state. Returns false if the
+   * machine itself fails.
    */
   refuses(error: unknown): boolean;
   /** Adds a message for another entity to the next write. */
@@ -153,7 +159,7 @@ export class EntityActors implements EffectHost {
   readonly machineClock: MachineClock;
   readonly #host: ActorsHost;
   readonly #owner: ActorsOwner;
-  /** The prefix of the idempotency keys of all effects. */
+  /** The prefix of the idempotency keys of all effects: `kind/key/generation`. */
   readonly #keys: string;
   #counter: number;
 
@@ -217,8 +223,8 @@ export class EntityActors implements EffectHost {
     this.markDirty();
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
-    // The target is not an actor or a reference. Earlier releases stored delayed events without
-    // checking their targets, so an old record may have one.
+    // The target is neither an actor nor a reference. Earlier releases did not check the targets of
+    // delayed events, so an old record may contain an invalid target.
     else this.warn(noTarget(event));
     return true;
   }
@@ -368,8 +374,6 @@ export class EntityActors implements EffectHost {
     return this.tree.pathOf(actor);
   }
 
-  // -----------------------------------------------------------------------------------------------
-
   #outward(event: EventObject): EventObject {
     const sent = outward(event, this.tree.root, this.#host.self);
     return this.policies.keptReplyTo === 'dropped' ? withoutInnerReplyTo(sent) : sent;
@@ -389,9 +393,9 @@ export class EntityActors implements EffectHost {
     tree.root.start();
     this.isRestoring = false;
     // Starting the actors has queued one start effect per running invocation, in the order of the
-    // actor tree. But the effects must run in the order in which they were caused, which is their
-    // order in the record. `repeat` queues the record's effects, including those starts, in that
-    // order.
+    // actor tree. But effects must run in the order in which they were caused, and the record lists
+    // them in that order. So `repeat` queues all effects, including the starts, as the record lists
+    // them.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

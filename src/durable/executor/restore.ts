@@ -1,6 +1,6 @@
 /**
- * Completes the restore of an entity with the parts that XState does not restore: values that may
- * refer to actors, delayed events and pending effects.
+ * Completes the restore of an entity with the parts that XState does not restore: delayed events,
+ * pending effects, and values such as the context, which may contain references to actors.
  */
 import type { AnyActorRef } from 'xstate';
 import { UnreadableRecordError } from '../../errors/durable.ts';
@@ -50,9 +50,10 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // The keys of `children` are strings, so a child whose id is a number also has that number
-    // stored as `child.id`. Restore the number, unless the child has another key by now, because a
-    // new version of the machine has changed its id.
+    // A child's id may be a number, such as 7, but its key in `children` is the string '7'. The
+    // record therefore also holds the number, as `child.id`. Give the actor that numeric id again,
+    // unless it no longer matches the key, because a new machine version has changed the child's
+    // id.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -76,7 +77,10 @@ export function restoredSpent({ spent }: EntityRecord, tree: ActorTree): readonl
   });
 }
 
-/** Starts the work that a migration adds, as entering its state would have. */
+/**
+ * Starts the delays and invocations that a migration lists under `start` or `reschedule`, as if the
+ * actor had just entered their state.
+ */
 export function startWork({ at, delays, invocations }: Start, tree: ActorTree, host: EffectHost) {
   const self = tree.find(at);
   if (self === undefined) return;
@@ -125,8 +129,9 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // An empty path normally means the root actor, but these effects belong to an invoked child.
-  // Records of storage format 1 use an empty path to say that the child has ended.
+  // The remaining kinds of effects always belong to an invoked child, whose path is `stored.at`. So
+  // an empty path does not mean the root actor here. Older releases (storage format 1) stored it to
+  // say that the child has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {
@@ -136,7 +141,7 @@ export function effectOf(
   return { self, step: null, kind: 'other', run: () => self.send(event), store: () => stored };
 }
 
-/** The effect that sends a message to an actor outside the entity. */
+/** Creates an effect that sends a message to an actor outside the entity. */
 export function sendEffect(
   self: AnyActorRef,
   to: unknown,

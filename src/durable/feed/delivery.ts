@@ -47,7 +47,10 @@ export class Delivery {
   readonly #host: DeliveryHost;
   #remaining: WaitingStep[];
   #taken = 0;
-  /** True if the delivery has ended early, because another consumer holds the feed's lock. */
+  /**
+   * True if the delivery has ended early, because this consumer needed the lock on the whole feed
+   * (see `isExclusive`) and another consumer held it.
+   */
   hasYielded = false;
 
   /**
@@ -60,8 +63,8 @@ export class Delivery {
   }
 
   /**
-   * Resolves to the number of transitions that this consumer has taken. Those that another consumer
-   * took first do not count.
+   * Delivers the transitions, and resolves to the number that this consumer has taken from the
+   * inbox. Those that another consumer took first do not count.
    *
    * @throws StoreError
    */
@@ -82,8 +85,9 @@ export class Delivery {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
       // Drop the remaining transitions; the next scan reads them again. The error may come from a
-      // failover that has lost earlier commits. The transitions of those commits would then be back
-      // in the inbox, and would have to be delivered before the remaining ones.
+      // database failover that has also lost earlier transactions of this consumer. Transitions
+      // that were already delivered would then be back in the inbox, and the remaining ones must
+      // not overtake them.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -110,17 +114,20 @@ export class Delivery {
       if (body) taken.set(step, failure);
       if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
       const isLate = clock.now() >= until;
-      // Skip the entity's later transitions if this one was not completed here. Also skip them if
-      // the time is up, so that one entity with a slow handler does not starve the others.
+      // Skip the entity's later transitions if this one has failed or another consumer has taken
+      // it. Also skip them if this transaction has used up its time (`until`), so that one entity
+      // with a slow handler does not starve the others.
       if (!body || failure || isLate) this.#skip(step.key);
       if (isLate || (body && step.note !== null)) return;
     }
   }
 
   /**
-   * Takes the feed's lock if this consumer has recently had a conflict over row locks
-   * (`isExclusive`), so that such consumers run one at a time. Returns false if another consumer
-   * holds the lock. The retry of a failed transition takes no lock, so that it cannot block other
+   * Takes the lock on the whole feed if this consumer's handler has recently waited too long for a
+   * row lock (`isExclusive`). Such consumers then take turns, instead of competing for the same
+   * rows. Returns false if another consumer holds the feed's lock.
+   *
+   * The retry of a failed transition does not take this lock, so that it cannot block other
    * consumers if it hangs. It has a transaction to itself anyway.
    */
   async #lockFeedIfExclusive(transaction: FeedTransaction): Promise<boolean> {

@@ -7,7 +7,10 @@ import type { Transaction } from '../store/transaction.ts';
 
 const openCalls = new WeakMap<Transaction, Set<Promise<void>>>();
 
-/** Returns the live set of pending calls in a handler's `tx`. None of these promises rejects. */
+/**
+ * Starts tracking the `post()` calls that use a feed handler's `tx`. Returns a set that always has
+ * one promise for each unfinished call. The promise resolves when the call ends, even if it fails.
+ */
 export function watchCalls(tx: Transaction): ReadonlySet<Promise<void>> {
   const calls = new Set<Promise<void>>();
   openCalls.set(tx, calls);
@@ -15,8 +18,8 @@ export function watchCalls(tx: Transaction): ReadonlySet<Promise<void>> {
 }
 
 /**
- * If `tx` belongs to a feed handler, makes its commit wait for `call`. The returned promise settles
- * like `call`, and the caller must still handle a rejection.
+ * If `tx` is a feed handler's transaction, makes that transaction wait for `call` before it
+ * commits. The returned promise settles like `call`, and the caller must still handle a rejection.
  */
 export function withinStep(tx: Transaction, call: Promise<void>): Promise<void> {
   const calls = openCalls.get(tx);

@@ -44,7 +44,7 @@ export class AttemptGate {
 
   /**
    * Whether an attempt with this timeout may start now. While the gate is `draining`, the shard's
-   * move has to wait for the running attempts anyway, so a new attempt may start in two cases:
+   * move has to wait for the running attempts anyway, so a new attempt may start in either case:
    * - Some attempt that began before the draining is still running.
    * - The new attempt will time out sooner than some running attempt, so it adds no wait.
    */
@@ -65,7 +65,7 @@ export class AttemptGate {
     return () => void this.#admitted.delete(attempt);
   }
 
-  /** Calls `resume` if the gate opens again, which happens when the shard's move is cancelled. */
+  /** Registers `resume` to be called if the gate reopens because the shard's move is cancelled. */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
   }

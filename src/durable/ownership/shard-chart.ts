@@ -80,7 +80,7 @@ export const shardMachine = setup({
     },
     handing: {
       on: {
-        // The store has refused to write a new owner, so the shard stays on this node.
+        // The transfer to the new owner has failed, so the shard stays on this node.
         keep: { target: 'owned', actions: 'retain' },
         elsewhere: { target: 'remote', actions: 'lose' },
       },

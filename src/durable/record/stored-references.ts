@@ -1,7 +1,10 @@
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 
-/** Stores a reference to an entity as just its kind and key, which any node can resolve. */
+/**
+ * Extends the codec hooks `foreign`, so that a reference to an entity is stored as just its kind
+ * and key. Any node can rebuild the reference from those, with `refTo`.
+ */
 export function storedReferences(
   foreign: Foreign,
   refTo: (kind: string, key: string) => EntityRef,

@@ -1,4 +1,7 @@
-/** The query that inserts a `post()` into the inbox, on a node that serves the kind. */
+/**
+ * Handles the request `post`, with which a caller of `post()` asks a node that serves the kind to
+ * insert the event into the inbox. It is routed as a query, so any such node can handle it.
+ */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock } from '../../ports.ts';

@@ -4,8 +4,8 @@ import { readMessage } from '../ownership/messages.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
 
 /**
- * Maps each kind that a node serves to the id of the kind's store. The id is null for a node of
- * storage format 1, which announces no store ids.
+ * Maps each kind that a node serves to the id of the kind's store. The id is null if the node runs
+ * an older release (storage format 1), which does not send store ids to its peers.
  */
 export type StoreIds = ReadonlyMap<string, string | null>;
 
@@ -35,7 +35,7 @@ export class Routes {
   #self: string | undefined;
   /** The error that keeps this node from serving a kind, by kind name. */
   readonly #problems = new Map<string, unknown>();
-  /** The node of each lease id, learned from `hello` messages. */
+  /** Maps lease ids to node ids. Each node announces its lease id in a `hello` message. */
   readonly #leaseHolders = new Map<number, string>();
 
   get nodes(): readonly string[] {
@@ -105,10 +105,10 @@ export class Routes {
   }
 
   /**
-   * Updates the routes from an ownership message, which names the owner of shards by its lease id.
-   * `owner` is the node that holds that lease, if the sender has supplied it, as it does for
-   * guests. Returns the node that has gained shards according to the message, or null if there is
-   * none.
+   * Updates the routes from a message about shard ownership that the node `from` has sent. Such a
+   * message names the owner only by its lease id. A node that forwards the message to a guest adds
+   * the owner's node id, which is passed here as `owner`. Returns the node that has gained shards,
+   * or null if the message names none or that node is unknown.
    */
   received(message: unknown, from: string, owner?: string): string | null {
     const news = readMessage(message);
@@ -145,8 +145,8 @@ export class Routes {
   /**
    * Applies a redirect. The node `asked` has replied that it does not own the shard, and `named` is
    * the real owner if `asked` knows it. Normally a route is replaced only by one whose epoch is at
-   * least as high. But a route to `asked` or to a disconnected node is replaced whatever its epoch,
-   * because epochs can decrease when a store loses commits.
+   * least as high. But a route to `asked` or to a disconnected node is replaced whatever its epoch.
+   * Epochs can decrease when a store loses commits, and the outdated route would then keep winning.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;
@@ -165,7 +165,7 @@ export class Routes {
     return owner !== undefined && this.#endpoints.has(owner) ? owner : undefined;
   }
 
-  /** The owner of the shard if this node has no link to it; otherwise undefined. */
+  /** Returns the shard's owner if this node is not connected to that owner; otherwise undefined. */
   strangerOf(kind: string, shard: number): string | undefined {
     const owner = this.#routes.get(kind)?.get(shard)?.node;
     return owner !== undefined && !this.#endpoints.has(owner) ? owner : undefined;
@@ -177,8 +177,9 @@ export class Routes {
   }
 
   /**
-   * Picks a node for a query, preferring this one. It avoids nodes of the older storage format 1,
-   * which do not support queries, and which it recognizes by their null store id.
+   * Picks a node to answer a query about the kind, preferring the local node. Nodes of an older
+   * release, recognizable by their null store id, do not support queries. One of those is picked
+   * only if no other node serves the kind.
    */
   answererOf(kind: string, chance: number): string | undefined {
     const able = this.nodes.filter((node) => this.#endpoints.get(node)?.kinds.get(kind));

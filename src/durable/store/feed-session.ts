@@ -39,10 +39,10 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Removes the feed's name from the column `feeds` of one page of entities, whose keys follow
-   * `after`. The changed rows get the new compare-and-swap tag `tag`. A node that has cached the
-   * old column then fails its next write, instead of restoring the name. Returns the next `after`,
-   * or null on the last page.
+   * Each entity's row lists the feeds that it writes to, in the column `feeds`. This method removes
+   * `feed` from that list for one page of entities, whose keys follow `after`. The changed rows get
+   * the new compare-and-swap tag `tag`, so a node that has cached the old list fails its next write
+   * instead of restoring the name. Returns the next `after`, or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
   /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
@@ -63,9 +63,9 @@ export interface FeedTransaction {
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
    * True if a handler's statement gave up waiting for a lock. A transaction can handle several
-   * transitions, and to avoid deadlocks, all but the first run with a short lock timeout. The
-   * caller must roll the affected transition back with `putBack`, and run it in a transaction of
-   * its own. Only PostgreSQL sets this field.
+   * transitions. To avoid deadlocks, each transition after the first runs with a short lock
+   * timeout. The caller must roll the affected transition back with `putBack`, and run it in a
+   * transaction of its own. Only PostgreSQL sets this field.
    */
   readonly hasConflict?: boolean;
   /**
@@ -95,8 +95,8 @@ export interface FeedTransaction {
 }
 
 /**
- * Splits a queue name into kind and feed. Returns null if the name has no slash, which means that
- * it names a kind and not a feed's queue.
+ * Splits the name of a feed's queue, such as `orders/invoices`, into kind and feed. Returns null
+ * for a name without a slash, such as `orders`, which names a kind and not a queue.
  */
 export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | null {
   const at = queue.indexOf('/');
@@ -105,7 +105,8 @@ export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | nul
 
 /**
  * Measures the lag of each feed with pending transitions. `kinds` holds the values of the inbox
- * column `kind`: names of feed queues, such as `orders/invoices`, and of kinds, which are skipped.
+ * column `kind`. Names of feed queues, such as `orders/invoices`, are measured. Plain names of
+ * kinds, such as `orders`, are skipped.
  */
 export function lagOfQueues(
   kinds: readonly { readonly kind: string }[],

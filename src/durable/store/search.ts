@@ -36,9 +36,9 @@ export interface FieldChanges {
 }
 
 /**
- * A group of entities with the same stored state, machine version and storage format. A filter on
- * the state can be tested once for the whole group, unless the stored state is truncated or must be
- * migrated first.
+ * A group of entities with the same column `state`, machine version and storage format. A filter on
+ * the state can usually be tested once for the whole group. That is not possible if the state was
+ * too long for the column and was truncated, or if the records must be migrated first.
  */
 export interface StateGroup {
   readonly state: string;
@@ -67,8 +67,8 @@ export interface Conditions {
   readonly skippedSorts: readonly string[];
   readonly fields: readonly FieldValue[];
   /**
-   * Only entities with this status; null for any. A record of storage format 1 has no status, and
-   * matches both `active` and `done` unless it has halted.
+   * Only entities with this status; null for any. Older releases (storage format 1) stored no
+   * status, so their records match both `active` and `done` unless the entity has halted.
    */
   readonly status: 'active' | 'done' | 'halted' | null;
   /**
@@ -79,8 +79,9 @@ export interface Conditions {
 }
 
 /**
- * The index to scan. `keys` and field indexes are in key order, and can be read in pages. `states`
- * and `halted` are not, and must be read in one call.
+ * The index to scan. The index `keys` and the indexes of fields are in key order, so a key can
+ * serve as the cursor for the next page. The indexes `states` and `halted` are not in key order, so
+ * a search must read all their entries in one call.
  */
 export type IndexName = 'keys' | 'states' | 'halted' | FieldValue;
 
@@ -93,13 +94,16 @@ export interface Search extends Conditions {
   readonly after: string;
   /** Maximum number of index entries to read. */
   readonly steps: number;
-  /** Maximum number of keys to return. Null requests `totals` instead of keys. */
+  /**
+   * Maximum number of keys to return. If null, the search returns no keys, and instead counts the
+   * matching entities of each `StateGroup` in `Found.totals`.
+   */
   readonly limit: number | null;
 }
 
 /**
  * A search for the entities that have been in their state the longest. The UTF-8 bytes of the keys
- * break ties. It reads one page of the index for each state that is not skipped.
+ * break ties. It reads one page of the index for each state that the `Conditions` do not exclude.
  */
 export interface SinceSearch extends Conditions {
   readonly order: 'since';
@@ -153,7 +157,7 @@ export interface FoundRow extends Pick<Columns, 'version' | 'since' | 'halted'> 
 
 export interface FoundKey {
   readonly key: string;
-  /** The size of the record. */
+  /** The size of the entity's record in bytes. */
   readonly bytes: number;
 }
 
@@ -187,14 +191,14 @@ export function schemaSignature({ version, status, fields }: Columns): string {
 /**
  * A stored note that the kind may have records with a given schema signature (`shape`), which is a
  * machine version with its index names, as in `2:customer,seats`. From these notes, a query can
- * tell without a scan whether it could miss records. A note is a row of `chartmesh_field` with an
- * empty field name.
+ * tell without a scan whether it could miss records, such as those written before the index that it
+ * uses was added. A note is a row of `chartmesh_field` with an empty field name.
  */
 export interface SignatureNote {
   readonly shape: string;
   /**
-   * The id of the lease that wrote a record with this signature, as a string. It is empty if the
-   * note comes from a scan of the records.
+   * The lease id, as a string, of the node that wrote a record with this signature. It is empty if
+   * the note comes from a scan of the records.
    */
   readonly writer: string;
 }
@@ -206,8 +210,8 @@ export interface SignatureNotes {
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
-   * True if `notes` may be incomplete, because a node of storage format 1 may still own a shard of
-   * the kind. Such a node writes records without storing a `SignatureNote` for them.
+   * True if `notes` may be incomplete, because a node of an older release (storage format 1) may
+   * still own a shard of the kind. Such a node writes records without storing a `SignatureNote`.
    */
   readonly isOpen: boolean;
 }

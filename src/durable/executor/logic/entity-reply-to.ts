@@ -1,7 +1,7 @@
 import { type Asker, ReplyTo } from '../../../actors/association/reply-to.ts';
 import type { StoredRequest } from '../../record/entity-record.ts';
 
-/** Receives the replies that are sent to an entity's `replyTo` objects. */
+/** Receives the replies that an entity gives to its callers through `event.replyTo`. */
 export interface AnswerHost {
   /**
    * Receives a reply. `isDelegated` is true if the `replyTo` had been passed to an actor outside

@@ -49,18 +49,19 @@ export interface Migration<TMachine = AnyStateMachine> {
    */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
   /**
-   * Maps the old names of actors in `setup` to new names. Null drops the actor's work. Running work
-   * keeps its idempotency key.
+   * Maps the old names of actors in `setup` to new names, as in `{ charge: 'chargeCard' }`. A
+   * renamed actor that is running keeps its idempotency key. Null drops the actor.
    */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
   /**
-   * Maps the old names of delays in `setup`, or old durations in ms, to new names. Null drops the
-   * delay. A running delay keeps its deadline.
+   * Maps the old names of delays in `setup` to new names. A delay without a name, as in
+   * `after: { 5000: ... }`, is identified by its number. A renamed delay that is pending keeps its
+   * deadline. Null drops the delay.
    */
   readonly delays?: Readonly<Record<string, DelayName<TMachine> | null>>;
   /**
-   * The new names of the delays to restart. If such a delay is pending, its deadline is computed
-   * again when the entity is migrated.
+   * The delays to restart, by their new names. If such a delay is pending and not yet due, its
+   * deadline is computed again, counting from the moment at which the entity is migrated.
    */
   readonly reschedule?: readonly DelayName<TMachine>[];
   /** Converts the context. Annotate `old` with the type of the old context. */
@@ -141,8 +142,8 @@ export type MigrationsTo<TMachine, TVersion extends number> = {
 } & Migrations;
 
 /**
- * The union of the number types `N - 1` and `N + 1`. It is computed by growing a tuple, which works
- * for `N` up to about 500.
+ * The two versions next to `N`: for example, `Beside<3>` is `2 | 4`. Types have no arithmetic, so
+ * this counts by growing a tuple, which works for `N` up to about 500.
  */
 type Beside<N, TBelow extends 0[] = []> = TBelow['length'] extends 500
   ? never
@@ -222,8 +223,8 @@ function tableAt(path: string, value: unknown, known?: readonly string[]): Table
 }
 
 /**
- * Whether the value is an ordinary object or a module. A `Map` or a promise is refused, since it
- * would pass as an empty object.
+ * Whether the value is an ordinary object or a module. A `Map` or a promise is refused: it has no
+ * enumerable properties, so it would be mistaken for an empty object.
  */
 function isTable(value: unknown): value is Table {
   return ['[object Object]', '[object Module]'].includes(Object.prototype.toString.call(value));

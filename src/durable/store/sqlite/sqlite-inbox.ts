@@ -19,9 +19,8 @@ type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
   /**
-   * The highest inbox id that existed when the current round of relaying began. A round is a series
-   * of batches that takes only rows up to this id, so that new rows cannot starve older ones (see
-   * `StoreSession.pack`).
+   * The highest inbox id that existed when this batch's round began. Batches for another store are
+   * filled in rounds, each of which takes only rows up to that id; `#round` explains why.
    */
   readonly lastId?: number;
 };
@@ -29,13 +28,17 @@ type Sized = { readonly id: number; readonly bytes: number };
 type KindColumns = { readonly kind: string; readonly parked: number };
 type WaitingKey = WaitingPage['keys'][number];
 
-/** The inbox of one cluster, and the batches that are being relayed to another store. */
+/**
+ * The inbox of one cluster. Messages for a kind that uses another store also start in this inbox,
+ * and are then relayed to that store in batches.
+ */
 export class SqliteInbox {
   readonly #statements: Statements;
   readonly #origin: string;
 
   /**
-   * `origin` identifies this session in the batches of messages that it relays to another store.
+   * `origin` names this session as the sender of the batches that it relays to another store. That
+   * store remembers the last batch number of each origin, to ignore repeated batches.
    */
   constructor(statements: Statements, origin: string) {
     this.#statements = statements;
@@ -140,10 +143,10 @@ export class SqliteInbox {
   }
 
   /**
-   * Returns the ids and sizes of the kind's next inbox rows to relay to another store. So that new
-   * rows cannot starve older ones, rows are relayed in rounds. A round takes only ids up to
-   * `lastId`, the highest id at its start. If no such row remains, this starts a new round, and
-   * returns its `lastId`.
+   * Returns the ids and sizes of the kind's next inbox rows to relay to another store. Rows are
+   * taken in key order, so new rows for early keys could delay later keys forever. To prevent that,
+   * rows are relayed in rounds. A round takes only ids up to `lastId`, the highest id at its start.
+   * If no such row remains, this method starts a new round, and returns the new `lastId`.
    */
   #round(kind: string, lastId: number | undefined) {
     const upTo = (id: number) => {

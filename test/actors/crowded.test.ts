@@ -120,7 +120,7 @@ test('a start that takes too long leaves no actor, also when nothing more can be
   expect(pair.processesThere).toBe(1);
 });
 
-test('an actor is kept whose starter has no room to say so', async () => {
+test('an actor is kept whose starter has no room to say so', { tags: 'slow' }, async () => {
   const pair = await Pair.open(SMALL_QUEUE);
   const sink = await pair.spawn(pair.a, B_ID);
   pair.slowDown();

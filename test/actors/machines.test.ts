@@ -63,7 +63,9 @@ async function startCounter() {
 }
 
 describe('a machine', () => {
-  test('sends to an actor on another node by sendTo, as to any other', async () => {
+  test('sends to an actor on another node by sendTo, as to any other', {
+    tags: 'slow',
+  }, async () => {
     const { counter } = await startCounter();
     const sender = setup({
       types: { context: {} as { readonly counter: Counter } },

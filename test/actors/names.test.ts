@@ -151,7 +151,9 @@ describe('a name of the cluster', () => {
     expect(await seen).toBeUndefined();
   });
 
-  test('is known to a newcomer after its first round trip, and so are many', async () => {
+  test('is known to a newcomer after its first round trip, and so are many', {
+    tags: 'slow',
+  }, async () => {
     const first = await startEnd('first');
     const ref = await spawnOn(first, first, echo);
     const names = Array.from({ length: 1_000 }, (_, i) => `name ${String(i).padStart(4, '0')}`);

@@ -118,7 +118,9 @@ it.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-it('a node meets the later owner of its former address, and both take calls for each other', async () => {
+it('a node meets the later owner of its former address, and both take calls for each other', {
+  tags: 'slow',
+}, async () => {
   const sim = createSimulation({
     nodes: [{ name: 'seed' }, { name: 'moving' }, { name: 'heir' }],
     config: { heartbeatIntervalMs: 1_000 },

@@ -62,7 +62,7 @@ const known = (of: LocalCluster) => of.getNodeIds().map((id) => id.split('@')[0]
 const names = (of: LocalCluster) => of.getConnectedNodes().map(({ id }) => id.split('@')[0]);
 
 describe('a guest', () => {
-  it('knows all nodes over one link, and is none', async () => {
+  it('knows all nodes over one link, and is none', { tags: 'slow' }, async () => {
     const { world, clusters, events, settled, visit } = await cluster([A, B, C]);
     const guest = await visit();
     expect(known(guest)).toEqual(['a', 'b', 'c']);
@@ -160,7 +160,7 @@ describe('a guest', () => {
     expect(links()).toEqual([1, 0, 0]);
   });
 
-  it('starts actors soon when it cannot reach some nodes', async () => {
+  it('starts actors soon when it cannot reach some nodes', { tags: 'slow' }, async () => {
     const { world, network, clusters, settled, visit } = await cluster([A, B, C], {
       guestsMayManage: true,
     });
@@ -326,7 +326,7 @@ describe('a guest', () => {
     },
   );
 
-  it('leaves without more work for the store of entities', async () => {
+  it('leaves without more work for the store of entities', { tags: 'slow' }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     let renewals = 0;
     const fate = (statement: string) => {

@@ -23,7 +23,7 @@ it('lasts no longer than the life that was hung up on', { tags: 'slow' }, async 
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([A_ID]);
 });
 
-it('is no outage of a seed, and hides none', async () => {
+it('is no outage of a seed, and hides none', { tags: 'slow' }, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const failures: string[] = [];

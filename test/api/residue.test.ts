@@ -63,7 +63,7 @@ describe('after stop', () => {
 });
 
 describe('after a node was forgotten', () => {
-  it('nothing of it is left to look it up again', async () => {
+  it('nothing of it is left to look it up again', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const names = world.network.resolver({});
     const lookedUp: string[] = [];

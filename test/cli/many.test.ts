@@ -77,7 +77,9 @@ test('a repeated `send` with the same `--once` doubles nothing, on any page', {
   expect(new Set(states.map((state) => state?.context.notes))).toEqual(new Set([2]));
 });
 
-test('failures are counted by cause, and keep no other entity from its event', async () => {
+test('failures are counted by cause, and keep no other entity from its event', {
+  tags: 'slow',
+}, async () => {
   const { cli, halt, orders, stateOf } = await shopWith(4);
   await halt(['o-0', 'o-1'], '503 for token=abc');
   await orders.get('o-2').ask({ type: 'pay' });

@@ -130,7 +130,7 @@ test('the plan warns of the kept key, and `--new-key` makes a new call each time
   });
 });
 
-test('the plan points out a new field and another type', async () => {
+test('the plan points out a new field and another type', { tags: 'slow' }, async () => {
   const { cli } = await haltedBill(invoking(() => ({})));
   const { stderr } = await cli('repair', 'bills/b', '{"price":"10","prize":10}');
   expect(stderr).toContain("  context.price: 1000 -> '10' (another type)\n");
@@ -223,7 +223,7 @@ test('`--input` changes an input alone, is shown without secrets, and is in the 
   expect((await cli('history', 'bills/b')).stdout).toContain('inputs: { charge: { cents: 7 } }');
 });
 
-test('`{}` accepts an input that is no object', async () => {
+test('`{}` accepts an input that is no object', { tags: 'slow' }, async () => {
   const { inputs, repair } = await haltedBill(invoking(({ event }) => event.quantity));
   await repair('{"price":10}', '--input', 'charge={}');
   await expect.poll(() => inputs).toEqual([2, 2]);
@@ -277,7 +277,9 @@ test.each([
   expect(await stateOf('o-1')).toMatchObject({ context: { currency: 'EURO' } });
 });
 
-test('a repair gives a migration what it lacks, and is stored only if that helps', async () => {
+test('a repair gives a migration what it lacks, and is stored only if that helps', {
+  tags: 'slow',
+}, async () => {
   const { cli, node } = await openShop();
   const machine = createMachine({
     context: { cents: 0 },
@@ -490,7 +492,9 @@ test('the output of an entity that has halted in its final state is decided on',
   expect(await bill.snapshot()).toMatchObject({ status: 'done', output: { cents: 10 } });
 });
 
-test('a list that is copied from `show` loses no hidden value, and shows what differs', async () => {
+test('a list that is copied from `show` loses no hidden value, and shows what differs', {
+  tags: 'slow',
+}, async () => {
   const item = { email: 'a@b.example', cents: 1000, at: new Date(0) };
   const { repair } = await haltedByAction({ context: { items: [item] }, ...onGo('pay') });
   expect(await repair(JSON.stringify({ items: [{ ...item, email: '[hidden]' }] }))).toMatchObject({
@@ -538,7 +542,9 @@ test('a repair does not pretend to change the type of an event', async () => {
   expect((await repair('{}', '--input', 'event:book={"type":"book","cents":1}')).code).toBe(0);
 });
 
-test('a stored repair whose owner leaves before the answer is not called undone', async () => {
+test('a stored repair whose owner leaves before the answer is not called undone', {
+  tags: 'slow',
+}, async () => {
   const node = await LocalNode.start({ nodeName: 'shop', guestsMayManage: true });
   const pay = ({ context }: { context: Price }) => {
     if (context.price === 1000) throw new Error('down');

@@ -48,7 +48,9 @@ const cells = (text: string) =>
     .split('\n')
     .map((line) => line.split(/ {2,}/));
 
-test('`ls` and `doctor` tell of halted entities, and fail for them only with `--strict`', async () => {
+test('`ls` and `doctor` tell of halted entities, and fail for them only with `--strict`', {
+  tags: 'slow',
+}, async () => {
   const { cli, node } = await shopOn();
   const remedy = 'Remove the cause, then run: chartmesh retry orders --halted';
   const stderr = `chartmesh: orders: 1 halted: no currency: EURO\n${remedy}\n`;
@@ -97,7 +99,7 @@ test('each trouble of a kind has its line, and a feed that keeps up has none', (
   expect(troublesIn([total], 0)[0]?.says).toBe('orders: 2 halted');
 });
 
-test('`show` tells of an old version, which fails no strict `ls`', async () => {
+test('`show` tells of an old version, which fails no strict `ls`', { tags: 'slow' }, async () => {
   const { cli, node, kind, orders } = await shopOn();
   await orders.forget('o-1');
   await orders.stop();
@@ -111,7 +113,7 @@ test('`show` tells of an old version, which fails no strict `ls`', async () => {
     });
 });
 
-test('`history` has each step with who caused it, also a repair', async () => {
+test('`history` has each step with who caused it, also a repair', { tags: 'slow' }, async () => {
   const { cli, orders } = await shopOn();
   await cli('repair', 'orders/o-1', '{"currency":"USD","token":"new"}', '--yes');
   await expect.poll(() => orders.get('o-1').snapshot()).toHaveProperty('value', 'paid');
@@ -211,7 +213,7 @@ test('`resend` warns of letters to a finished entity', async () => {
   });
 });
 
-test('a feed is dropped once its kind no longer declares it', async () => {
+test('a feed is dropped once its kind no longer declares it', { tags: 'slow' }, async () => {
   const { cli, node, kind, orders } = await shopOn(memoryStore(), ['mail']);
   expect((await cli('drop-feed', 'orders', 'mail', '--yes')).stderr).toContain('still declares');
   await orders.stop();
@@ -224,7 +226,9 @@ test('a feed is dropped once its kind no longer declares it', async () => {
 });
 
 describeSqlite('while no node runs', () => {
-  test('`ls`, `show` and `history` read the store, and other commands fail', async () => {
+  test('`ls`, `show` and `history` read the store, and other commands fail', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     const { node } = await shopOn(sqliteStore(file));
     await node.cluster.stop();

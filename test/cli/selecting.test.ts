@@ -208,7 +208,9 @@ test.each([
 });
 
 describeSqlite('with `--store`', () => {
-  test('an outer state is not taken for the machine while no node runs', async () => {
+  test('an outer state is not taken for the machine while no node runs', {
+    tags: 'slow',
+  }, async () => {
     const file = newFile();
     await (await claimsOn(sqliteStore(file))).node.cluster.stop();
     expect(await listed('--store', file, '--state', 'refund.failed')).toEqual(['refund']);

@@ -31,7 +31,9 @@ async function storedRooms(): Promise<string> {
 }
 
 describeSqlite('with a file of SQLite', () => {
-  test('`check` prints sentences, fails for a misfit, and leaves the file as it is', async () => {
+  test('`check` prints sentences, fails for a misfit, and leaves the file as it is', {
+    tags: 'slow',
+  }, async () => {
     const file = await storedRooms();
     const before = readFileSync(file);
     const { code, stdout } = await callProgram(['check', MODULE, '--store', file]);
@@ -53,7 +55,9 @@ describeSqlite('with a file of SQLite', () => {
     expect(readFileSync(file).equals(before)).toBe(true);
   });
 
-  test('`migrate` writes those that fit, and `--json` has a line for each kind', async () => {
+  test('`migrate` writes those that fit, and `--json` has a line for each kind', {
+    tags: 'slow',
+  }, async () => {
     const env = { CHARTMESH_STORE: await storedRooms() };
     const lines = async (command: string) => {
       const { stdout } = await callProgram([command, MODULE, '--json'], env);
@@ -66,7 +70,9 @@ describeSqlite('with a file of SQLite', () => {
     expect((await lines('check'))[0]).toMatchObject({ outdated: 1 });
   });
 
-  test('`check` fails for warnings and for a kind without entities only on request', async () => {
+  test('`check` fails for warnings and for a kind without entities only on request', {
+    tags: 'slow',
+  }, async () => {
     const file = await storedRooms();
     const codeWith = async (...flags: string[]) =>
       (await callProgram(['check', MODULE, '--store', file, ...flags])).code;

@@ -24,7 +24,7 @@ test('the client has at most 6 kB, gzipped, and no other package', { tags: 'slow
   expect(inputs.filter((path) => path.includes('node_modules'))).toEqual([]);
 });
 
-test('the client runs with the globals of the web alone', async () => {
+test('the client runs with the globals of the web alone', { tags: 'slow' }, async () => {
   const state = { status: 'active', life: 'a', revision: 1, value: 'open', context: { cents: 5 } };
   const frames = [
     { type: 'hello', caller: 'ann', now: 0, pingMs: 15_000 },

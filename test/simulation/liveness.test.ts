@@ -278,7 +278,7 @@ describe('a node that comes and goes', () => {
     return { world, a, ofA, told: () => ofA.since(startedAt) };
   }
 
-  it('is announced later and later, and only if it lasts', async () => {
+  it('is announced later and later, and only if it lasts', { tags: 'slow' }, async () => {
     const { world, a, ofA, told } = await flapping();
     // Three ups are normal; of the others none lasted.
     expect(told().filter((what) => what.startsWith('up'))).toHaveLength(2);

@@ -131,7 +131,7 @@ test('a node tells what it does, in seconds and without keys', { tags: 'slow' },
   }
 });
 
-test('a node counts its links through the store', async () => {
+test('a node counts its links through the store', { tags: 'slow' }, async () => {
   const collected = new Collected();
   const clusterSecret = 'the secret of a shop without a network';
   const config = { store: memoryStore(), clusterSecret, links: 'store' } as const;

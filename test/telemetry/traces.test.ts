@@ -128,7 +128,9 @@ test('a keyed request takes the trace to the actor of the key', async () => {
   expect(await trail(() => client.requestKey('user-1', 'pay'))).toEqual(TRAIL);
 });
 
-test('an event takes the trace to an entity, its actions and the entities it writes to', async () => {
+test('an event takes the trace to an entity, its actions and the entities it writes to', {
+  tags: 'slow',
+}, async () => {
   const { a, b, collected, trail } = await startPair();
   const next = (): EntityRef => entities(b.cluster, { name: 'orders' }).get('o-2');
   const order = setup({

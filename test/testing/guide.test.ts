@@ -64,7 +64,7 @@ it('survives the loss of its seed', async () => {
   await sim.waitForConvergence();
 });
 
-it('counts who is there', { tags: 'slow' }, async () => {
+it('counts who is there', async () => {
   const counts = new Map<string, number>();
   const sim = createSimulation({
     onStart: ({ name, cluster, clock }) => {
@@ -96,7 +96,7 @@ const trial = setup({ delays: { trial: 30 * DAY_MS } }).createMachine({
 });
 const trialKind = defineKind({ name: 'trials', machine: trial });
 
-it('ends a trial after thirty days, although nodes die', { tags: 'slow' }, async () => {
+it('ends a trial after thirty days, although nodes die', async () => {
   const sim = createSimulation({
     onStart: ({ cluster }) => {
       entities(cluster, trialKind);
@@ -127,7 +127,7 @@ it('measures the way to a node, or says why it cannot', async () => {
   await expect(sim.settle(cluster.roundTrip(id))).rejects.toMatchObject({ reason: 'timeout' });
 });
 
-it('rides out bad weather', { tags: 'slow' }, async () => {
+it('rides out bad weather', async () => {
   const sim = createSimulation({ network: { latencyMs: { min: 20, max: 40 }, loss: 0.02 } });
   onTestFinished(() => sim.dispose());
   sim.start();

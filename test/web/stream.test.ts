@@ -23,7 +23,7 @@ test('each caller gets its own view, and no frame for a step that it cannot see'
   expect(JSON.stringify([ann, clerk, bob])).not.toMatch(new RegExp(`${SECRET}|fraudCheck|owner`));
 });
 
-test('a right in the context ends with its step, and may come back', async () => {
+test('a right in the context ends with its step, and may come back', { tags: 'slow' }, async () => {
   const shop = await Shop.open();
   const frames = await shop.watch(ANN);
   await shop.tell({ type: 'transfer', to: 'bob' });
@@ -64,7 +64,9 @@ test('a stream pings, and ends within a minute, so that `caller` runs again', as
   expect(frames.at(-1)).toEqual({ type: 'bye' });
 });
 
-test('`forget` hides an entity, also a finished one, and the next one has another life', async () => {
+test('`forget` hides an entity, also a finished one, and the next one has another life', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open({ nodes: 2 });
   await shop.ask('ann', { type: 'add', cents: 1 });
   await shop.tell({ type: 'pay' });

@@ -58,7 +58,7 @@ test('a guest serves a page: it creates, asks and watches', { tags: 'slow' }, as
   expect((await orders.get('o-1').snapshot())?.context.intrusions).toBe(0);
 });
 
-test('the rules of a guest see no entity of another version', async () => {
+test('the rules of a guest see no entity of another version', { tags: 'slow' }, async () => {
   const errors: unknown[] = [];
   const newer = defineKind({ name: 'orders', machine: order, version: 2 });
   const { api, orders } = await guestOf(newer, { onError: (error) => errors.push(error) });
@@ -103,7 +103,9 @@ test.each([
   expect([response.status, await response.json()]).toEqual([201, ['ann', { a: 'ä' }]]);
 });
 
-test('after `close`, a proxy that keeps its connection alive does not keep the server open', async () => {
+test('after `close`, a proxy that keeps its connection alive does not keep the server open', {
+  tags: 'slow',
+}, async () => {
   const { api } = await guestOf(orderKind);
   const server = createServer({ keepAliveTimeout: 600_000 }, toNode(api)).listen(0, '127.0.0.1');
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });

@@ -338,7 +338,9 @@ describe('what waits for a node when it is lost', () => {
   });
 });
 
-test('what a link had taken charge of when another one took its place is told of by the receiver', async () => {
+test('what a link had taken charge of when another one took its place is told of by the receiver', {
+  tags: 'slow',
+}, async () => {
   const [old, next] = ['old-secret-of-16-bytes', 'new-secret-of-16-bytes'];
   const config = { clusterSecret: [old], limits: { secretGraceMs: 6_000, closeTimeoutMs: 20 } };
   const { world, a, b, ref, heard } = await virtualEnds({ ...config, heartbeatMissThreshold: 30 });

@@ -211,7 +211,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(await downs.reasons(2)).toEqual(['normal', 'normal']);
   });
 
-  test('and nothing is left of 10,000 monitors that were ended', async () => {
+  test('and nothing is left of 10,000 monitors that were ended', { tags: 'slow' }, async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (let round = 0; round < 10; round += 1) {

@@ -65,7 +65,9 @@ const later = (message: unknown, replyTo: ReplyTo | undefined) => {
   setImmediate(() => replyTo?.send(['later', message]));
 };
 
-test('a function that returns nothing may answer later, by `replyTo`', async () => {
+test('a function that returns nothing may answer later, by `replyTo`', {
+  tags: 'slow',
+}, async () => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, later);
   expect(await ref.ask(5)).toEqual(['later', 5]);

@@ -39,7 +39,7 @@ test('an entity of a lost node is unknown until another node serves it', {
   expect([await look(keys), await look(['none'])]).toEqual([[1], [0]]);
 });
 
-test('an instance is missing only when all nodes have answered', async () => {
+test('an instance is missing only when all nodes have answered', { tags: 'slow' }, async () => {
   const { world, a, b } = await virtualPair();
   b.cluster.actors.behaviors.register('lamp', createMachine({ initial: 'on', states: { on: {} } }));
   const lamp = b.cluster.actors.spawn('lamp');

@@ -130,7 +130,9 @@ describe('nodes with one store', () => {
     },
   );
 
-  test('serve a node that only asks, and a guest, also after all nodes were replaced', async () => {
+  test('serve a node that only asks, and a guest, also after all nodes were replaced', {
+    tags: 'slow',
+  }, async () => {
     const { store, create, start, settle, pass, addAll, listed } = lab();
     const first = await start(A);
     await addAll(first);
@@ -347,7 +349,7 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(await addAll(a)).toEqual(all(5));
   });
 
-  test('is on one side only when a cluster breaks into halves', async () => {
+  test('is on one side only when a cluster breaks into halves', { tags: 'slow' }, async () => {
     const { world, start, pass } = lab();
     const nodes = [await start(A), await start(B), await start(C), await start(D)];
     await pass(2_000);
@@ -452,7 +454,9 @@ describe('without the store', () => {
   });
 });
 
-test('nodes that give the store only to their entities name the missing link', async () => {
+test('nodes that give the store only to their entities name the missing link', {
+  tags: 'slow',
+}, async () => {
   const { store, create, settle, pass } = lab();
   const [a, b] = [create(A), create(B)];
   for (const [{ cluster }, host] of [[a, A] as const, [b, B] as const]) {

@@ -41,7 +41,9 @@ test('nodes link through the store, and move to TCP unnoticed once it works', {
   expect([storeLinks(), peers(), downs]).toEqual([[0, 0, 0], [2, 2, 2], []]);
 });
 
-test("links: 'store' never moves to TCP, and a stopping node says goodbye", async () => {
+test("links: 'store' never moves to TCP, and a stopping node says goodbye", {
+  tags: 'slow',
+}, async () => {
   const { sim, downs, storeLinks } = await withoutNetwork({
     config: { links: 'store', clusterSecret },
   });

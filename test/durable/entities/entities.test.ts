@@ -73,7 +73,9 @@ test('an answer that cannot be stored fails again when its event is repeated', {
   }
 });
 
-test('an event with `once` waits for a store that is away, which is not asked all the time', async () => {
+test('an event with `once` waits for a store that is away, which is not asked all the time', {
+  tags: 'slow',
+}, async () => {
   let refusals = 0;
   let isAway = false;
   const fate = (statement: string) => {
@@ -103,7 +105,9 @@ test('a bad event fails alone among good ones', async () => {
   expect(await service.simulation.settle(bad)).toMatchObject({ reason: 'threw', delivered: 'no' });
 });
 
-test('an event without a transition fails, and does not count as sent', async () => {
+test('an event without a transition fails, and does not count as sent', {
+  tags: 'slow',
+}, async () => {
   const service = await Service.start({ kinds: () => [{ name: 'senders', machine: lamp }] });
   const ref = service.of<typeof lamp>('senders').get('a');
   const error = await service.simulation.settle(failure(ref.ask({ type: 'off' })));
@@ -118,7 +122,9 @@ const lamp = setup({
   output: 'burnt out',
 });
 
-test('an entity whose own work throws halts, is reported once, and goes on after `retry`', async () => {
+test('an entity whose own work throws halts, is reported once, and goes on after `retry`', {
+  tags: 'slow',
+}, async () => {
   let isRepaired = false;
   const machine = setup({
     types: {} as { events: { readonly type: 'work' } },
@@ -151,7 +157,9 @@ test('an entity whose own work throws halts, is reported once, and goes on after
   await simulation.settle(ask());
 });
 
-test('a finished entity answers with its output until it is forgotten', async () => {
+test('a finished entity answers with its output until it is forgotten', {
+  tags: 'slow',
+}, async () => {
   const kinds = () => [{ name: 'lamps', machine: lamp, idleMs: IDLE_MS, forgetAfterMs: 5_000 }];
   const service = await Service.start({ kinds });
   const { simulation } = service;

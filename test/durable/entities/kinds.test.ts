@@ -133,7 +133,9 @@ describe('create', () => {
     expect(await context('a')).toEqual({ input: { seats: 2, customer: 'ann' }, paid: [] });
   });
 
-  test("with ifExists: 'keep' creates the entity, or leaves it as it is", async () => {
+  test("with ifExists: 'keep' creates the entity, or leaves it as it is", {
+    tags: 'slow',
+  }, async () => {
     const { of, outcome, context, letters } = await start(orderKind);
     const keep = { ifExists: 'keep' } as const;
     const both = Promise.all([of().create('a', 1, keep), of().create('a', 2, keep)]);
@@ -160,7 +162,9 @@ describe('create', () => {
     ]);
   });
 
-  test('knows the input after later events and the end, until a forget', async () => {
+  test('knows the input after later events and the end, until a forget', {
+    tags: 'slow',
+  }, async () => {
     const { create, ask, of, outcome } = await start(orderKind);
     await create('a', 1);
     await ask('a', { type: 'close' });
@@ -173,7 +177,7 @@ describe('create', () => {
     expect(await create('a', 2)).toBe('orders/a');
   });
 
-  test('stores nothing when the machine throws or cannot be stored', async () => {
+  test('stores nothing when the machine throws or cannot be stored', { tags: 'slow' }, async () => {
     const machine = createMachine({
       context: ({ input }) => ({ made: input === 'code' ? () => {} : JSON.parse(String(input)) }),
     });
@@ -186,7 +190,7 @@ describe('create', () => {
     expect(await context('a')).toEqual({ made: 7 });
   });
 
-  test('may be repeated after a time-out', async () => {
+  test('may be repeated after a time-out', { tags: 'slow' }, async () => {
     const { sim, create } = await start(orderKind);
     sim.store.cut();
     const failure = await create('a', 1);
@@ -218,7 +222,7 @@ describe('an unknown key', () => {
     expect(await context('c')).toEqual({ input: 'own', paid: [] });
   });
 
-  test('begins by itself when it is kept awake', async () => {
+  test('begins by itself when it is kept awake', { tags: 'slow' }, async () => {
     const { ask } = await start(defineKind({ name: 'orders', machine: order, keepAwake: ['a'] }));
     expect(await ask('a', { type: 'pay', cents: 5 })).toEqual([5]);
   });
@@ -240,7 +244,7 @@ describe('schema', () => {
   });
   const kind = defineKind({ name: 'orders', machine: order, schema, input: () => 0 }) as AnyKind;
 
-  test('gives the machine its result, and never sees the replyTo', async () => {
+  test('gives the machine its result, and never sees the replyTo', { tags: 'slow' }, async () => {
     const { ask, pass } = await start(kind);
     expect(await ask('a', { type: 'pay', cents: 4.6 })).toEqual([5]);
     expect(await pass('a', { type: 'pay' })).toEqual([5, 1]);
@@ -258,7 +262,7 @@ describe('schema', () => {
     expect([letters, await context('a')]).toEqual([['orders/a close invalid'], undefined]);
   });
 
-  test('cannot make an event of XState', async () => {
+  test('cannot make an event of XState', { tags: 'slow' }, async () => {
     const forged = v.pipe(
       v.unknown(),
       v.transform(() => ({ type: 'xstate.done.actor.charge' })),
@@ -288,7 +292,9 @@ describe('a kept event', () => {
   });
   const kind = defineKind({ name: 'jobs', machine, input: () => undefined });
 
-  test('loses its replyTo in contexts and inputs, and the ask resolves', async () => {
+  test('loses its replyTo in contexts and inputs, and the ask resolves', {
+    tags: 'slow',
+  }, async () => {
     const { ask, pass, context } = await start(kind);
     for (const type of ['log', 'file', 'work']) expect(await ask('a', { type })).toBeUndefined();
     expect(await pass('a', { type: 'log', n: 2 })).toBeUndefined();
@@ -301,7 +307,7 @@ describe('a kept event', () => {
     });
   });
 
-  test('stays open when the machine takes its replyTo by name', async () => {
+  test('stays open when the machine takes its replyTo by name', { tags: 'slow' }, async () => {
     const { atOnce } = await start(kind);
     const [waited] = await atOnce('a', { type: 'wait' }, { type: 'go' });
     expect(waited).toEqual({ type: 'gone' });

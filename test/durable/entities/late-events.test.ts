@@ -30,7 +30,7 @@ test.each([
   expect(state).toMatchObject({ context: { numbers: [1, 2] } });
 });
 
-test('begin no entity', async () => {
+test('begin no entity', { tags: 'slow' }, async () => {
   const service = await Service.start({
     kinds: () => [{ name: 'counters', machine: counter }],
     fate: (statement) => ({ delayMs: statement === 'read' ? 100 : 1, replyMs: 1 }),

@@ -96,13 +96,17 @@ describe('other nodes honour the lease time of the holder', () => {
     },
   );
 
-  test('a killed process is taken over at once, however long its lease', async () => {
+  test('a killed process is taken over at once, however long its lease', {
+    tags: 'slow',
+  }, async () => {
     const { sim, secondsUntil } = await startExport({ leaseMs: 60_000 });
     sim.kill('n1');
     expect(await secondsUntil('n2 starts')).toBeLessThan(1);
   });
 
-  test('a stall within the lease keeps the step, although the links time out', async () => {
+  test('a stall within the lease keeps the step, although the links time out', {
+    tags: 'slow',
+  }, async () => {
     const { sim, events, finish, state } = await startExport({ leaseMs: 40_000 });
     sim.freeze('n1');
     await sim.advance(25_000);

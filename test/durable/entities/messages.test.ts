@@ -125,7 +125,9 @@ test('a receiver does not remember messages that are over', { tags: 'slow' }, as
   expect(await bytesAfter(10)).toBeLessThan(few + 500);
 });
 
-test('a halted receiver gets its messages in order, whenever `retry` comes', async () => {
+test('a halted receiver gets its messages in order, whenever `retry` comes', {
+  tags: 'slow',
+}, async () => {
   let isJammed = true;
   const { simulation, store, writers, readers } = await begin({ isJammed: () => isJammed });
   await simulation.settle(writers.get('a').ask({ type: 'go' }));

@@ -147,7 +147,9 @@ test.each(['n1', 'n3'])(
   },
 );
 
-test('posts and asks share their `once`, and another event with it is a dead letter', async () => {
+test('posts and asks share their `once`, and another event with it is a dead letter', {
+  tags: 'slow',
+}, async () => {
   const { sim, tab, items, letters } = await start();
   for (const n of [1, 1, 2]) await sim.settle(tab.post({ type: 'add', n }, { once: 'x' }));
   await sim.advance(100);

@@ -79,7 +79,7 @@ test('the stop of a kind starts no attempt of it', async () => {
 describe('a node that joins', () => {
   const joining = { nodes: 2, running: ['n1'] };
 
-  test('waits for running attempts, while their entities answer', async () => {
+  test('waits for running attempts, while their entities answer', { tags: 'slow' }, async () => {
     const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(20_000), joining);
     await create(...keysUpTo(10));
     sim.start('n2');

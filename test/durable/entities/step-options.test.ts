@@ -70,7 +70,9 @@ describe('progress', () => {
     expect((await stateOf('a'))?.value).toBe('failed');
   });
 
-  test('survives a hand-over, also when the abort listener reports it', async () => {
+  test('survives a hand-over, also when the abort listener reports it', {
+    tags: 'slow',
+  }, async () => {
     const { attempts, create, redeploy } = await startJobs(
       ({ report, signal, takes }) => {
         signal.addEventListener('abort', () => report('last'));

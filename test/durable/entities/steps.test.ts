@@ -250,7 +250,9 @@ test('a crash counts as an attempt, which is repeated also without retries', asy
   ]);
 });
 
-test('an attempt that kills its process halts the entity; its neighbours go on', async () => {
+test('an attempt that kills its process halts the entity; its neighbours go on', {
+  tags: 'slow',
+}, async () => {
   let isDying = false;
   const { site, calls, tell, state } = await startJobs({ retries: 1 }, ({ input }) => {
     isDying ||= input === 'bad';

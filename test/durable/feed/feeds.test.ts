@@ -178,7 +178,9 @@ test('a handler that hangs is given up, and its retries delay no other entity', 
   expect([of('a'), of('b')]).toEqual([[], ['b1', 'b2']]);
 });
 
-test('an entity with many slow steps lets the others have their turn', async () => {
+test('an entity with many slow steps lets the others have their turn', {
+  tags: 'slow',
+}, async () => {
   const { sim, sell, of } = await shop(async (entry, tx, node) => {
     await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 60));
     await record(entry, tx, node);
@@ -248,7 +250,7 @@ describe('a consumer', () => {
     expect(written).toEqual(['a1', 'a2']);
   });
 
-  test('follows the stop and the start of its kind', async () => {
+  test('follows the stop and the start of its kind', { tags: 'slow' }, async () => {
     const { sim, sell, of } = await shop(record, { nodes: 2, on: /n2/ });
     const serve = () => entities(sim.node('n2').cluster, tillKind());
     await sim.settle(serve().stop());

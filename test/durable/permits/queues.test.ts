@@ -28,7 +28,9 @@ describe.each<[string, StepOptions<string>]>([
     expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'a-3']);
   });
 
-  test('they run oldest first after a crash, which rewrites none of them', async () => {
+  test('they run oldest first after a crash, which rewrites none of them', {
+    tags: 'slow',
+  }, async () => {
     const jobs = await startProvider(() => options, { callMs: 10_000 });
     const keys = ['a-9', 'a-3', 'a-7', 'a-1', 'a-5'];
     await jobs.enqueue(keys);

@@ -93,7 +93,9 @@ test('keys can be listed in descending order', async () => {
   expect(await descending({ in: 'open', where: { customer: 1 } })).toBe('e d a');
 });
 
-test('a sort that is new, or within another index, is outdated until migrateAll', async () => {
+test('a sort that is new, or within another index, is outdated until migrateAll', {
+  tags: 'slow',
+}, async () => {
   const shop = await filled(kindWith(['customer'], { sort: { own: { by } } }));
   await shop.deploy(sorted);
   for (const sort of ['total', 'own']) {

@@ -191,7 +191,7 @@ describe('invocations of one actor in one state', () => {
   });
 });
 
-test('the way down tells which ended work it forgets', async () => {
+test('the way down tells which ended work it forgets', { tags: 'slow' }, async () => {
   const newer = inState({ invoke: { src: 'quick' }, after: { 10: {} } });
   const { says, told } = await changed(newer, inState({}), [], { 2: {} });
   expect(says).toEqual(['dropped 10: a', 'dropped quick: a']);

@@ -124,7 +124,9 @@ describe('migrateAll', () => {
     await expect(deploy.migrate(SECOND)).rejects.toMatchObject({ reason: 'outdated' });
   });
 
-  test('starts new delays and steps of sleeping entities, without a call to them', async () => {
+  test('starts new delays and steps of sleeping entities, without a call to them', {
+    tags: 'slow',
+  }, async () => {
     const deploy = await counters(2);
     const attempts: number[] = [];
     const audit = step(async ({ attempt }) => void attempts.push(attempt));
@@ -229,7 +231,7 @@ describe('migrateAll', () => {
 describe('migrations', () => {
   const never = fromPromise(() => new Promise(() => {}));
 
-  test('lead through several versions, and back', async () => {
+  test('lead through several versions, and back', { tags: 'slow' }, async () => {
     const inputs: unknown[] = [];
     const machineOf = (state: string, src: string) =>
       createMachine(

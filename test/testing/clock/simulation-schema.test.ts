@@ -78,7 +78,7 @@ describe('a simulation that cannot be made', () => {
       'nodes[0].config must not hold nodeName, host or seeds: set the name, address and seeds in ' +
         '`nodes`',
     ],
-    [{ network: { loss: 2 } }, 'network.loss must be a chance, a number from 0 to 1, got 2'],
+    [{ network: { loss: 2 } }, 'network.loss must be a probability, a number from 0 to 1, got 2'],
     [{ network: { los: 0.5 } }, 'network.los is unknown; did you mean "loss"?'],
     [
       { network: { latencyMs: -5 } },
@@ -139,7 +139,7 @@ describe('a call that makes no sense is refused, with the seed:', () => {
     [...run('cut', 'n1', 'n2', { oneWy: true }), 'oneWy is unknown; did you mean "oneWay"?'],
     [...run('stall', 'n1', 'n2', { oneWay: 1 }), 'oneWay must be true or false, got 1'],
     [...run('degrade', { los: 0.5 }), 'los is unknown; did you mean "loss"?'],
-    [...run('degrade', { loss: -1 }), 'loss must be a chance, a number from 0 to 1, got -1'],
+    [...run('degrade', { loss: -1 }), 'loss must be a probability, a number from 0 to 1, got -1'],
     [...run('slowReceiver', 'n1', 0), 'bytesPerSecond must be a positive, finite number, got 0'],
     [...run('jumpWall', 'n1'), 'byMs must be a finite number of ms, got undefined'],
     [...run('setAddresses', 'a', ['b']), '[0] must be an IP address, without brackets, got "b"'],

@@ -151,7 +151,7 @@ test('an action goes on after its ask has timed out', async () => {
   await expect(search(machine, { start }, NONE)).rejects.toMatchObject(violation('10 s later'));
 });
 
-test('the operator retries each entity, however many have halted', async () => {
+test('the operator retries each entity, however many have halted', { tags: 'slow' }, async () => {
   const machine = setup({ actors: { once } }).createMachine({ invoke: { src: 'once' } });
   const kind = defineKind({ name: 'k', machine });
   const result = explore(

@@ -158,7 +158,7 @@ describe('the store of a simulation', () => {
 });
 
 describe('skipped time', () => {
-  it('ends each delay of an entity at its time', async () => {
+  it('ends each delay of an entity at its time', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     await sim.skip(5 * HOUR_MS - 60_000);

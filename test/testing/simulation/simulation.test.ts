@@ -39,7 +39,7 @@ function picture({ nodes }: Simulation): Record<string, string> {
 }
 
 describe('a simulation', () => {
-  it('starts three nodes that find each other through the first', async () => {
+  it('starts three nodes that find each other through the first', { tags: 'slow' }, async () => {
     const sim = await converged();
     expect(picture(sim)).toEqual({ n1: 'n2,n3', n2: 'n1,n3', n3: 'n1,n2' });
     expect(sim.nodes.map(({ id }) => id)).toEqual([
@@ -92,7 +92,9 @@ describe('a simulation', () => {
     expect(clock.now()).toBe(startedAt);
   });
 
-  it('loses all nodes of a machine with its power, and those of others go on', async () => {
+  it('loses all nodes of a machine with its power, and those of others go on', {
+    tags: 'slow',
+  }, async () => {
     const sim = await converged({
       nodes: [
         { name: 'a', address: '10.0.0.1' },
@@ -135,7 +137,9 @@ describe('a simulation', () => {
     await expect(never).rejects.toMatchObject({ reason: 'not_in_time' });
   });
 
-  it('waits as long by itself as the configurations of the latest starts call for', async () => {
+  it('waits as long by itself as the configurations of the latest starts call for', {
+    tags: 'slow',
+  }, async () => {
     const patience = async (sim: Simulation) => {
       const before = sim.clock.now();
       await expect(sim.until(() => false)).rejects.toMatchObject({ reason: 'not_in_time' });
@@ -452,7 +456,7 @@ describe('a simulated process', () => {
 });
 
 describe('the network of a simulation', () => {
-  it('parts and heals by name', async () => {
+  it('parts and heals by name', { tags: 'slow' }, async () => {
     const sim = await converged({ nodes: 4 });
     sim.cut(['n1', 'n2'], ['n3', 'n4']);
     await sim.waitForConvergence({ among: ['n1', 'n2'] });
@@ -483,7 +487,7 @@ describe('the network of a simulation', () => {
     expect(sim.disagreement()).toBe('n1 does not see n3; n3 does not see n1');
   });
 
-  it('loses packets and is slow, and nodes live with it', async () => {
+  it('loses packets and is slow, and nodes live with it', { tags: 'slow' }, async () => {
     const sim = simulation();
     sim.degrade({ latencyMs: { min: 40, max: 60 }, loss: 0.05, duplicate: 0.02, reorder: 0.1 });
     sim.start();

@@ -117,7 +117,7 @@ describeSqlite('the store in a file of SQLite', () => {
     );
     await expect(open('text.db')).rejects.toMatchObject(setupProblem('file', 'new file'));
     mkdirSync(join(folder, 'folder.db'));
-    await expect(open('folder.db')).rejects.toMatchObject(setupProblem('file', 'rights'));
+    await expect(open('folder.db')).rejects.toMatchObject(setupProblem('file', 'write access'));
   });
 
   test('a newer format is refused by its number', async () => {

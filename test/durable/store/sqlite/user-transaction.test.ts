@@ -78,7 +78,9 @@ describeSqlite('a post in a transaction', () => {
     await expectPostsOfFeed(await serveTabs(store()));
   });
 
-  test('as docs/posting.md shows it is stored if and when its transaction commits', async () => {
+  test('as docs/posting.md shows it is stored if and when its transaction commits', {
+    tags: 'slow',
+  }, async () => {
     const database = await open();
     database.exec(`pragma foreign_keys = on; create table known (id text primary key);
       create table payments (id text references known deferrable initially deferred, "order" text)`);

@@ -11,7 +11,9 @@ import { failureOf } from '../../failure-of.ts';
 const STATION = 1;
 const FIRST = 131_072;
 
-test('answers of a node that was not asked are dropped and counted, like whatever is no message', async () => {
+test('answers of a node that was not asked are dropped and counted, like whatever is no message', {
+  tags: 'slow',
+}, async () => {
   const far = await startEnd('far');
   const near = await startEnd('near', { seeds: [far.id] });
   const forger = await startEnd('forger', { seeds: [near.id] });

@@ -16,7 +16,7 @@ export class BatchParts implements Parts {
   readonly messages: Outgoing[] = [];
   /**
    * All inbox rows that the batch has processed, whether they ran or were refused. The write fails
-   * if one of them no longer exists.
+   * if one of them has been deleted meanwhile, because the batch then rests on an outdated read.
    */
   readonly consumed: InboxRowId[] = [];
   /**
@@ -39,14 +39,14 @@ export class BatchParts implements Parts {
    */
   inputHash: string | null = null;
   /**
-   * Maps the id of each row in `refused` to its request id, if it has one. `noteRun` uses this to
-   * find the refused rows that have the same idempotency key as an event that has run.
+   * The request ids of the rows in `refused`, by inbox row id. `noteRun` searches them for the
+   * idempotency key of an event that has run.
    */
   #refusedIds: Map<number, string> | null = null;
 
   /**
-   * Adds a receipt, which is the stored reply to a request, to be kept after the call has ended.
-   * `until` is 0 here, because the write computes the expiry.
+   * Adds a receipt (the stored reply to a request) that is kept after the call has ended. Its
+   * expiry time `until` is a placeholder, which `StoredEntity` replaces when it writes the receipt.
    */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
@@ -60,8 +60,9 @@ export class BatchParts implements Parts {
   }
 
   /**
-   * Records that an event has run. If this batch has refused earlier inbox rows with the same
-   * idempotency key, they are deleted and do not become dead letters.
+   * Records that the event with this request id has run. An inbox row with the same idempotency key
+   * that this batch has refused earlier is now just a duplicate. So it is deleted, and does not
+   * become a dead letter.
    */
   noteRun(id: string): void {
     if (!isOnce(id)) return;

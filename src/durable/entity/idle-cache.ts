@@ -7,8 +7,8 @@ import { DURABLE } from '../../limits.ts';
 
 interface Idle {
   /**
-   * Unloads the entity, or returns false if it must stay loaded. An entity that has work again
-   * returns to the cache when it next becomes idle.
+   * Unloads the entity, or returns false if it must stay loaded, for example because it has work
+   * again. Such an entity adds itself to the cache again when it next becomes idle.
    */
   trySleep(): boolean;
 }

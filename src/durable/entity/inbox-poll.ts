@@ -16,15 +16,15 @@ import { shardOf } from './shard-of.ts';
 import type { Waking } from './waking.ts';
 
 /**
- * The shortest interval between periodic polls. Each poll that finds nothing to do doubles the
- * interval, up to `MAX_INTERVAL_MS`, so an idle node rarely queries.
+ * The shortest interval between periodic polls. The interval doubles after each successful poll, up
+ * to `MAX_INTERVAL_MS`, so an idle node rarely queries. `soon` resets it.
  */
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
 /**
- * Polls may take at most this fraction of the time, so slow polls are spaced further apart. Polls
- * can be slow during a backup: while it holds an old snapshot, the database keeps the deleted inbox
- * rows, and each poll has to skip them.
+ * Polls may take at most this fraction of the time, so slow polls are spaced further apart. For
+ * example, polls are slow during a backup, because the database then keeps deleted inbox rows,
+ * which each poll has to skip.
  */
 const POLLING_SHARE = 1 / 5;
 /**
@@ -69,8 +69,8 @@ export class InboxPoll {
    */
   #isFresh = false;
   /**
-   * The kinds whose poll was interrupted because too many of their entities wait to be woken. The
-   * poll resumes once that queue has room again.
+   * The kinds whose poll was interrupted because their queue of entities to wake is full. The poll
+   * of a kind resumes once its queue has room again.
    */
   readonly #backlogged = new Set<string>();
   #isPolling = false;

@@ -1,18 +1,18 @@
 /**
- * Defines how a kind's option `sort` is stored. Like an index, each sort is a named field with rows
- * in the table `chartmesh_field`. Its numbers are encoded as strings that have the same order.
+ * Defines how the values of a kind's option `sort` are stored. Like an index, each sort is a named
+ * field with rows in the table `chartmesh_field`. Its numbers are encoded as strings that have the
+ * same order.
  *
- * An older release of chartmesh that does not know sorts removes such a field when it writes the
- * entity. A sorted `list` notices that the field is missing, and fails with the reason `outdated`
- * instead of silently omitting the entity.
+ * An entity may lack such a field, because a release of chartmesh that predates sorts removes it on
+ * each write. A sorted `list` then fails with the reason `outdated`, so that it never silently
+ * omits the entity.
  */
 
 export interface Sort {
   /**
    * The field name under which the sort's values are stored, such as `total/customer` for the sort
-   * `total` within the index `customer`. If the option `within` changes, so does this name.
-   * Existing records then lack the field, so a `list` by this sort fails with the reason
-   * `outdated`.
+   * `total` with `within: 'customer'`. The name includes `within`, so that values that were stored
+   * before a change of that option are not used: `list` fails with the reason `outdated` instead.
    */
   readonly field: string;
   readonly by: (state: { readonly context: unknown }) => unknown;
@@ -37,7 +37,10 @@ export const NO_ROW = '';
 /** The number of hexadecimal digits that `sortable` returns. */
 export const SORTABLE_LENGTH = 16;
 
-/** Converts the option `sort` to a map of `Sort`s, in alphabetical order of their names. */
+/**
+ * Converts a kind's option `sort`, which names the orders that `list` can use, to a map by name.
+ * The map is in alphabetical order.
+ */
 export function sortsOf(options: SortOptions = {}): ReadonlyMap<string, Sort> {
   const sorts = Object.entries(options).sort(([a], [b]) => (a < b ? -1 : 1));
   return new Map(

@@ -55,14 +55,14 @@ export interface Parts {
   readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
   /**
-   * The hash of the input of `create`, by which a repeated `create` with the same input is
-   * recognised. Only the write that creates the entity sets it, and it is stored in the `Envelope`.
+   * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
+   * with the same input is recognised. Only the write that creates the entity sets it.
    */
   readonly inputHash?: string | null;
   /**
-   * The calls that the entity has refused in the batch of events that this write stores. Each gets
-   * a receipt, so that a retry of the call is refused too. The write also stores the earlier
-   * refusals that `Refusals` has kept in memory.
+   * The calls that the entity has refused in this batch of events. The write stores a receipt for
+   * each, so that a retry of the call is refused too. It also stores receipts for earlier refusals
+   * that so far exist only in memory (see `refusals.ts`).
    */
   readonly refusedCalls?: readonly RefusedCall[];
 }
@@ -108,9 +108,9 @@ export class StoredEntity {
    */
   isClosed = false;
   /**
-   * If true, a failed statement is retried with backoff, and does not throw. The entity sets this
-   * while it has results of steps that exist only in memory, and that a throw would discard.
-   * Retrying a write is safe, because each write is a compare-and-swap.
+   * If true, a failed statement is retried with backoff instead of throwing. An error would make
+   * the entity drop its machine and reload its record, so it sets this while it has results of
+   * steps that are not stored yet. Retrying a write is safe, because it is a compare-and-swap.
    */
   retriesFailures = false;
   /** True while a failed statement is being retried. */
@@ -131,8 +131,8 @@ export class StoredEntity {
   #answers: Map<string, StoredReceipt | null> | null = null;
 
   /**
-   * `changed` is called whenever a write or a read changes this copy of the row. It is not called
-   * for the initial read.
+   * `changed` is called whenever `row` changes: after a write, or after a read that finds a
+   * different row in the store. The initial read does not call it.
    */
   constructor(
     assignment: EntityAssignment,
@@ -160,7 +160,10 @@ export class StoredEntity {
     return this.#envelope;
   }
 
-  /** Like `envelope`, but null if it cannot be decoded. Restoring the record reports that error. */
+  /**
+   * Like `envelope`, but returns null instead of throwing if the record cannot be decoded. The
+   * error is not lost: it occurs again, and is reported, when the machine is restored.
+   */
   get readableEnvelope(): Envelope | null {
     try {
       return this.envelope;
@@ -175,17 +178,17 @@ export class StoredEntity {
   }
 
   /**
-   * How many processes have started the entity's unfinished work without making progress, as stored
-   * for crash-loop detection (see `RecordColumns.attempts`). It is 0 without a row.
+   * How many processes have started the entity's unfinished work without making progress.
+   * Crash-loop detection uses this count (see `RecordColumns.attempts`). It is 0 without a row.
    */
   get attempts(): number {
     return this.row?.columns.attempts ?? 0;
   }
 
   /**
-   * The error message with which the entity has halted; it then waits for a `retry`. Null if the
-   * entity is not halted. Also null if the row is marked as unreadable, because each load tries to
-   * read such a record again.
+   * The error message of a halted entity, which does not run until it gets a `retry`; otherwise
+   * null. An entity whose record is marked as unreadable does not count as halted: it needs no
+   * `retry`, because each load tries to read its record again.
    */
   get halted(): string | null {
     const { halted = null, status } = this.row?.columns ?? {};
@@ -249,17 +252,17 @@ export class StoredEntity {
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
-    // Keep `since`, the time at which the state was entered, if the machine has stayed in its
-    // state. If the version has changed, a migration may have renamed the state, so ignore the
-    // state's name and rely on `hasMoved` alone.
+    // `since` is the time at which the machine entered its state, so keep it unless the state has
+    // changed. `hasMoved` is true if a transition has changed the state. A different state name
+    // also counts as a change, except in a new version, whose migration may have renamed it.
     const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not schedule the deletion of a finished entity while it has deferred events. Those events
-    // can no longer run, so the entity moves them to its own inbox, and then turns them into dead
-    // letters. If the entity were deleted first, such an inbox row would create it again.
+    // A finished entity with deferred events must not expire yet, or it could come back to life.
+    // Those events pass through its inbox on their way to becoming dead letters, and an inbox row
+    // for a deleted entity would create that entity again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
@@ -293,9 +296,9 @@ export class StoredEntity {
       feeds: feeds.length === 0 ? undefined : feeds.join('/'),
       fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
     } as const;
-    // `envelope.record` is still `body`, a slice of a larger buffer that other records share. The
-    // envelope stays in memory, and would keep that whole buffer alive. So point `record` to the
-    // copy of `body` inside `bytes`, the encoded envelope.
+    // Point `envelope.record` to the copy of `body` inside `bytes`, to save memory. `body` itself
+    // is a slice of a larger buffer that other records share, and the envelope would keep that
+    // whole buffer alive.
     envelope.record = envelope.lastStep
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
@@ -310,9 +313,9 @@ export class StoredEntity {
   }
 
   /**
-   * Computes the values of the kind's indexes and sorts. If one of their functions fails, its value
-   * is null. The failure is reported only if the previous value, in `old`, was not null, so a
-   * lasting failure is reported once.
+   * Computes the values of the kind's indexes and sorts. An index or sort whose function fails gets
+   * the value null. To report a lasting failure only once, nothing is reported if the previous
+   * value (in `old`) was null too.
    */
   #fieldsFrom(context: unknown, old: RecordColumns['fields']): RecordColumns['fields'] {
     const { kind, key } = this.#assignment;
@@ -323,8 +326,9 @@ export class StoredEntity {
   }
 
   /**
-   * Rewrites the row without changing its record. This updates `columns`, or commits the changes in
-   * `parts`, such as receipts and deletions from the inbox.
+   * Rewrites the row without changing its record, in order to update `columns` or to commit
+   * `parts`, such as receipts and deletions from the inbox. `isNeverDue` also clears the time at
+   * which the entity is to be woken.
    */
   async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
     const row = this.#sameRow();
@@ -356,8 +360,8 @@ export class StoredEntity {
   }
 
   /**
-   * Resolves when the write is stored. If it throws, the write is certainly not stored, except when
-   * `isInDoubt` is set: the outcome is then unknown.
+   * Writes the row, and resolves once it is stored. After an error, check `isInDoubt`: if it is
+   * false, nothing was stored; if it is true, the outcome is unknown.
    *
    * @throws MovedError, OutdatedError, StoreError, UnstorableTextError
    */
@@ -369,7 +373,10 @@ export class StoredEntity {
     return this.retriesFailures ? this.#untilDone(statement) : statement();
   }
 
-  /** Retries until the store responds or the entity is closed, as when its shard has moved. */
+  /**
+   * Runs the statement, and retries it with backoff for as long as its error is worth retrying.
+   * Closing the entity, as when its shard has moved, ends the retries with `MovedError`.
+   */
   async #untilDone<T>(statement: () => Promise<T>): Promise<T> {
     try {
       for (let failures = 0; ; failures += 1) {
@@ -411,9 +418,9 @@ export class StoredEntity {
       this.#storedAnswer(receipt),
     );
     const sent = parts.messages.map(({ kind, key, once: id, body }) => {
-      // `storedId` shortens a deduplication id by removing its sender. Do that only if the full id
-      // is too long to store, because a receiver that runs the release with storage format 1
-      // recognises a duplicate only by its full id.
+      // Keep the full deduplication id whenever it fits: a receiver that runs an old release
+      // (storage format 1) recognises a duplicate only by the full id. Shorten only an id that is
+      // too long to store.
       const isTooLong = id && Buffer.byteLength(id) > DURABLE.maxKeyBytes;
       return { kind, key, shard: shardOf(key), once: isTooLong ? storedId(id) : id, body };
     });
@@ -540,9 +547,9 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Copy the refusal's reason into `print`, which normally holds the event's hash. If the
-      // entity is deleted with `forget`, its receipts lose their `answer` but keep their `print`. A
-      // retry of this call can then still be refused for the same reason.
+      // Store the reason in `print` too, so that a retry gets the same refusal even after the
+      // entity is deleted. Deletion clears a receipt's `answer`, but keeps its `print`, which
+      // otherwise holds the event's hash.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -561,9 +568,9 @@ type WriteParts = Pick<
   Pick<WriteRequest, 'once' | 'sent' | 'consumed' | 'notesShape'>;
 
 /**
- * Whether the store has lost commits: its record is older than the one that this node knows, or its
- * row is missing. A deletion cannot explain a missing row, because it leaves an empty row (a
- * tombstone).
+ * Whether the row in the store (`found`) is older than this node's copy (`known`), which means that
+ * the store has lost commits. A missing row counts as older, because even a deleted entity leaves a
+ * row (a tombstone).
  */
 function isBefore(found: RecordColumns | null, known: RecordColumns | undefined): boolean {
   if (found === null) return true;
@@ -571,9 +578,9 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
 }
 
 /**
- * The form in which a request id is stored. Most ids are stored as they are. The id of a message of
- * storage format 1 starts with its sender, up to the last `/`. That part is removed, because the
- * whole id may be too long for a database index.
+ * Returns a request id as it is stored. Only the id of a message from an old release (storage
+ * format 1) changes: it may be too long for a database index, so it loses its prefix up to the last
+ * `/`, which names the sender.
  */
 function storedId(id: string): string {
   return typeOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;

@@ -1,7 +1,7 @@
 /**
- * Tracks the requests to an entity: the pending ones, and the stored replies (receipts) of those
- * that a caller may retry. A caller retries when a connection breaks or the entity moves, and the
- * receipt keeps the event from running twice.
+ * Tracks the requests to an entity. A request is pending until it gets a reply. The reply is then
+ * stored as a receipt, because the caller may retry if a connection breaks or the entity moves. A
+ * retry gets the reply from the receipt, so its event does not run twice.
  */
 
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
@@ -9,16 +9,15 @@ import { isPersistent } from '../record/request-id.ts';
 import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
- * Maximum number of receipts in a record. A caller's next event confirms the replies that it got,
- * which deletes their receipts. So only a burst of calls exceeds this limit. The oldest receipts
- * then move to a separate table. Until they expire, each new call has to be looked up in that
- * table.
+ * Maximum number of receipts in a record. Beyond it, the oldest move to the table of answers, where
+ * each new call must then be looked up until they expire. Only a burst of calls gets that far,
+ * because a caller's next event acknowledges its earlier receipts, which deletes them.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
 /**
  * If expired receipts take more bytes than this, the entity makes an extra write to remove them
- * before it is unloaded.
+ * before it is unloaded. They would otherwise stay until its next write, perhaps for years.
  */
 const UNTIDY_BYTES = 200;
 /** The approximate number of bytes that a receipt takes in a record, not counting its reply. */
@@ -55,8 +54,8 @@ export interface Answered {
 }
 
 /**
- * The stored reply to a completed request, in the form in which it moves from the record to the
- * table of stored replies.
+ * The stored reply to a completed request, with which a retry of the request is answered. `print`
+ * is the hash of the event, and `until` is the time at which the receipt expires.
  */
 export type Receipt = Pick<StoredAsk, 'id' | 'print' | 'until'> & { readonly answer: Uint8Array };
 
@@ -73,16 +72,16 @@ export class Asks {
   #answered: Answered[] = [];
   #answeredBytes = 0;
   /**
-   * The pending requests whose `replyTo` is no longer in the machine's state, but only in the
-   * effects of the last record, such as the event of a pending action. If those effects do not
-   * reply, nothing else can, so `effectsRan` then ends these requests.
+   * The pending requests that only the last record's effects can still answer. For example, an
+   * action that has yet to run has the request's `replyTo` in its event, but the machine's state
+   * does not keep it. `effectsRan` ends those that the effects leave unanswered.
    */
   #ending: Ask[] = [];
 
   /**
-   * `pausedMs` is the time between the entity's last write and this node acquiring its shard. Each
-   * stored expiry time is postponed by that much, because a caller's node may have been stalled all
-   * that time, and needs its receipt when it retries. `nothing` is the encoded reply `undefined`.
+   * @param pausedMs How long the entity may have had no owner. Callers may have been unable to
+   *   retry for that long, so each stored expiry time is postponed by it.
+   * @param nothing The encoded reply `undefined`, for requests that the machine does not answer.
    */
   constructor(
     stored: Pick<EntityRecord, 'asks' | 'spilledUntil'>,
@@ -95,8 +94,8 @@ export class Asks {
   }
 
   /**
-   * Receipts that do not fit in the record move to a separate table. This is the wall-clock time at
-   * which the last of those expires.
+   * The wall-clock time until which the table of answers may hold receipts that did not fit in the
+   * record.
    */
   get spilledUntil(): number {
     return this.#spilledUntil;
@@ -199,10 +198,9 @@ export class Asks {
   }
 
   /**
-   * Called after the effects of the last record have run. A request whose `replyTo` only those
-   * effects held can get no reply after that. So this replies `undefined` to each such request that
-   * is still unanswered, and returns these requests. Their events are already stored, so their
-   * callers need not wait for another write.
+   * Replies `undefined` to the requests that only the last record's effects could have answered, if
+   * those effects have not done so. Call it after the effects have run. Returns these requests,
+   * whose callers can get the reply at once, because their events are already stored.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -217,14 +215,14 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep a pending request.
+ * Whether to keep waiting for the machine's reply to a pending request.
  *
- * - An ordinary call is kept until its expiry time, `until`.
- * - A request that has an idempotency key, or that comes from another entity, is kept however late
- *   the machine replies.
- * - But if the machine has forwarded such a request's `replyTo` (`isLent`), the request is kept
- *   only until `delegationMs` after `until`. The caller passes `now - delegationMs` as
- *   `delegatedUntil`.
+ * - An ordinary call is kept until it expires (`until`).
+ * - A request with an idempotency key, or from another entity, is kept indefinitely, unless the
+ *   machine has passed its `replyTo` on (`isLent`). Whoever got the `replyTo` then has a grace
+ *   period to reply, and the request is dropped that long after `until`.
+ *
+ * `delegatedUntil` is `now` minus that grace period.
  */
 function isAwaited({ id, until, isLent, back }: Ask, now: number, delegatedUntil: number): boolean {
   if (back === null && !isPersistent(id)) return until > now;

@@ -19,9 +19,9 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
 /**
- * The delay between scans while another consumer holds the feed's lock, which consumers take to run
- * one at a time after their handlers have conflicted over row locks. The delay is long, because a
- * scan only slows that consumer down. Scans must still continue, in case that consumer stops.
+ * The delay between scans while another consumer holds the lock on the whole feed. (Consumers take
+ * turns with that lock after their handlers have competed for the same rows.) The delay is long,
+ * because scans only slow the holder down. They are still needed, in case the holder stops.
  */
 const STANDBY_POLL_MS = 2_000;
 /**
@@ -114,8 +114,8 @@ export class Consumer {
         dueMs = Math.min(dueMs, waitMs);
         const delivery = new Delivery(this.#delivery, ready);
         taken += await delivery.run();
-        // Another consumer holds the feed's lock. Stop this scan, since that consumer will find the
-        // same transitions.
+        // Stop the scan if another consumer holds the lock on the whole feed, since that consumer
+        // will find the same transitions.
         if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: STANDBY_POLL_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {

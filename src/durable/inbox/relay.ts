@@ -27,9 +27,8 @@ const REPORT_AFTER_MS = 10_000;
 const REPLY_TIMEOUT_MS = 10_000;
 const RETRY_MS = 500;
 /**
- * A large batch of forwarded messages arrives in several chunks. This is the most incomplete
- * batches that the receiving node keeps. A few suffice, because nearly all batches fit into one
- * chunk.
+ * How many partly received batches a node keeps while it waits for their remaining chunks. A few
+ * suffice, because nearly all batches fit into one chunk.
  */
 const MAX_UNFINISHED = 16;
 
@@ -56,8 +55,8 @@ export interface RelayHost {
  */
 interface Lane {
   /**
-   * When this lane was created or last forwarded a batch, in `clock.now()` time. If its messages
-   * still wait `REPORT_AFTER_MS` later, that is reported, and this field is set to Infinity to
+   * Since when the messages have waited without progress, by `clock.now()`. Each forwarded batch
+   * resets the time. A wait of `REPORT_AFTER_MS` is reported, and the time then becomes Infinity to
    * prevent a second report.
    */
   waitsSince: number;
@@ -75,9 +74,8 @@ export class Relay {
    */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
   /**
-   * When this node first found an abandoned batch, by kind. A batch is abandoned if its kind has
-   * moved back to this store while the batch was on its way to another store. The time is set to
-   * Infinity once the batch has been reported.
+   * When this node first found an abandoned batch (see `batchesFound`), by kind. The time becomes
+   * Infinity once the batch has been reported, to prevent a second report.
    */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
@@ -124,10 +122,12 @@ export class Relay {
   }
 
   /**
-   * Called with all kinds that have a batch on its way to another store. Reports those that are
-   * meanwhile served from this store again, because nothing forwards their batch until the kind
-   * returns to the other store. Delivering the batch here would be wrong: the other store may have
-   * received it already, and newer messages in this store would have overtaken it.
+   * Reports abandoned batches. `kinds` are the kinds that have a batch on its way to another store.
+   * A batch is abandoned if the application has meanwhile moved its kind back to this store:
+   * nothing forwards it until the kind uses the other store again.
+   *
+   * Such a batch is not delivered here either. The other store may have received it already, and
+   * its messages would arrive after newer ones.
    */
   batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -207,9 +207,10 @@ export class Relay {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // Ask for the id of the other node's store, by sending an empty request. Never forward messages
-    // to a store with the same id as this one. Equal ids usually mean that the other node has just
-    // started to serve the kind from this very store, and this node has not noticed yet.
+    // Never forward messages to this very store, so first ask for the other store's id with an
+    // empty request. Equal ids are usually temporary: the other node has just started to serve the
+    // kind from this store. The error below causes a retry, and is reported only if the messages
+    // keep waiting, as they do if the other store is a copy of this one.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

@@ -1,12 +1,12 @@
 /**
- * The lifecycle of this node's lease in the store.
+ * The lifecycle of this node's lease in the store. `LeaseEvent` explains the events on the arrows.
  *
  *   joining ──joined──▶ serving ──leave──▶ leaving: handing ──emptied, time is up──▶ ending
  *      │  ◀───ended───────┘                             │                              │
  *      └──leave──▶ left ◀────────────ended──────────────┴───────────over, time is up───┘
  *
- * The chart holds only the lease id, never a connection. When another node ends the lease, this
- * node loses all shards and joins again with a new lease.
+ * When another node ends the lease, this node loses all shards and joins again with a new lease.
+ * The chart holds only the lease id, never a connection.
  */
 import { assign, setup } from 'xstate';
 import type { LeaseId } from '../store/entity-store.ts';
@@ -28,7 +28,10 @@ export interface LeaseContext {
   readonly limitMs: number;
 }
 
-/** The fraction of `limitMs` that hand-overs may use. The rest is for ending the lease. */
+/**
+ * The fraction of a leaving node's time limit (`limitMs`) that it may use to hand its shards over.
+ * The rest is for ending the lease.
+ */
 const HANDING_SHARE = 0.8;
 
 const unprovided = (name: string) => () => {

@@ -28,7 +28,10 @@ const MESSAGE = v.variant('type', [
   /** The holder of the lease `life` is handing its shards over, and accepts no new ones. */
   v.object({ type: v.literal('leaving'), life: natural }),
   v.object({ type: v.literal('ended'), life: natural }),
-  /** The sender cannot reach the lease holder, and is watching the store for its renewals. */
+  /**
+   * The sender suspects that the holder of the lease `life` is dead. A holder that gets this
+   * message renews its lease rapidly, to show that it is alive.
+   */
   v.object({ type: v.literal('suspected'), life: natural }),
 ]);
 

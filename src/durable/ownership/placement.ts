@@ -2,9 +2,10 @@
 import type { LeaseId } from '../store/entity-store.ts';
 
 /**
- * Chooses, by rendezvous hashing, the lease that may claim a free shard at once. All other leases
- * must wait for `successorMs`. The shards of a dead node therefore spread over all remaining nodes
- * without coordination. Returns null if `leaseIds` is empty.
+ * Chooses the lease that may claim a free shard first. The other leases may claim it only after a
+ * delay (`successorMs`). Rendezvous hashing picks a lease for each shard separately, so the shards
+ * of a dead node spread over the remaining nodes without coordination. Returns null if `leaseIds`
+ * is empty.
  */
 export function preferredSuccessor(
   kind: string,

@@ -15,8 +15,9 @@ export interface RegistrationNeeds {
   readonly leases: LeaseTable;
   readonly reach: ReachWatch;
   /**
-   * The ids of all leases of this process, one for each store. An id is added before it is written
-   * to the store, so that the node never mistakes its own lease for that of an earlier run.
+   * The ids of this node's own leases, one for each store. At startup, the node takes any other
+   * lease with its name for a leftover of an earlier run. So an id is added here before its lease
+   * is written.
    */
   readonly siblings: Set<LeaseId>;
   /** The number of shards of each kind. */
@@ -47,12 +48,11 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row. The field `version` holds a rank, by which nodes decide
-   * who gets a kind's shards (see `ranks.ts`). Normally the rank is the machine version scaled
-   * down, so that old nodes, which use storage format 1, rank higher and keep the shards. It is
-   * scaled up only if an old node serves a kind that may have format 2 records, which that node
-   * cannot read. In a cluster without old nodes the rank thus never changes, which saves rewriting
-   * the row.
+   * The kinds to store in the lease row. A kind's shards go to the nodes with the highest
+   * `version`, so that field is scaled to rank this node below or above the nodes of an old release
+   * (see `ranks.ts`). This node ranks above them only if one of them serves the kind, and the kind
+   * may have records of storage format 2, which they cannot read. Without old nodes the value never
+   * changes, which saves rewriting the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -80,8 +80,8 @@ export interface UnwrittenEntry
 }
 
 /**
- * Whether the value is an actor reference. An entry stores a reference to an entity as
- * `{ id, kind, key }`, and any other reference as `{ id }`.
+ * Whether the value is a reference to a chartmesh actor or to an XState actor. History and feed
+ * entries store only the id of such a reference, plus the kind and key if it refers to an entity.
  */
 export function isReference(value: object): value is { readonly id: string } {
   return value instanceof ActorRefBase || ('sessionId' in value && 'send' in value);

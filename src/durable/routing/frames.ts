@@ -26,10 +26,12 @@ export const FRAME = {
   permits: 6,
 } as const;
 /**
- * How an event is delivered. With `ask`, the event gets a `replyTo`, through which the machine
- * replies. `once` is an `ask` whose id is the application's idempotency key. With `send`, the reply
- * only confirms that the event is stored. With `create`, the event holds the `input` of a new
- * entity.
+ * How an event is delivered:
+ *
+ * - `ask`: the event gets a `replyTo`, through which the machine replies.
+ * - `once`: an `ask` whose id comes from the application's idempotency key.
+ * - `send`: the reply only confirms that the event is stored.
+ * - `create`: the event holds the `input` of a new entity.
  */
 export type AskMode = 'ask' | 'once' | 'send' | 'create';
 
@@ -50,8 +52,8 @@ export type EntityRequest =
        */
       readonly id: string;
       /**
-       * The id of the call, which stays the same across retries. Two calls with the same
-       * idempotency key have the same `id`, but different `callId`s.
+       * Identifies one call by the application, and stays the same across its retries. Two calls
+       * with the same idempotency key share their `id`, but each has its own `callId`.
        */
       readonly callId: string;
       readonly mode: AskMode;
@@ -82,8 +84,8 @@ export type EntityRequest =
    */
   | { readonly type: 'result'; readonly tag: number | null }
   /**
-   * An admin command. Its `id` stays the same across retries, and is null if the sender's release
-   * predates these ids.
+   * An admin command, such as `forget`. Its `id` stays the same across retries, so that a repeated
+   * command can be recognised. The `id` is null if the sender runs an older release.
    */
   | (AdminCommand & { readonly id: string | null })
   | RelayRequest
@@ -104,8 +106,9 @@ export interface QueryRequest {
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * Identifies the database that built the batch, so that the receiver can track the batch numbers
-   * of each sender. It is `RelayBatch.origin` if that is set, and otherwise the sending store's id.
+   * Identifies the sender of the batch: the origin that is stored with the batch, or else the id of
+   * the sending store. The receiver remembers the last batch number of each source, so that it can
+   * ignore a repeated batch.
    */
   readonly source: string;
   /** The byte offset of this chunk in the batch. */
@@ -118,14 +121,14 @@ export interface RelayRequest {
 /** The position of a request among those that a caller has sent to one entity. */
 export interface Sequence {
   /**
-   * The number of the channel (the caller's request queue for this entity). It is unique on the
-   * caller's node.
+   * Identifies the caller's request queue for this entity (its channel). No two channels of one
+   * node have the same number.
    */
   readonly channel: number;
   /**
-   * Identifies a series of consecutively numbered requests. It increases whenever the caller
-   * restarts `index` at 0: after a request came back unprocessed, after a change of node, or after
-   * a time with no request in flight.
+   * Identifies a series of consecutively numbered requests. The caller starts a new series, with
+   * `index` 0, whenever it has no request in flight. A receiver that has restarted meanwhile would
+   * reject a series that does not begin at 0.
    */
   readonly series: number;
   /** The index of the request within its series, starting at 0. */
@@ -154,15 +157,14 @@ export type EntityAnswer =
       readonly type: 'answer';
       readonly value: unknown;
       /**
-       * True if the value is the result of a read, such as a query, rather than a machine's reply
-       * to an event. The flag is not sent on the wire. It selects the error for a value that is too
-       * large to send: a read fails as `too_large`, whereas the error for an event says that the
-       * event was delivered.
+       * True if the value is the result of a read, such as a query, and not a machine's reply to an
+       * event. This matters only if the value is too large to send: a read then fails as
+       * `too_large`, with nothing delivered. The flag itself is not sent.
        */
       readonly isResult?: boolean;
       /**
-       * The stored state after the event. It is included only if the ask has `expect`. Such asks
-       * come from `LiveKind.ask`, which returns this state together with the reply.
+       * The stored state after the event, for a caller that needs it together with the reply
+       * (`LiveKind.ask`). It is included only if the ask has a precondition (`expect`).
        */
       readonly after?: ShownState | undefined;
     }

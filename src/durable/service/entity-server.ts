@@ -80,7 +80,10 @@ export interface ServerHost {
   readonly mesh: EntityMesh;
   /** The lease ids of this process, one for each `EntityServer`. */
   readonly leaseIds: Set<number>;
-  /** Isolates entities that may have crashed a process. All servers of this process share it. */
+  /**
+   * Finds the entity whose work crashes the process, by running the suspects in ever smaller
+   * groups. All `EntityServer`s of this node share it.
+   */
   readonly crashIsolation: CrashIsolation;
   readonly nodePermits: NodePermits;
   readonly attempts: RunningAttempts;
@@ -89,9 +92,9 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. If the
-   * message hands shards to another `EntityServer` in this process, that server receives it as
-   * well.
+   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A message
+   * that names another `EntityServer` of this node as the owner of shards is also passed to it
+   * directly.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -125,8 +128,8 @@ export class EntityServer {
   /** The number of unanswered requests in the queues of entities. */
   #queued = 0;
   /**
-   * The number of requests in `#queued` whose event is already stored, and which only wait for the
-   * machine's reply. They do not count towards the overload limit.
+   * How many of the `#queued` requests have their event stored, and only wait for the machine's
+   * reply. The overload limit (`maxWaitingEvents`) counts only the other requests.
    */
   #open = 0;
   #stopped: Promise<void> | null = null;
@@ -478,8 +481,8 @@ export class EntityServer {
   #hide(kind: string): void {
     const { inventory } = this.#nodeRun.node;
     const machine = `entity:${kind}`;
-    // Remove the kind from the node's inventory of running machines only if this server listed it
-    // there. If the application has moved the kind to another store, the entry is that store's.
+    // Remove the kind from the node's inventory of running machines, unless the entry belongs to
+    // another `EntityServer`. That happens if the application has moved the kind to another store.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);

@@ -1,6 +1,6 @@
 /**
- * Wraps a machine or a `fromTransition` function. The logic itself runs unchanged, as in a plain
- * actor, but its effects are handed to the entity's execution.
+ * Wraps a machine or a `fromTransition` function for use in an entity. The logic computes its
+ * transitions as in a plain actor, but its effects wait until the entity's record is stored.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type {
@@ -36,16 +36,17 @@ import { withoutKeptReplyTo } from './whole-events.ts';
 export interface Kind {
   readonly actions: ActionNames;
   /**
-   * Wraps actor logic so that its effects wait until the record is stored. The result is cached for
-   * each logic, so only the `name` from the first call is used.
+   * Wraps actor logic so that its effects wait until the record is stored. `name` identifies the
+   * logic in error messages. Each logic is wrapped only once, so it keeps the name from the first
+   * call.
    */
   wrap(logic: AnyActorLogic, name: string): AnyActorLogic;
 }
 
 /**
- * Stands in for the context while XState persists or restores a snapshot, so that XState does not
- * process the real context. That may refer to the entity's actors, and the executor stores and
- * restores it by itself.
+ * An empty context that XState gets in place of the real one while it persists or restores a
+ * snapshot. The real context may refer to the entity's actors, so chartmesh stores and restores it
+ * without XState.
  */
 const NO_CONTEXT = {};
 
@@ -73,7 +74,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
   };
 
   /**
-   * Runs one transition in a scope that holds its effects. `before` is null for the initial one.
+   * Computes one transition, and holds its effects back until the record is stored. `before` is the
+   * previous snapshot, or null for the initial transition.
    */
   const compute = (
     scope: AnyActorScope,
@@ -118,9 +120,9 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       host.moved();
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
-    // Request a write if the event may have changed something. A machine returns the same snapshot
-    // object if nothing has changed, but other logic gives no such sign. A transition that the
-    // history or a feed has logged also needs a write.
+    // Request a write in three cases: the snapshot has changed; the logic is not a machine, so an
+    // identical snapshot does not prove that nothing changed; or the transition was logged for the
+    // history or a feed (`isStep`).
     if (snapshot !== before || machine === null || isStep) host.markDirty();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -166,10 +168,10 @@ function isForMachine(event: EventObject): boolean {
 }
 
 /**
- * Returns the snapshot without its `askEntity` children, so that they do not start yet. XState
- * starts the children of the initial state twice: once before that state's entry actions send their
- * messages, and once in the proper order. A request must wait for the second start, or it would
- * overtake those messages.
+ * Returns the snapshot without its `askEntity` children, so that their requests cannot overtake the
+ * messages of the initial state's entry actions. XState calls `start` on the children of the
+ * initial state twice: before those actions send their messages, and again afterwards. The first
+ * call gets this snapshot, so only the second starts the requests.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});
@@ -179,9 +181,9 @@ function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
 }
 
 /**
- * Wraps a child's logic at the moment when XState creates the child, and not in advance together
- * with its parent. So this also works for a machine that spawns itself, and for logic that is known
- * only at run time, as in `spawn(logic)`.
+ * Wraps a child's logic, so that its effects also wait until the record is stored. This happens
+ * when XState creates the child. Wrapping all children in advance would not work for a machine that
+ * spawns itself, or for logic that is known only at run time, as in `spawn(logic)`.
  */
 function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string, kind: Kind): void {
   const logic = logicOf(child);

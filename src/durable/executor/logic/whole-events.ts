@@ -14,9 +14,9 @@ import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
- * The symbol that marks a received event, and so also each copy made by object spread. Its value is
- * the event's original `replyTo`. Only that `replyTo` is later removed from a marked object. If a
- * copy has a different one, the machine has set it on purpose, so it stays.
+ * Marks a received event, and each copy of it that is made by object spread. The value under this
+ * symbol is the event's original `replyTo`. `withoutKeptReplyTo` removes a copy's `replyTo` only if
+ * it is still the original, since the machine must have set any other on purpose.
  */
 const WHOLE = Symbol('event');
 
@@ -28,9 +28,9 @@ export function markedAsWhole(event: EventObject): EventObject {
 }
 
 /**
- * Returns the value with the marker and the `replyTo` removed from each event that `markedAsWhole`
- * has marked. A value without such events is returned as it is. `before` is an earlier, already
- * cleaned value, so parts shared with it are not searched.
+ * Removes the `replyTo` from each received event that `value` contains as a whole, so that keeping
+ * an event does not keep its request pending. Returns `value` itself if it has no such event.
+ * `before` is an earlier value that is already clean; parts shared with it are not searched.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;

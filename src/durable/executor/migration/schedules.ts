@@ -1,7 +1,7 @@
 /**
- * Warns of an entity that still runs on a schedule that the code no longer has. Either a `cron`
- * pattern has changed since the entity's deadline was stored, or the entity's key was removed from
- * the option `keepAwake` while its delays and invocations go on.
+ * Creates the warnings for an entity that still follows an outdated schedule. There are two cases:
+ * a `cron` pattern has changed since the entity's deadline was stored, or the entity's key was
+ * removed from the option `keepAwake` while its delays and invocations go on.
  */
 import { ScheduleChangedError } from '../../../errors/durable.ts';
 import { scheduleIn } from '../../machine/cron.ts';
@@ -20,8 +20,8 @@ const TOLERANCE_MS = 30_000;
 
 /**
  * Detects that a `cron` pattern has changed since the pending deadline `due` was computed from it.
- * The record does not store the old pattern. But if the pattern is unchanged, the deadline equals
- * its next match after `now`, so any other deadline reveals a change.
+ * The record does not store the old pattern, so this compares times: the pattern has changed if its
+ * next match after `now` is not `due`.
  */
 export function changedSchedule(
   { name, node }: After,

@@ -67,8 +67,9 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the next entry of the queue. The caller must then check `execution.invalidation`, which an
-   * error in the machine can set, and discard the whole batch if it is set.
+   * Runs the next entry of the queue. If the machine throws or sends something that cannot be
+   * stored, `execution.invalidation` is set. The caller must check it, and then discard the whole
+   * batch.
    */
   add(entry: Entry): void {
     const { request } = entry;
@@ -156,10 +157,9 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Reports the inbox messages that the batch has refused (dead letters). Each error gets the
-   * status `delivered`. It is `no` if the write has stored the refusals, which makes them final. It
-   * is `maybe` if the write's outcome is unknown: the messages may then still be in the inbox, and
-   * run again.
+   * Reports the inbox messages that the batch has refused (dead letters). Pass `no` as `delivered`
+   * if the write has stored the refusals. Pass `maybe` if the write's outcome is unknown, because
+   * the messages may then still be in the inbox, and run again.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;

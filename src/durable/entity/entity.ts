@@ -47,7 +47,10 @@ const RECORD_EFFECTS_MS = 50;
  * whether it still owns the entity before it runs those effects.
  */
 const CONFIRM_AFTER_MS = 1_500;
-/** After an entity is deleted, duplicates of its last requests may still arrive for this long. */
+/**
+ * How long a deleted entity's last requests are still deduplicated. Retries of those requests may
+ * arrive after the deletion, and must not run again.
+ */
 const DUPLICATE_WINDOW_MS = 60_000;
 /**
  * How often an idle entity checks whether it can be unloaded, while unanswered requests keep it in
@@ -96,7 +99,7 @@ export class Entity {
   readonly assignment: EntityAssignment;
   /**
    * True if the application has called the entity since it was loaded. Such an entity is likely to
-   * get more calls, so it is not unloaded merely to let other due entities load.
+   * get more calls, so it is not unloaded early to make room for entities with overdue stored work.
    */
   wasAsked = false;
   readonly #host: EntityHost;
@@ -128,9 +131,9 @@ export class Entity {
    */
   #haltCause: HaltCause | null = null;
   /**
-   * The sequence number (`order`) of the newest entry that was in the queue when the last
-   * successful read of the store started; -1 before the first read. Requests up to this number can
-   * be answered from the state in memory, without asking the store whether it is still current.
+   * The sequence number (`order`) of the last queue entry that arrived before the latest successful
+   * read began; -1 before the first read. That read has confirmed the state in memory for these
+   * entries, so they can be answered without asking the store again.
    */
   #readUpTo = -1;
   /**
@@ -143,9 +146,9 @@ export class Entity {
   /** True if the store may have work for the entity, such as inbox rows, that it has to read. */
   #mustRead = false;
   /**
-   * The error that the machine threw when it started by itself, as it does for a key in the kind's
-   * option `keepAwake`. While this is set, the entity does not start by itself again, but waits for
-   * an event or a `retry` command.
+   * The error that the machine threw while it started without any event, as entities in `keepAwake`
+   * do. While this is set, the entity does not try to start again until it gets an event or a
+   * `retry` command.
    */
   #startFailure: { readonly cause: unknown } | null = null;
   #usedAt: number;
@@ -196,9 +199,9 @@ export class Entity {
 
   /**
    * Whether the entity has running code that keeps it in memory. A step that only waits for a
-   * permit normally does not count, but with `maxAwake` it does. Otherwise there could be a
-   * deadlock: an unloaded entity gets the permit and waits for a `maxAwake` slot, while the
-   * entities in all slots wait for that permit.
+   * permit counts only if the kind has `maxAwake`. With `maxAwake`, unloading the entity could
+   * cause a deadlock: it gets the permit and waits for a slot, while the entities in all slots wait
+   * for that permit.
    */
   get #isBusy(): boolean {
     const execution = this.#execution;
@@ -281,7 +284,7 @@ export class Entity {
     this.#end(null);
   }
 
-  // ---- state changes ----------------------------------------------------------------------------
+  // ---- the loop that runs the states of `lifecycle.ts` ------------------------------------------
 
   readonly #wake = (): void => {
     if (!this.#isIdle && this.#state !== 'asleep') return;
@@ -342,9 +345,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#discard();
-    // `OutdatedError` means that the stored record has changed, or that an inbox row of this write
-    // is gone. The next read drops the queued rows only if it finds a changed record, so a row that
-    // is gone would stay queued. Drop the rows here, and read the inbox again.
+    // Drop the queued inbox rows and read them again, because `OutdatedError` can mean that one of
+    // them is gone from the inbox. The next read would not drop them by itself, unless the record
+    // has changed too.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -362,26 +365,26 @@ export class Entity {
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // Stop retrying and unload the entity if nothing needs it: no read has succeeded yet, no caller
-    // waits, and no stored work is known. If the store does have work for it, the node wakes it
-    // again for that work.
+    // Unload the entity instead of retrying, if it has never been read, no caller waits, and the
+    // store is not known to have work for it. If such work turns up, the node loads the entity
+    // again.
     const isNeedless = this.#readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
     return 'elapsed';
   }
 
-  // ---- reading ----------------------------------------------------------------------------------
+  // ---- reading the record and the inbox ---------------------------------------------------------
 
   async #read(): Promise<Result<'reading'>> {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, this.#readUpTo < 0];
-    // A delay may fire only after an inbox read that began at or after its deadline, so that
-    // messages which arrived in time run first. `at` is the wall-clock time at which this read
-    // begins.
-    // Timers follow the monotonic clock, so a delay may be due already while the wall clock is
-    // still before its deadline. Use that deadline as `at` then. Otherwise this read would seem too
-    // early for the delay, which would need yet another read.
+    // `at` is the time at which this read begins. A delay may fire only after an inbox read that
+    // began at or after its deadline, so that messages which arrived in time run first.
+    //
+    // If a delay is already due, `at` is at least its deadline. Timers follow the monotonic clock,
+    // so the wall clock may still be before that deadline, and the delay would then need another
+    // read.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const found = await record.read(this.#idsToRead(), isInbox ? DURABLE.maxEventsInWrite : 0);
     this.#readUpTo = upTo;
@@ -486,9 +489,9 @@ export class Entity {
   }
 
   /**
-   * Gives up on work that keeps killing its process. That work is either in the record, as a due
-   * delay or an unfinished invocation, or it is the first inbox message. If the record has such
-   * work, the entity halts. Otherwise the message is refused, and the entity continues.
+   * Gives up on work that keeps killing its process. If the record has a due delay or an unfinished
+   * invocation, that work is blamed, and the entity halts. Otherwise the first inbox message is
+   * blamed and refused, and the entity continues.
    */
   #quarantine(cause: PoisonError): Result<'isolating'> {
     const first = this.#queue.at(0);
@@ -518,14 +521,14 @@ export class Entity {
     return true;
   }
 
-  // ---- running ----------------------------------------------------------------------------------
+  // ---- running the machine on the queued entries ------------------------------------------------
 
   #run(): Result<'running'> {
     if (!this.#leaving) this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
     const first = this.#queue.at(0);
-    // `nextAction` decides what the entity does next, and `#perform` does it. The loop continues
-    // while that only prepares the machine. There are at most three rounds: `restore` or `start`,
-    // then `runDelays`, then one that has a result.
+    // `nextAction` decides what the entity does next, and `#perform` does it. Actions that only
+    // prepare the machine return null, and the loop continues. It has at most three rounds:
+    // `restore` or `start`, then `runDelays`, then an action with a result.
     for (let hasRunDelays = false; ; ) {
       const action = nextAction(this.#factsOf(first, hasRunDelays));
       const result = this.#perform(action, first);
@@ -617,17 +620,18 @@ export class Entity {
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
     // If the row is due, or is marked as halted or unreadable, force a write even if the machine
     // has nothing to do. Only writing a new record clears the due time or the mark.
-    // A row whose steps wait for permits also looks due, because its `due` column holds a special
-    // negative value (see `due-times.ts`). That value needs no write while the steps still wait.
+    //
+    // Steps that still wait for permits need no write. Their row only seems due, because `due`
+    // marks that wait with a negative number (see `due-times.ts`).
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
     return null;
   }
 
   /**
-   * Fires the delays that are due. Returns `recovered` if that is about to restart an invocation
-   * that a dead process left unfinished. The invocation may crash this process too, so crash-loop
-   * isolation must first count the attempt in the store.
+   * Fires the delays that are due. Returns `recovered` if the machine is then about to restart an
+   * invocation that a dead process left unfinished. That invocation may crash this process too, so
+   * the attempt must be counted in the store before it starts.
    */
   #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
     const queue = this.#queue;
@@ -661,18 +665,17 @@ export class Entity {
   }
 
   /**
-   * Handles a `retry` command with the option `restarts`, which aborts the running invocations and
-   * starts them again. This is done by discarding the machine and restoring it from its record.
-   * Before that, a write must record which actions have run, or the restored machine would repeat
-   * them.
+   * Handles a `retry` command with the option `restarts`. To restart the running invocations, it
+   * discards the machine, which is then restored from its record. It first stores which actions
+   * have run, or the restored machine would repeat them.
    *
-   * Each write can run further actions that change the machine again, possibly without end. So such
-   * changes are stored only while the caller of `retry` is still waiting.
+   * Actions that run after a write can change the state again and need another write, without end.
+   * So changes of state are stored only while the caller of `retry` is still waiting.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.hasUnrecordedEffects;
-    // If nothing is left to store, discard the machine. The record lists the invocations as
-    // running, so the restored machine starts them again after its first write.
+    // Once nothing is left to store, discard the machine, which aborts its invocations. The record
+    // still lists them as running, so the restored machine starts them again.
     if (!mustStore) return this.#discardBatch();
     execution.markDirty();
     return this.#compute(0);
@@ -710,9 +713,9 @@ export class Entity {
       else batch.add(entry);
       this.#execution?.deferred.release();
       const invalidation = this.#execution?.invalidation;
-      // The machine has thrown. If it threw on the reply to an `askEntity`, the entity halts,
-      // because a reply cannot be refused. Otherwise the batch is computed again, and the event
-      // that threw is refused.
+      // The machine has thrown, so it must be discarded with all that this batch has done. The
+      // batch then runs again, and refuses the event that threw. A reply to an `askEntity` cannot
+      // be refused, so if the machine threw on such a reply, the entity halts instead.
       if (invalidation)
         return dispatcher.hasFailedAnswer
           ? this.#failOwnWork(invalidation.cause)
@@ -768,11 +771,11 @@ export class Entity {
   }
 
   /**
-   * Handles a failure of work that no queued event caused, such as a fired delay. That work would
-   * fail again, so the entity halts.
+   * Halts the entity after a failure of work that no queued event caused, such as a fired delay.
+   * There is no event to refuse, and the work would fail again.
    *
-   * An entity in `keepAwake` starts by itself, and so may fail before its first write. It then has
-   * no row to mark as halted, and its failure is only kept in memory.
+   * If the entity has no row to mark as halted, the failure is only kept in memory. That happens
+   * when an entity in `keepAwake` fails as it starts, before its first write.
    */
   #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
     if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
@@ -789,9 +792,10 @@ export class Entity {
   }
 
   /**
-   * Handles a `retry` command once the entity is not halted, or no longer is. If the command must
-   * still repeat a failed start or restart the running invocations, this begins that work and
-   * leaves the command queued. Otherwise it replies whether the command had an effect.
+   * Handles a `retry` command for an entity that is not halted. The first call begins any work that
+   * the command needs, and leaves the command queued: it repeats a failed start, or restarts the
+   * running invocations. Once no such work is left, the reply says whether the command had an
+   * effect.
    */
   #endRetry(entry: Entry): 'again' {
     const failure = this.#startFailure;
@@ -847,7 +851,7 @@ export class Entity {
     execution?.stop(cause);
   }
 
-  // ---- storing ----------------------------------------------------------------------------------
+  // ---- writing a batch to the store -------------------------------------------------------------
 
   async #store(): Promise<Result<'storing'>> {
     const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
@@ -861,9 +865,9 @@ export class Entity {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // If `record.tag` has changed, the write was stored before this node learned that the entity
-      // has a new owner. The write has moved the refused messages out of the inbox, so the new
-      // owner never sees them. Report their dead letters here.
+      // Report the dead letters if the write was stored (`record.tag` has changed) although the
+      // entity now has a new owner. The write has removed the refused messages from the inbox, so
+      // the new owner cannot report them.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
       // and no node would ever report them, so report them now.
@@ -881,9 +885,9 @@ export class Entity {
     if (written === null) return 'stored';
     this.#startFailure = null;
     if (wasStopped) queue.dropRows(true);
-    // Check how long the write took: this process may have been paused while another node took the
-    // entity over. The monotonic clock stops while the host is suspended, so use the wall clock
-    // too.
+    // After a slow write, confirm that this node still owns the entity before its effects run:
+    // another node may have taken over while this process was paused. Measure with the wall clock
+    // too, because the monotonic clock stops while the host is suspended.
     const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - wallSentAt);
     if (tookMs > CONFIRM_AFTER_MS) await record.confirm();
     if (batch.execution === this.#execution) batch.act(queue, opened);
@@ -905,7 +909,7 @@ export class Entity {
     return newest > this.#readUpTo ? record.confirm() : null;
   }
 
-  // ---- deleting (`forget`) ----------------------------------------------------------------------
+  // ---- deleting the entity (`forget`) -----------------------------------------------------------
 
   async #forget(): Promise<Result<'forgetting'>> {
     const [queue, record] = [this.#queue, this.#record];
@@ -938,19 +942,19 @@ export class Entity {
       queue.settleOpen(failed('forgotten', 'yes', undefined));
     }
     if (isRequested) queue.take(1)[0]?.settle(DONE);
-    // Drop the inbox rows that are queued in memory, and schedule a new read of the inbox. Messages
-    // that are still in the inbox go to a new entity with this key.
+    // Drop the inbox rows that were queued for the deleted entity, and read the inbox again.
+    // Messages that are still in the inbox go to a new entity with this key.
     queue.dropRows(true);
     return 'forgotten';
   }
 
-  // ---- halted -----------------------------------------------------------------------------------
+  // ---- halting, and refusing requests while halted ----------------------------------------------
 
   async #halt(): Promise<Result<'halting'>> {
     const record = this.#record;
     const { reason: status, cause } = this.#haltCause ?? unreachable();
-    // For `halted`, store the error's message together with those of its causes. The error of an
-    // `unreadable` record already says everything in its own message.
+    // Build the reason to store. For `halted`, it includes the messages of the error's causes. For
+    // `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
     const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
@@ -999,7 +1003,7 @@ export class Entity {
     return 'idle';
   }
 
-  // ---- sleep ------------------------------------------------------------------------------------
+  // ---- unloading an idle entity (sleep) ---------------------------------------------------------
 
   /**
    * Unloads the idle entity now, or sets a timer for that. An entity with running code stays
@@ -1012,8 +1016,8 @@ export class Entity {
     const idleMs = this.#execution?.isFinished ? 0 : this.assignment.kind.idleMs;
     const waitMs = this.#usedAt + idleMs - this.#host.clock.now();
     if ((isWanted || waitMs <= 0) && this.trySleep()) return;
-    // While requests are pending, check again soon. They may time out, and the entity may then have
-    // to be unloaded to free its `maxAwake` slot.
+    // Check again soon if pending requests keep the entity loaded. Once they have timed out, the
+    // entity can be unloaded, and another entity may be waiting for its `maxAwake` slot.
     const isAwaiting = waitMs <= 0 || this.#queue.hasCallers || this.#delegated.size > 0;
     const limitMs = isAwaiting ? PENDING_POLL_MS : FIXED.maxTimerMs;
     this.#alarm.setWithin(waitMs > 0 ? Math.min(waitMs, limitMs) : limitMs);
@@ -1034,8 +1038,9 @@ export class Entity {
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#crashes.attempts > 0) return false;
     if (this.#isBusy || this.#delegated.areOpen(now)) return false;
-    // Write once more before unloading if the record still lists effects that have run, or holds
-    // expired receipts (stored replies). The entity's next write may be years away.
+    // Write once more before unloading, if the record is out of date. Finished effects that it
+    // still lists would run again at the next load. Expired receipts (stored replies) would stay in
+    // it until the next write, which may be years away.
     if (execution?.hasUnrecordedEffects || execution?.asks.areUntidy(now)) {
       execution.markDirty();
       return false;
@@ -1063,9 +1068,8 @@ export class Entity {
 
 /**
  * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
- * `resetsAttempts`. This must happen before the entity next writes its record, because a step's
- * next attempt may start right after that write. If that attempt failed under the old count, the
- * step might have no retries left.
+ * `resetsAttempts`. Call it before the entity's next write. That write may start a step's next
+ * attempt, and a failure under the old count could use up the step's last retry.
  */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;

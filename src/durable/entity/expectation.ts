@@ -28,9 +28,8 @@ export interface Expected {
 /**
  * A precondition for an event. The value `false` never matches, so the event cannot run.
  *
- * When its access rules refuse a request, the web handler still sends it, with `false`. The request
- * may be the retry of one that has already run, and must then get the reply that is stored under
- * its idempotency key.
+ * The web handler uses `false` to fetch a stored reply without running the event. It does so when
+ * its access rules refuse a request, which may be the retry of a request that has already run.
  */
 export type Expectation = Expected | false;
 
@@ -45,10 +44,9 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.generation ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // The expected values come from a snapshot that was encoded as a message for the caller. So
-  // encode both the expected and the current value that way, and compare the bytes. This makes key
-  // order significant. That is intended, because in a context the order may carry meaning, such as
-  // the order of players.
+  // Compare the values by their encoding as a message, which is the form in which the caller has
+  // seen them. Objects with a different key order thus differ. That is intended, because the order
+  // may carry meaning, such as the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;

@@ -47,9 +47,9 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Number the transitions if the entity has a history or a feed. Once it has numbered any
-  // (`lastStep`), continue even without either. If the history is turned off and later on again, a
-  // gap in the numbers then shows that transitions are missing.
+  // Number the transitions if the entity has a history or a feed, or has ever had one (`lastStep`).
+  // Transitions are thus counted even while the history is turned off. If it is turned on again,
+  // the gap in its numbers shows that transitions are missing.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,

@@ -1,7 +1,7 @@
 /**
- * Lets an operator change the context of a halted or unreadable entity. A repair runs as a `retry`
- * command, which restores the machine. The only difference is that it restores from a changed copy
- * of the record. The entity's next ordinary write then stores the change atomically.
+ * Lets an operator change the context of a halted or unreadable entity. A repair is a `retry`
+ * command that restores the machine from a changed copy of the record, instead of the stored
+ * record. The entity's next ordinary write then stores the change atomically.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -92,10 +92,11 @@ export interface RepairPlan {
 }
 
 /**
- * Hashes the stored record, so that a node can check that the record has not changed between
- * planning a repair and applying it. The row's compare-and-swap tag would not do, because it also
- * changes when only other columns are written. The hash includes the kind's version, because a
- * repair applies to the migrated context, which depends on that version.
+ * Hashes the stored record and the kind's machine version, to detect a change between planning a
+ * repair and applying it. The version matters because a repair applies to the migrated context.
+ *
+ * The row's compare-and-swap tag cannot serve for this, because it also changes in writes that
+ * leave the record as it is.
  */
 export function stampOf(
   { row }: Pick<StoredEntity, 'row'>,
@@ -106,12 +107,11 @@ export function stampOf(
 }
 
 /**
- * Decides whether a repair may start. Returns null if it may, and otherwise the reply to send to
- * the operator.
- *
- * A repair takes two requests. The first has no `stamp`, and is answered with a plan whose `stamp`
- * is a hash of the record. The second request carries that stamp. The repair starts if the record
- * is still the same; otherwise the reply is `changed`.
+ * Returns the reply to a repair request, or null if the caller should apply the repair now. A
+ * repair takes two requests:
+ * - The first has no `stamp`. Its reply is a plan, whose `stamp` is a hash of the record.
+ * - The second carries that stamp. The result is null if the record is still the same, and the
+ *   reply `changed` if not.
  */
 export function answerTo(
   repair: Repair,
@@ -141,10 +141,10 @@ export function answerTo(
 }
 
 /**
- * Applies a repair to a record. The changes apply to the context that the operator sees in
- * `snapshot()`. That is normally the migrated context. If the record cannot be migrated, it is the
- * stored context, and the migration is tried again afterwards. So a repair can supply a value that
- * a migration needs.
+ * Applies a repair to a record. Normally the record is migrated first, so that the changes apply to
+ * the context that the operator sees in `snapshot()`. If the migration fails, the changes apply to
+ * the stored context, and the migration is tried again. So a repair can supply a value that a
+ * migration needs.
  */
 export function repaired(
   record: EntityRecord,
@@ -174,8 +174,8 @@ export function repaired(
 }
 
 /**
- * Returns the context of a record and the values of its unfinished work. To list that work, it
- * calls the functions that apply a repair, with a repair that changes nothing.
+ * Returns the context of a record and the values of its unfinished work. The functions that apply a
+ * repair also list that work, so they are reused here with an empty repair (`none`).
  */
 function valuesOf(record: EntityRecord, { name }: EntityKind) {
   const { context } = record.root;
@@ -267,7 +267,10 @@ function compared(
   return { differences, ...(migration && { migration }), invocations, moreEvents: unlisted.size };
 }
 
-/** Lists the types that JSON cannot represent, such as `Date` or `BigInt`, anywhere in a value. */
+/**
+ * Lists the types in a value, at any depth, that JSON cannot represent, such as `Date` or `BigInt`.
+ * An instance of a custom class, such as an entity reference, is listed as `reference`.
+ */
 function typesIn(value: unknown): readonly string[] {
   if (isPlain(value) || Array.isArray(value)) return Object.values(value).flatMap(typesIn);
   if (value === null || !['object', 'bigint'].includes(typeof value)) return [];

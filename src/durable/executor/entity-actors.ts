@@ -55,8 +55,9 @@ export interface ActorsHost {
    */
   readonly inspect?: Inspect | undefined;
   /**
-   * True if the entity is restored from a record that is marked as halted or unreadable, as when an
-   * operator calls `retry`. A step that has used up its attempts in crashes then gets one more.
+   * True if the entity was halted or unreadable before this restore, as when an operator calls
+   * `retry`. A step whose last allowed attempt was interrupted by a crash then gets one more
+   * attempt, instead of failing.
    */
   readonly wasHalted: boolean;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
@@ -95,9 +96,9 @@ export interface ActorsOwner {
   moved(): void;
   threw(error: unknown): void;
   /**
-   * Called when the root machine throws before its event has had any effect. Returns true if only
-   * the event fails, and the machine continues from its previous state. Returns false if the
-   * machine itself fails.
+   * Asks the owner to refuse an event on which the root machine has thrown, before the event had
+   * any effect. If it returns true, only the event fails, and the machine keeps its previous state.
+   * If it returns false, the machine itself fails.
    */
   refuses(error: unknown): boolean;
   /** Adds a message for another entity to the next write. */
@@ -122,9 +123,11 @@ class MachineClock {
   }
 
   /**
-   * The wall-clock time, but never earlier than the deadline of the last delay that has fired. This
-   * keeps a `cron` schedule from firing twice for the same time if this node's clock is behind. If
-   * the clock is behind by more than `maxSetBackMs`, its time is returned unchanged.
+   * The wall-clock time, but not earlier than the deadline of the last delay that has fired
+   * (`firedAt`). So a `cron` schedule does not fire twice if this node's clock is behind.
+   *
+   * A `firedAt` that is more than `maxSetBackMs` ahead is taken to be wrong and is ignored, so that
+   * it does not suspend the schedule.
    */
   now(): number {
     const date = this.wallNow();
@@ -260,7 +263,7 @@ export class EntityActors implements EffectHost {
     this.effects.stop();
   }
 
-  // ---- EffectHost: called by the wrapped logic --------------------------------------------------
+  // ---- `EffectHost`: services for the actors of the entity --------------------------------------
 
   get id(): string {
     return this.#host.id;
@@ -392,10 +395,9 @@ export class EntityActors implements EffectHost {
     this.isRestoring = true;
     tree.root.start();
     this.isRestoring = false;
-    // Starting the actors has queued one start effect per running invocation, in the order of the
-    // actor tree. But effects must run in the order in which they were caused, and the record lists
-    // them in that order. So `repeat` queues all effects, including the starts, as the record lists
-    // them.
+    // Queue the effects in the order in which the record lists them, which is the order in which
+    // they were caused. This includes the effects that start the invocations: `root.start()` has
+    // already queued those, but in the order of the actor tree.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

@@ -1,4 +1,7 @@
-/** Determines whether the unfinished work of an entity runs, or only waits for permits. */
+/**
+ * Tells entities with running code from those whose steps only wait for permits. The latter can be
+ * unloaded while they wait.
+ */
 import type { AnyActorRef } from 'xstate';
 import { PERMITS } from '../../limits.ts';
 import type { Ticket } from '../machine/permits.ts';
@@ -13,8 +16,8 @@ import { latestAttempts } from './logic/step-attempt.ts';
 export interface QueuedSteps {
   /**
    * The tickets (places in the queues for permits) of the waiting steps, each with the step's path
-   * in the entity. The list can lack steps: while a shard is moving, its new attempts are held back
-   * and get no ticket.
+   * in the entity. A step that is held back because its shard is moving has no ticket, and so is
+   * not listed.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -22,9 +25,9 @@ export interface QueuedSteps {
 }
 
 /**
- * Computes the column `due`, which tells a new owner when to load the entity, from the entity's
- * unfinished work. That is an active promise, callback, observable or step, or a pending action
- * (`hasOtherWork`). Returns null if no work is unfinished. `due-times.ts` explains the values.
+ * Computes the column `due`, which tells a new owner when to load the entity. Returns null if the
+ * entity has no unfinished work, which means no active promise, callback, observable or step, and
+ * no pending action (`hasOtherWork`). `due-times.ts` explains the other values.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);

@@ -84,10 +84,9 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // Drop the remaining transitions; the next scan reads them again. The error may come from a
-      // database failover that has also lost earlier transactions of this consumer. Transitions
-      // that were already delivered would then be back in the inbox, and the remaining ones must
-      // not overtake them.
+      // Leave the remaining transitions to the next scan, to keep them in order. If the error comes
+      // from a database failover that lost earlier commits, delivered transitions are back in the
+      // inbox, and the remaining ones would overtake them.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -114,21 +113,21 @@ export class Delivery {
       if (body) taken.set(step, failure);
       if (failure) await transaction.putBack(step, nextNote(step, clock.wallNow()));
       const isLate = clock.now() >= until;
-      // Skip the entity's later transitions if this one has failed or another consumer has taken
-      // it. Also skip them if this transaction has used up its time (`until`), so that one entity
-      // with a slow handler does not starve the others.
+      // Leave the entity's later transitions for a later scan. If this transition has failed or
+      // another consumer has taken it, they must not overtake it. If the transaction is out of time
+      // (`isLate`), skipping them keeps one slow entity from starving the others.
       if (!body || failure || isLate) this.#skip(step.key);
       if (isLate || (body && step.note !== null)) return;
     }
   }
 
   /**
-   * Takes the lock on the whole feed if this consumer's handler has recently waited too long for a
-   * row lock (`isExclusive`). Such consumers then take turns, instead of competing for the same
-   * rows. Returns false if another consumer holds the feed's lock.
+   * Takes the lock on the whole feed if `isExclusive` is true, which it is for a while after a
+   * handler has timed out on a row lock. The feed's lock makes consumers take turns, instead of
+   * competing for the same rows. Returns false if another consumer holds it.
    *
-   * The retry of a failed transition does not take this lock, so that it cannot block other
-   * consumers if it hangs. It has a transaction to itself anyway.
+   * The retry of a failed transition runs without the feed's lock, so that it cannot block other
+   * consumers if it hangs.
    */
   async #lockFeedIfExclusive(transaction: FeedTransaction): Promise<boolean> {
     if (!this.#host.isExclusive() || this.#remaining[0]?.note !== null) return true;
@@ -138,9 +137,9 @@ export class Delivery {
   }
 
   /**
-   * Rolls back a transition whose handler timed out while waiting for a row lock, even if the
-   * handler caught the error. The transition is retried at once, and no failure is counted. The
-   * handler is not at fault, because the lock timeout is deliberately short, to avoid deadlocks.
+   * Rolls back a transition whose handler timed out on a row lock, even if the handler caught the
+   * error. A later scan retries the transition without backoff. No failure is counted, because the
+   * lock timeout is deliberately short, to avoid deadlocks.
    */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
@@ -168,9 +167,9 @@ export class Delivery {
   }
 
   /**
-   * Handles a transaction that failed as a whole. Any of its transitions may be the cause, so each
-   * is marked to be retried alone, in a separate transaction. If the commit did succeed and only
-   * its reply was lost, the transitions are gone from the inbox, so none is retried.
+   * After a transaction has failed as a whole, marks each of its transitions to be retried in a
+   * transaction of its own, since any of them may be the cause. Transitions that are no longer in
+   * the inbox are skipped, as when the commit succeeded and only its reply was lost.
    */
   async #isolate(taken: Taken, cause: unknown): Promise<void> {
     const { store, queue, limitMs, clock, parked } = this.#host;

@@ -13,9 +13,9 @@ const context = new AsyncLocalStorage<Locking>();
 const running = new Set<Locking>();
 
 /**
- * Runs `work` as a handler that holds the store's lock, so that `checkMayWait` throws inside it.
- * The lock counts as held until the promise of `work` settles, so that promise must not hang. After
- * that, `checkMayWait` no longer throws, even in code that `work` has left running.
+ * Runs `work`, a feed handler whose transaction holds the store's lock. Until the promise of `work`
+ * settles, `checkMayWait` throws in all code that `work` has started, so that promise must not
+ * hang. Afterwards it no longer throws, even in code that `work` has left running.
  */
 export async function whileLocking<Result>(
   queue: string,

@@ -14,7 +14,10 @@ import { isCut, type StateSource, valueIn } from './stored-states.ts';
 export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
   /** The kind, or only its name if the caller does not have the kind's machine. */
   readonly kind: ListHost['kind'] | string;
-  /** The chart of the kind's machine. Null without a machine, and for logic without states. */
+  /**
+   * The chart of the kind's machine. Null if `kind` is only a name, or if the kind runs actor logic
+   * other than a state machine.
+   */
   readonly chart: Chart | null;
 }
 
@@ -126,18 +129,18 @@ async function statesNamed(
 }
 
 /**
- * Returns a test for whether a state value is in the state `wanted`. Without the machine, a name
- * such as `order.paid` is ambiguous: `order` may be a parent state, or the machine's id, which
- * stored states omit. `order` is taken for a parent state if one of the `stored` states has a
- * top-level state of that name. Otherwise it is taken for the id, and the test looks for `paid`.
+ * Returns a test for whether a state value is in the state `wanted`. Without the machine, the first
+ * part of a name such as `order.paid` is ambiguous:
+ * - If some `stored` value has a top-level state `order`, the test looks for `order.paid`.
+ * - Otherwise `order` is taken for the machine's id, and the test looks for `paid`.
  */
 function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // `isPath` can be wrongly false, because `stored` comes from the `state` column, which
-    // truncates very long states. So also check whether `value` itself has a top-level state named
-    // `first`.
+    // Treat `first` as a parent state also if `value` itself has such a top-level state. `isPath`
+    // can miss that state, because `stored` comes from the `state` column, which truncates very
+    // long states.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

@@ -100,10 +100,10 @@ export class Selection {
   }
 
   /**
-   * Whether the records of a group (those with the same stored state, machine version and storage
-   * format) must be loaded to decide if they match. They must if the filter needs their state, but
-   * the `state` column does not give it, because it is truncated or the record must be migrated
-   * first.
+   * Whether the `state` column is not enough to test a group against the filter, so that each
+   * record must be loaded. That is so if the column is truncated, or if the records must be
+   * migrated first. A group is all entities with the same stored state, machine version and storage
+   * format.
    */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
@@ -120,9 +120,11 @@ export class Selection {
   }
 
   /**
-   * Whether the entities of a group (those with the same stored state, machine version and storage
-   * format) match the parts of the filter that the store cannot test. Those parts are the state
-   * and, for records of storage format 1, the status.
+   * Whether the entities of a group are in a state that the filter accepts. A group is all entities
+   * with the same stored state, machine version and storage format.
+   *
+   * For storage format 1, this also tests the filter's status (`active` or `done`), by whether the
+   * state is final.
    *
    * @throws EntityError
    */
@@ -143,15 +145,15 @@ export class Selection {
     if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
     const stored = () => signatures.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
-    // Consider only the versions that have an entry in `migrate`. A record of any other old version
-    // cannot be migrated, so the filter is compared with its state as it is stored.
+    // Only the versions with an entry in `migrate` need their own conditions. Records of any other
+    // version are not migrated, so they are matched by their state as stored.
     const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // One of the migrations is a function, which could move a record to any state. The store could
-    // then rule out no record by its stored state, which makes the search slow. So find out which
-    // versions are really stored, because perhaps no record needs that migration any more.
+    // Prefer the versions that are really stored, since perhaps no record needs the migration
+    // function any more. Such a function could move a record to any state, so allowing for it keeps
+    // the store from ruling out records by their state, which makes the search slow.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;
@@ -160,9 +162,9 @@ export class Selection {
 
   #judge({ state, version, isOld }: StateGroup): boolean {
     const { isWanted, status } = this.#criteria;
-    // Check that states of this machine version can be translated to the current machine.
-    // `conditions` has checked the versions that were stored when the query began, but a node with
-    // another version may have written records since then.
+    // Fail the query if states of this machine version cannot be translated to the current machine.
+    // The check in `conditions` is not enough, because a node with another version may have written
+    // records since the query began.
     const fault = this.#stateFault(version);
     if (fault !== null) throw outdated(this.#kind.name, `an entity ${fault}`);
     const position = positionOf(this.#kind, state, version);

@@ -164,9 +164,9 @@ class Follower {
   }
 
   /**
-   * Gives new subscribers (`#joiners`) their first state. It reads the entity, and passes them the
-   * cached state if that is still current. Otherwise it restarts the long poll, which fetches the
-   * current state. For those who subscribe during the read, it reads again.
+   * Gives new subscribers (`#joiners`) their first state. They get the cached state if a read of
+   * the entity confirms it. If not, the long poll is restarted, and fetches the current state for
+   * them. Subscribers that join during the read need another read.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -176,8 +176,8 @@ class Follower {
       const joiners = [...this.#joiners];
       try {
         const answer = await this.#ask({ type: 'read' }, { signal });
-        // An equal `tag` shows that the record is unchanged, but that is not enough. After a
-        // deploy, a node with a new machine version may show the same record as a different state.
+        // Compare the version, state and delays as well as the record's `tag`. After a deploy, a
+        // node with a new machine version may show an unchanged record as a different state.
         const isSame =
           answer.type === 'state' &&
           answer.tag === this.#last.tag &&

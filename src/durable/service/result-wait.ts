@@ -48,8 +48,8 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     else call.found(present.generation);
   }
   if (outcome !== null) watch.cancel();
-  // The entity may have finished and been deleted during the reads above. `outcome` then says that
-  // it is missing, but `watch` has seen its result. So a result from `watch` takes precedence.
+  // Prefer a result from `watch` to `outcome`. If the entity finished and was deleted during the
+  // reads above, `outcome` only says that it is missing, but `watch` has seen its result.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }
@@ -62,7 +62,10 @@ function mayHaveEnded({ row }: StoredEntity): boolean {
   return row?.columns.status !== 'active';
 }
 
-/** The outcome of an entity that has ended or halted. Null if it is still active, or missing. */
+/**
+ * The reply to `result()` for this state: the output if the entity has finished, or a failure if it
+ * has halted or could not be read. Null if the entity is still active, or does not exist.
+ */
 function endIn(shown: ShownState | Outcome): Outcome | null {
   if (shown.type !== 'state') return shown;
   const { status, output, halted } = fieldsOf(shown.state);

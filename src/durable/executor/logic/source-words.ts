@@ -65,9 +65,9 @@ export function sourceWords(source: string): SourceWords {
   const names = sorted(variables);
   const hasShortNames = names.every((name) => name.length <= 2) && !/=> |\) \{/.test(source);
   if (IS_MINIFIED_BUNDLE || hasShortNames) return { literals: sorted(literals), variables: null };
-  // esbuild renames a local variable that shadows another, for example `item` to `item2`, so strip
-  // trailing digits from local names. A name counts as local if it appears at least twice, as it
-  // does when it is declared and then used.
+  // Strip trailing digits from local names, so that `item` and `item2` compare as equal: esbuild
+  // numbers a variable that shadows another. A name counts as local if it appears at least twice
+  // (declared, then used).
   const unnumbered = names.map((name) =>
     variables.indexOf(name) === variables.lastIndexOf(name) ? name : name.replace(/\d+$/, ''),
   );

@@ -42,9 +42,9 @@ export function stepName({ src, id }: AnyActorRef): string {
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * An entity that stays in one state for too long is reported as stuck, unless its step has made
- * progress recently (`advancedAt`). Getting a permit counts as progress if the wait was longer than
- * this, so that the time spent in the queue does not make the entity look stuck.
+ * If an attempt has waited longer than this for its permit, getting the permit counts as progress
+ * (`advancedAt`). An entity without recent progress is reported as stuck, and time spent waiting
+ * for a permit should not cause that report.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
@@ -81,9 +81,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Asks whether the attempt may start. The shard's `AttemptGate` must admit it, and a limited step
-   * also needs a permit. Returns true if the attempt may start at once. Otherwise the step gets the
-   * event `admitted` later.
+   * Asks to start the attempt. Returns true if it may start at once; otherwise the step gets the
+   * event `admitted` later. The attempt waits if its step has a limit and no permit is free, or if
+   * the `AttemptGate` holds it back, as while the shard moves to another node.
    */
   request(): boolean {
     const { gate, permitSource, clock } = this.#host;
@@ -149,9 +149,8 @@ export class StepAttempt implements TicketHolder {
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Close the attempt if the effect above has not started it. This cleanup must be a `stop`
-    // effect: if the write fails, the execution is discarded, and only its `stop` effects still
-    // run.
+    // Close the attempt if the effect above has not started it, as when the write fails. This
+    // cleanup has the type `stop`, because a failed write drops all waiting effects of other types.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -186,9 +185,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Called when the step's actor stops. If the machine has left the step's state, this aborts and
-   * closes the attempt once the next record is stored. If the execution is being discarded, as
-   * after a failed write, that happens without a write.
+   * Called when the step's actor stops. The attempt is not aborted at once, but after the next
+   * record is stored, which shows that the machine has left the step's state. If the machine is
+   * discarded instead, as after a failed write, the attempt is aborted without a write.
    */
   stopOnceStored(): void {
     this.#hold('stop', () => {

@@ -1,7 +1,7 @@
 /**
- * Some values, such as the output of an ended child or the fields of an error, are stored even if
- * parts of them cannot be encoded. Those parts are left out. This module marks such values, and
- * warns when the application reads one.
+ * Marks values that were stored only in part, and warns when the application reads one. For
+ * example, if the output of an ended child has a field that cannot be encoded, the output is stored
+ * without that field. The same goes for the fields of an error.
  */
 import { NotDurableError } from '../../../errors/machines.ts';
 import { leftOutFields } from '../../../wire/payload/error-fields.ts';
@@ -28,9 +28,9 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Undoes `unmarked`: given a view that it made, returns the original snapshot, in which each partly
- * stored field is still a `Marked` wrapper and can be read without a warning. Any other snapshot is
- * returned as it is.
+ * Returns the original of a snapshot view that `unmarked` has made, or else the snapshot itself. In
+ * the original, a field that was stored without its unstorable parts is a `Marked` wrapper, and
+ * reading it causes no warning.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;

@@ -1,7 +1,7 @@
 /**
- * When a machine invokes the same actor in several places, this module helps to find which `invoke`
- * started a stored child. The old machine is not stored, but the child's input is, and it often
- * matches only one `invoke`.
+ * Finds by its input which `invoke` a stored child belongs to. This is needed when a record is
+ * restored with a changed machine that invokes the same actor in several places. The old machine is
+ * not stored, but the child's input is, and it often matches only one `invoke`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StateNode } from '../../../xstate/machines.ts';
@@ -15,9 +15,9 @@ export function hasFixedInput({ input }: Definition): boolean {
 }
 
 /**
- * Whether the `input` of this `invoke` equals the stored input of the running actor. Returns null
- * if that cannot be determined. An input function needs the parent's context, which is passed as
- * `state`. Without `state`, the function is not called, and the result is null.
+ * Whether the `input` of this `invoke` equals the stored input of the running actor; null if that
+ * cannot be determined. If `input` is a function, it is called with `state.context`, the context of
+ * the parent machine. Without `state`, the result for a function is null.
  */
 export function givesInput(
   { input }: Definition,
@@ -29,9 +29,8 @@ export function givesInput(
   if (actor.status !== 'active' || actor.key === undefined) return null;
   if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
   if (state === undefined) return null;
-  // Call the input function with the stored context, and make its arguments `event` and `self`
-  // throw when read. The event that entered the state is not stored, so a function that needs it
-  // cannot reproduce the input, and the result is null.
+  // Recompute the input from the stored context. The arguments `event` and `self` are not stored,
+  // so they throw when read. For an input function that reads them, the result is null (unknown).
   const unknown = { get: unknowable };
   const args = Object.defineProperties({ ...state }, { event: unknown, self: unknown });
   try {

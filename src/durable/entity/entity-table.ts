@@ -42,9 +42,9 @@ export interface TableHost extends EntityHost {
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
   /**
-   * Called after each inbox poll. `kinds` are the kinds that have messages in the inbox.
-   * `forwarding` are the kinds that use another store, and to which a batch of messages is still
-   * being forwarded from this one.
+   * Called after each inbox poll. `kinds` are the kinds that have messages in this store's inbox.
+   * `forwarding` are those of them that live in another store, and have a batch of messages on its
+   * way there.
    */
   waiting(kinds: readonly string[], forwarding: readonly string[]): void;
 }
@@ -138,8 +138,8 @@ export class EntityTable implements ShardHost, EntityOwner {
       this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
     }
     this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
-    // If the kind was served before and then withdrawn, resume the shards that this node still
-    // owns.
+    // This node may still own shards of the kind, if it served the kind earlier and then stopped
+    // (`withdraw`). Resume their entities.
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
@@ -218,8 +218,8 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /** Wakes an entity because the inbox has rows for it. */
   notify(kind: string, key: string): void {
-    // Ignore the notification if the shard is not this node's. Its owner polls the inbox when it
-    // acquires the shard.
+    // Ignore the notification if the shard is not this node's. The rows are not lost: the shard's
+    // owner finds them when it polls the inbox.
     if (!this.#ownership().isMine(kind, shardOf(key))) return;
     if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();
   }
@@ -408,8 +408,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Called when this node keeps a shard that it had begun to give up. Unloads the entities that are
-   * still leaving, because their final write has timed out.
+   * Called when this node keeps a shard that it had begun to give up. Its entities were told to
+   * finish their last write and unload. This unloads those that did not finish in time.
    */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
@@ -419,9 +419,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // The shard's unloaded entities that wait for permits of `limit()` may have lost their places
-    // in the queues while the shard was not served. So discard what this node remembers about them.
-    // A scan of the store finds these entities again, and wakes them so that they queue anew.
+    // Make the shard's unloaded entities that wait for a permit of `limit()` queue again. They may
+    // have lost their places while the shard was not served. So forget their tickets here, and let
+    // the backlog scan find them in the store and wake them.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);

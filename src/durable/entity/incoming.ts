@@ -36,13 +36,13 @@ export interface Incoming {
    */
   readonly id: string | null;
   /**
-   * The hash of an event with an idempotency key. It tells a retry from a different event that
-   * reuses the key.
+   * The hash of the event, if it has an idempotency key. A retry has the same key and the same
+   * hash. The same key with another hash means that the key was reused for a different event.
    */
   readonly hash: string | null;
   /**
-   * The id that all tries of one call share. If an earlier try was refused, the refusal is stored
-   * under this id, so that the retry is refused, too. Null for an inbox row.
+   * Identifies one call of the application, across its automatic retries. A refusal is stored under
+   * this id, so that a retry of the refused call is refused, too. Null for an inbox row.
    */
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
@@ -114,9 +114,8 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       const valid = validated(event, kind);
       const checked = expect === undefined ? valid : Object.assign({}, valid, { by });
       execution.asks.begin({ id, print: hash, until, back: null });
-      // Add no `replyTo` in two cases. A `send` expects no reply. An event that already has a
-      // `replyTo` is a request that an actor has forwarded, and its reply must go to the original
-      // caller.
+      // Add no `replyTo` to a `send`, which expects no reply. Also keep an existing `replyTo`: an
+      // actor has forwarded that request, and the reply must go to the original caller.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
       const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
       // Use `Object.assign`. With a spread and a further field, V8 would create a new hidden class
@@ -143,13 +142,13 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
     if (message?.type === 'create') {
-      // Check now that the input can be hashed. Otherwise the hashing would throw later, after the
-      // entity's machine has already started.
+      // Treat the row as malformed if its input cannot be hashed. The hash is needed later to
+      // recognise a repeated `create`, and would then throw after the machine has started.
       inputHashOf(fieldsOf(event).input, host);
     } else {
       checkEvent(event);
-      // An event inserted with plain SQL is JSON, which allows more than a message does, such as a
-      // key `__proto__`. Check that it can be encoded as a message.
+      // Check that an event inserted with plain SQL can be encoded like any other message. Its JSON
+      // may contain something that the encoder rejects, such as a key `__proto__`.
       if (message === null) form.outside.writeAsMessage(event);
     }
     const incoming = fromMessage(entry, row, event as EventObject, message, kind, host);
@@ -227,9 +226,9 @@ export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): strin
 }
 
 /**
- * The id by which a duplicate of the request is recognised, or null. In an inbox row that chartmesh
- * wrote, the column `once` holds that id. In a row inserted with plain SQL it holds the idempotency
- * key itself, which must be converted: the key `pay-7` has the id `=pay-7`.
+ * The id by which a duplicate of the request is recognised, or null. For an inbox row it comes from
+ * the column `once`. chartmesh writes the finished id there, such as `=pay-7`. A user who inserts a
+ * row with plain SQL (it has no `body`) writes only the idempotency key, `pay-7`.
  */
 export function requestIdOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;

@@ -9,9 +9,9 @@ import type { EntityKind } from './kind.ts';
 import { NO_ROW } from './sorted-fields.ts';
 
 /**
- * The entry in the column `fields` that marks an entity whose key is or was in `keepAwake`. No
- * index can have this name. An earlier release of chartmesh drops the mark when it writes the
- * entity.
+ * The entry in the column `fields` that marks an entity whose key is or was in `keepAwake`. It
+ * cannot collide with an indexed field, since none may have this name. The mark can be missing:
+ * earlier releases of chartmesh drop it when they write the entity.
  */
 const MARK = '*keepAwake';
 

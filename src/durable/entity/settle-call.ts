@@ -13,8 +13,8 @@ import { refusedCalls } from './refusals.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 /**
- * What a caller gets after the write: an outcome, or the id of a request that still waits for the
- * machine's reply.
+ * Either the outcome that a caller gets after the write, or the id of its request. The id means
+ * that the caller gets the machine's reply to that request, which may come later.
  */
 export type Verdict = Outcome | string;
 
@@ -29,10 +29,9 @@ export function settleCall(
   switch (decision.type) {
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
-      // The first try of this ask may have reached a finished entity, and been answered with the
-      // entity's output. Its receipt then has only the refusal reason `finished`, and not that
-      // output. So apply the ask again: the finished machine refuses the event once more, and
-      // `refuse` replies with the output.
+      // A retried ask to a finished entity must get the entity's output, as its first try did. But
+      // the receipt holds only the refusal reason `finished`. So apply the ask again: the finished
+      // machine refuses it once more, and `refuse` replies with the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -45,9 +44,9 @@ export function settleCall(
     case 'forgotten':
       return failed('forgotten', 'yes', undefined);
     case 'created':
-      // Track the request, so that its reply is stored as a receipt. A `forget` deletes the entity
-      // but keeps its receipts, so a late duplicate of the request is still recognised, and does
-      // not create the entity again.
+      // Add the request to `asks`, so that its reply is stored as a receipt. The receipt outlives a
+      // `forget`, and keeps a late duplicate of this request from creating the deleted entity
+      // again.
       decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
     case 'exists':
@@ -78,9 +77,9 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // An entity that has already finished refuses an ask without adding it to `asks`. So if this ask
-  // is pending there, it has created the entity, which then finished before it could take the
-  // event. Store the reply, so that a retry does not create the entity again.
+  // Store the reply if this ask created the entity, so that a retry does not create it again. That
+  // is the case if the ask is pending in `asks`: the new entity finished before it could take the
+  // event. An entity that had finished earlier would not have added the ask to `asks`.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -88,10 +87,10 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // A request with a persistent id (see `request-id.ts`) but no event hash is a message from
-  // another entity, left by an old release (storage format 1). The sending entity repeats such a
-  // message until it has recorded the outcome. Store the refusal as a receipt, so that each repeat
-  // gets the same outcome.
+  // Store the refusal as a receipt if the request is a message that an old release (storage format
+  // 1) left in another entity's record. That entity resends the message until it has recorded the
+  // outcome, and each repeat must get the same one. Such a message is recognised by a persistent id
+  // (see `request-id.ts`) without an event hash.
   if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -108,11 +107,10 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty `answer` means that a `forget` has erased the stored reply. If this request is an
-  // automatic retry, its caller is still waiting for the real reply, and would mistake the empty
-  // one for `undefined`. So fail the call. If the erased reply was a refusal, fail with its reason.
-  // `StoredEntity` has copied that reason into the receipt's field `print`, which otherwise holds
-  // the hash of the event, and which a `forget` keeps.
+  // An empty `answer` means that a `forget` has erased the stored reply. Fail an automatic retry in
+  // that case: its caller still waits for the real reply, and would mistake the empty one for
+  // `undefined`. If the erased reply was a refusal, fail with its reason, which survives the
+  // `forget` in the receipt's field `print`.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);
@@ -139,8 +137,8 @@ function storedOutcome(
 }
 
 /**
- * Whether a finished entity answers this ask with its output. A web request never gets the output.
- * It is recognised by `expect`, a precondition on the entity's state that only web requests carry.
+ * Whether a finished entity answers this ask with its output. Web requests never get the output.
+ * Only they have the field `expect` (a precondition on the entity's state), so it identifies them.
  */
 function answersWithOutput({ kind }: Settlement, { expect }: EventRequest): boolean {
   return kind.policies.finishedEntity === 'answers_with_output' && expect === undefined;

@@ -8,8 +8,8 @@ import { Alarm } from '../support/timers.ts';
 import type { Entity } from './entity.ts';
 
 /**
- * Maximum number of entities that were woken through this queue and are working at once. It is
- * enough to fill the store's batches.
+ * Maximum number of entities that were woken through this queue and are working at once. The store
+ * combines the writes of many entities into one batch, and this many keep the batches full.
  */
 const MAX_ACTIVE = 1_000;
 /**

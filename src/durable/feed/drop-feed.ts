@@ -16,9 +16,9 @@ import { keyFault } from '../store/storable.ts';
 interface DropRequest {
   readonly feed: string;
   /**
-   * The progress of the first phase, which removes the feed's name from the entities' rows. It is
-   * the key of the last entity that is done, or '' at the start. Null selects the second phase,
-   * which deletes the feed's waiting transitions.
+   * How far the removal has got:
+   * - A key: the feed's name has been removed from the entities' rows up to this key ('' at first).
+   * - Null: all rows are done, and the feed's waiting transitions are to be deleted.
    */
   readonly after: string | null;
 }

@@ -18,9 +18,9 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly handOver: HandOver;
   /**
-   * Called for each kind that may have records of storage format 2, which older nodes cannot read.
-   * That is the case once a format 2 node has owned one of the kind's shards. The store remembers
-   * it in the shard's column `marked`.
+   * Reports that the kind may have records of storage format 2, so that this node keeps its shards
+   * from older nodes, which cannot read them (see `ranks.ts`). This applies once a format 2 node
+   * has owned a shard of the kind, which the store notes in the shard's column `marked`.
    */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
@@ -181,9 +181,9 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // This node owns shards of the kind, so the kind may now have records of storage format 2. The
-    // store noted that when this node got the shards. Report it now, instead of learning it from
-    // the next read of the shard map, which may be a long time away.
+    // This node writes storage format 2 and owns shards of the kind, so the kind may now have
+    // records of that format. Report that now. The next read of the shard map would show it too,
+    // but may be a long time away.
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.
@@ -193,8 +193,8 @@ export class Balancer {
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
-    // A leaving node hands shards only to other processes. This process may hold a second lease in
-    // the same store, but that lease is about to end as well.
+    // A leaving node hands shards only to other processes. `isReachable` would also accept another
+    // lease of this same process, but that lease is about to end as well.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

@@ -49,8 +49,8 @@ export class MissingLinks {
         isReported = false,
       } = before.get(row.life) ?? {};
       const unmetSinceMs = this.#hasLink(row) ? null : sinceMs;
-      // Report the holder only if its renewal count has changed. Otherwise it may be a killed node
-      // whose lease has not expired yet.
+      // Report the node only if it has renewed its lease since the previous read, which shows that
+      // it is alive. A killed node has no link either, and its lease remains until it expires.
       const isDue = row.beat !== beat && nowMs - (unmetSinceMs ?? nowMs) >= DURABLE.missingLinkMs;
       watched.set(row.life, { beat: row.beat, unmetSinceMs, isReported: isReported || isDue });
       if (isDue && !isReported) this.#report(row.name);

@@ -12,8 +12,8 @@ export interface RenewalEvents {
    */
   rewound(): void;
   /**
-   * True while renewals are failing but the lease is still valid, so that a quick retry can prevent
-   * a takeover.
+   * Whether to retry a failed renewal early. That is the case while the store is unreachable but
+   * the lease is still valid, since a quick retry can then prevent a takeover.
    */
   isUrgent(): boolean;
 }
@@ -27,8 +27,8 @@ export class RenewalLoop {
   readonly #alarm: Alarm;
   #leaseId: LeaseId | null = null;
   /**
-   * Highest renewal count that the store has returned for this lease. A lower one means lost
-   * commits.
+   * The highest renewal count that the store has returned for this lease. If a later renewal
+   * returns a lower count, the store has lost commits.
    */
   #highestCount = 0;
   #isBusy = false;
@@ -69,8 +69,8 @@ export class RenewalLoop {
     const leaseId = this.#leaseId;
     if (leaseId === null) return false;
     const sentAtMs = this.#clock.now();
-    // Replies may arrive out of order. So compare this renewal's count only with counts that were
-    // received before it was sent.
+    // Note the highest count before sending, and compare the reply with that. Otherwise a later
+    // renewal whose reply arrives first would make this reply look like lost commits.
     const knownCount = this.#highestCount;
     try {
       const renewal = await this.#store.renew(leaseId);

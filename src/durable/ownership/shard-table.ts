@@ -26,8 +26,8 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface Entry extends Mutable<Shard> {
   /**
-   * The number that `nextSequence` returned when this node learned the owner and epoch. A request
-   * for the shard map takes such a number too, so comparing the two shows which came first.
+   * When this node learned the owner and epoch, as a number from `nextSequence`. It lets `read`
+   * recognise a shard map that was requested earlier, and so may be outdated.
    */
   learnedAt: number;
   waiting: (() => void)[];
@@ -36,17 +36,17 @@ interface Entry extends Mutable<Shard> {
 /**
  * The shards of all kinds: the last known owner and epoch, and each shard's state on this node.
  *
- * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. A shard
- * map from the store can have a lower epoch than the known one for two reasons. Either the map was
- * read before this node learned the higher epoch, or the store has lost writes in a failover. A
- * local sequence number (`nextSequence`) tells these cases apart.
+ * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. The one
+ * exception is a store that has lost writes in a failover. This shows as a lower epoch in a shard
+ * map that was requested after this node learned the higher one (see `nextSequence`). The map then
+ * wins.
  */
 export class ShardTable {
   readonly #host: ShardHost;
   readonly #kinds = new Map<string, Map<number, Entry>>();
   /**
    * Caches each kind's shards in order, since each hand-over batch reads them repeatedly. Adding a
-   * shard invalidates this cache and `#all`.
+   * shard invalidates the cache.
    */
   readonly #sorted = new Map<string, readonly Entry[]>();
   /** Caches the list of the shards of all kinds. */
@@ -92,10 +92,10 @@ export class ShardTable {
   }
 
   /**
-   * Increments and returns a local counter, which puts this node's observations in order. The
-   * caller takes a number before it requests the shard map, and passes it to `read` as
-   * `requestedAt`. An owner that was learned under a higher number may be newer than the map, so
-   * `read` replaces it only if the map has a higher epoch.
+   * Increments and returns a logical clock, which shows whether a shard map may be outdated. The
+   * caller takes a number before it requests the map, and passes it to `read` as `requestedAt`. If
+   * this node has learned of an owner since then, `read` keeps that owner unless the map has a
+   * higher epoch.
    */
   nextSequence(): number {
     this.#sequence += 1;

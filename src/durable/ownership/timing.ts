@@ -15,10 +15,9 @@ export interface OwnershipTiming {
   /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
   /**
-   * The longest normal gap between two successful renewals of this node. After a longer gap, the
-   * store may have been unavailable, and the other nodes unable to renew as well. So that it does
-   * not end their leases unfairly, this node then restarts its expiry timers for them. For a lease
-   * that is longer than the default, it tolerates a proportionally longer gap.
+   * If this node's own renewals are further apart than this, it restarts its expiry timers for the
+   * other nodes' leases. The store may have been unavailable, so that those nodes could not renew
+   * either. For a lease that is longer than the default, the limit grows in proportion.
    */
   readonly gapMs: number;
   /**
@@ -83,8 +82,9 @@ export const OWNERSHIP_TIMING: OwnershipTiming = {
 const RENEWALS_PER_LEASE = 4;
 
 /**
- * Returns the timing for a lease duration. A longer lease does not make renewals less frequent,
- * because a node also uses each renewal to read the leases of the other nodes.
+ * Returns the timing for a lease duration. A short lease shortens the renewal interval, but a long
+ * one does not lengthen it: each renewal also reads the other nodes' leases, which must stay
+ * current.
  */
 export function timingFor(leaseMs = OWNERSHIP_TIMING.leaseMs): OwnershipTiming {
   const renewMs = Math.min(OWNERSHIP_TIMING.renewMs, leaseMs / RENEWALS_PER_LEASE);

@@ -70,8 +70,9 @@ export async function listDeadLetters(served: Served, args: unknown) {
 }
 
 /**
- * Resends or discards the oldest batch of dead letters. The caller repeats the query with the
- * returned `lastId` until no dead letter is left.
+ * Resends or discards the oldest batch of dead letters. The caller repeats the query until none is
+ * left, and passes back `lastId`, the highest id to take. That bound keeps a resent message that is
+ * refused again from being resent forever.
  */
 export async function takeDeadLetters(
   { kind, store, posted }: Served,

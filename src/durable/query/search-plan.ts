@@ -1,8 +1,8 @@
 /**
- * Chooses the database index for a search. The database's planner cannot tell from its statistics
- * whether a state or value is rare. So each usable index is tried with a limit on the rows to scan,
- * and that limit grows until one scan completes. This costs a small multiple of what the best index
- * alone would.
+ * Runs a search by trying each usable database index in turn, because the database's planner cannot
+ * tell whether a state or value is rare. Each try scans a limited number of rows, and that limit
+ * grows with each round until one scan completes. This costs a small multiple of what the best
+ * index alone would.
  */
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -11,9 +11,11 @@ import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
 /**
- * Finds up to `limit` matching keys that follow the key `first`. If `limit` is null, it counts the
- * matching entities by state instead. Each statement continues where the previous one stopped, so
- * an entity that changes during the search appears at most once.
+ * Runs a search, in one of two modes. With a `limit`, it finds up to that many matching keys after
+ * the key `first`. With null, it counts the matching entities by state.
+ *
+ * An entity that changes during the search appears at most once, because each SQL statement
+ * continues at the key where the previous one stopped.
  *
  * @throws StoreError
  */
@@ -54,8 +56,8 @@ function indexesFor({ fields, skippedStates, before, status }: Conditions): read
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
   if (skippedStates.length > 0 || before !== null) indexes.push('states');
-  // The index of all keys is a candidate only if the filter has no `where`. The index for a `where`
-  // value is also ordered by key, and has fewer rows, so it is always faster.
+  // Skip the index of all keys if the filter has a `where` (`fields`). The index on a `where` field
+  // also returns its entities in key order, and has fewer rows to scan, so it is always faster.
   if (fields.length === 0) indexes.push('keys');
   return indexes;
 }

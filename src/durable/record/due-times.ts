@@ -32,18 +32,18 @@ export function isQueuedDue(due: number | null | undefined): boolean {
 }
 
 /**
- * The `due` value of an entity whose work is running, and last got a permit or reported progress at
- * `advancedAt`. The value is negative and so lies in the past, which makes a new owner resume the
- * work at once.
+ * The `due` value of an entity whose work is running. It encodes `advancedAt`, when the work last
+ * got a permit or reported progress, so that `isExcused` can tell slow work from stuck work. The
+ * value is negative and so lies in the past, which makes a new owner resume the work at once.
  */
 export function advancedDue(advancedAt: number): number {
   return Math.floor(advancedAt) - DUE_BAND;
 }
 
 /**
- * Whether an entity that has been in one state since before the time `since` should still not be
- * counted as stuck. That is so if its `due` value shows that it waits for a permit of `limit()`, or
- * that its work has made progress at or after `since`.
+ * Whether an entity has a good reason for staying in one state since before the time `since`, and
+ * so does not count as stuck. Its `due` value shows the two good reasons: it waits for a permit of
+ * `limit()`, or its work has made progress at or after `since`.
  */
 export function isExcused(due: number | null, since: number): boolean {
   return due !== null && due < 0 && (isQueuedDue(due) || due >= advancedDue(since));

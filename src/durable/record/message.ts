@@ -11,24 +11,24 @@ export interface EventMessage {
    */
   readonly type: 'event' | 'create';
   /**
-   * The sender: an entity as `kind/key`, or the name that the caller of `post()` gave in the option
-   * `by`, for the history. Null is stored as an empty string.
+   * The sender, which the receiver's history shows. It is `kind/key` for an entity, and the option
+   * `by` for a `post()`. Null, for an unnamed sender, is stored as an empty string.
    */
   readonly from: string | null;
   /** The event, as `RecordForm` encodes it. */
   readonly event: Uint8Array;
   /**
-   * Where to send the reply, if the event carries the `replyTo` of a request that an entity has
-   * received; otherwise null.
+   * Where to send the reply, or null if none is expected. It is set if the event has a `replyTo`,
+   * as when one entity asks another, or forwards such a request.
    */
   readonly back: ReturnAddress | null;
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /**
-   * Set if a state had deferred the event (`meta.defer`), and the entity has since refused it. The
-   * entity sends such an event to its own inbox, because only an inbox row can become a dead
-   * letter. The value is the id of the `RefusedEvent` in the entity's record, which holds the
-   * reason.
+   * Set only on a message that an entity sends to itself, to turn an event into a dead letter. A
+   * state had deferred that event (`meta.defer`), and the entity later refused it, but only an
+   * inbox row can become a dead letter. The value is the id of the `RefusedEvent` in the entity's
+   * record, which holds the reason.
    */
   readonly deferredId?: string;
 }

@@ -19,9 +19,10 @@ export function isOnce(id: string): boolean {
 }
 
 /**
- * Whether the reply to this request must be kept after its call has ended. That is so for `once`
- * and `format1` ids, because such a request may be repeated much later. These replies are stored in
- * their own table, outside the record.
+ * Whether the reply to this request must be kept after its call has ended, because the request may
+ * be repeated much later. That applies to a request with an idempotency key (`once`), and to a
+ * message left by an old release (`format1`). Such replies have their own table, outside the
+ * record.
  */
 export function isPersistent(id: string): boolean {
   return typeOfId(id) !== 'call';

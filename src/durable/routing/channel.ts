@@ -1,8 +1,8 @@
 /**
- * A channel: the ordered queue of this node's requests to one entity. The requests are sent to one
- * node at a time. After a redirect, the channel waits until each request in flight has been
- * answered or redirected, and only then sends them again. It stops waiting if it learns that the
- * shard has a new owner (see `routed`).
+ * A channel: the ordered queue of this node's requests to one entity. To keep their order, it sends
+ * to one node at a time. If that node redirects a request, the channel waits for the replies to all
+ * other requests in flight, and then resends the unprocessed ones in order. It stops waiting if it
+ * learns that the shard has a new owner (see `routed`).
  */
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
@@ -21,9 +21,8 @@ const MAX_RETRY_MS = 80;
  */
 const DEATHS_OF_SUSPECT = 2;
 /**
- * The failure reasons that an entity's owner may give without having checked whether the event is
- * already stored. With these reasons, its claim that the event was not delivered is unreliable: an
- * earlier send of the same request may have stored it.
+ * The failure reasons for which `delivered: 'no'` in a reply cannot be trusted. The entity's owner
+ * may give these without checking whether an earlier send of the request has stored the event.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -50,8 +49,8 @@ export interface Exchange {
    */
   answered(answer: EntityAnswer, hasCopy: boolean): void;
   /**
-   * Called at the deadline. `cause` is what the request was waiting for, as last reported by the
-   * entity's owner.
+   * Called at the deadline. `cause` is the last reason for the delay that the entity's owner has
+   * reported, if any.
    */
   timedOut(delivered: Delivered, cause: unknown): void;
   /**
@@ -84,7 +83,7 @@ interface Pending {
   target: Target | null;
   /**
    * The processes that this node lost contact with while the request was in flight to them. The
-   * request may have crashed them.
+   * request may have crashed them, so it fails after too many losses (see `DEATHS_OF_SUSPECT`).
    */
   losses: readonly Target[];
 }
@@ -93,8 +92,9 @@ export interface ChannelHost {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * The event in flight from this node that is suspected of crashing the nodes that process it, or
-   * null. Only one such event is sent at a time, so that a further crash identifies it.
+   * The suspect request that this node has in flight, or null. A request is suspect if several
+   * nodes crashed while they had it (`DEATHS_OF_SUSPECT`). Only one is sent at a time, so that a
+   * further crash can be blamed on it.
    */
   suspect: object | null;
   /** The connection to other nodes. Null while this node is not running. */
@@ -126,8 +126,8 @@ export class Channel {
   /** The node to which requests are in flight. */
   #node: string | null = null;
   /**
-   * True after a request has come back unprocessed, for example because the entity has moved.
-   * Nothing is sent until the other requests in flight have come back, too.
+   * True after a request has come back unprocessed, for example because the entity has moved. The
+   * channel then waits for the other requests in flight, so that it can resend them in order.
    */
   #isMoving = false;
   #series = 0;
@@ -174,7 +174,8 @@ export class Channel {
       if (exchange.until > now) next = Math.min(next, exchange.until);
       else exchange.timedOut(this.#remove(pending), errorIn(cause));
     }
-    // Drop expired requests now: while no node is available, they would keep events in memory.
+    // Remove the expired requests from `#unsent` too. Otherwise their events would stay in memory
+    // for as long as no node is available.
     while (this.#unsent.first && !this.#open.get(this.#unsent.first)) this.#unsent.shift();
     this.#pump();
     return next;
@@ -222,14 +223,15 @@ export class Channel {
     const node = this.#owner() ?? present ?? this.#guess();
     if (node === undefined) return this.#isUnserved() ? undefined : this.#pumpLater();
     // If the entity has moved, wait for the replies to the requests in flight to its former node.
+    // Otherwise newer requests could overtake them.
     if (this.#underWay > 0 && this.#node !== node) return;
     if (this.#isMoving) {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Requests are numbered, so that the receiver can check their order. Restart the numbering in a
-    // new series whenever nothing is in flight. The receiver may have restarted in the meantime,
-    // and would reject a series that does not begin at 0.
+    // Start a new series of request numbers, from 0, whenever nothing is in flight. The receiver
+    // uses the numbers to detect a missing request. If it has restarted, it has forgotten the
+    // current series, and would take a number above 0 for a gap.
     if (this.#underWay === 0) {
       this.#series += 1;
       this.#index = 0;
@@ -276,8 +278,8 @@ export class Channel {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
           // A process that replies has not crashed, so remove it from `losses`, the request's list
-          // of suspected crashes. It was listed only because the shard had moved to another node,
-          // or because the link had been interrupted.
+          // of suspected crashes. It may be listed there because `routed` stopped waiting for it
+          // when the shard moved.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -312,9 +314,8 @@ export class Channel {
       if (answer.mayHaveRun && pending.delivered === 'no') pending.delivered = 'maybe';
     }
     if (!pending.isUnderWay) return;
-    // If the request has been sent again since the send that this reply belongs to, accept only a
-    // success. A failure at the entity's former owner says nothing about what the new owner does
-    // with the request.
+    // Ignore a late reply to an earlier send of this request, unless it is a success. The request
+    // has been sent again, and may still succeed at the entity's new owner.
     if (departure !== pending.departures && answer?.type !== 'answer') return;
     if (answer === null || answer.type === 'moved') {
       // Null means that no reply will come. The node may still be running, though, and may process
@@ -339,8 +340,8 @@ export class Channel {
    */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
-    // Count no crash for an event that is already stored. From then on, the entity's record counts
-    // the attempts to process it.
+    // Count no crash for an event that is already stored. The entity's owner guards against such an
+    // event itself, by counting the attempts to process it in the entity's record.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
@@ -392,11 +393,11 @@ export class Channel {
 }
 
 /**
- * Estimates how many of the processes that this node lost contact with have really crashed. In a
- * network partition, this node can lose one peer after another although none has crashed. So the
- * first loss always counts, but a later one counts only with evidence that this node was not simply
- * cut off. Either it had learned of a newer owner of the shard since the earlier losses, or it had
- * reached a new process on a node that it had lost before.
+ * Estimates how many of the processes that this node lost contact with have really crashed. If this
+ * node is itself cut off, it loses one peer after another although none has crashed. So a loss
+ * after the first counts only if this node was in touch with the cluster in between:
+ * - it had learned of a newer owner of the shard, or
+ * - it had reached a restarted process of a node that it had lost before.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -412,9 +413,9 @@ function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {
 }
 
 /**
- * Corrects a failure reply that may understate whether the event was delivered. The replying node
- * knows only about its own copy of the request. The argument `delivered` also covers earlier sends,
- * which may have reached another node.
+ * Corrects `delivered` in a failure reply, such as from `no` to `maybe`, if an earlier send of the
+ * request may have stored the event. The replying node cannot know about a send to another node.
+ * The argument `delivered` is this node's own status, which covers all sends.
  */
 function withDeliveryStatus(
   answer: EntityAnswer,

@@ -5,12 +5,12 @@ import type { StoredRequest } from '../../record/entity-record.ts';
 export interface AnswerHost {
   /**
    * Receives a reply. `isDelegated` is true if the `replyTo` had been passed to an actor outside
-   * the entity, so that the reply may come from that actor.
+   * the entity. Such a reply can come at any time, so it goes through the entity's queue.
    */
   answer(request: StoredRequest, value: unknown, isDelegated: boolean): void;
   /**
-   * Records that the `replyTo` is passed to an actor outside the entity, which may reply through
-   * it. Returns false if the request already has a reply.
+   * Keeps the request open for an actor outside the entity, to which the machine passes the
+   * `replyTo` so that the actor can reply. Returns false if the request is no longer open.
    */
   delegate(replyTo: EntityReplyTo): boolean;
 }

@@ -48,8 +48,8 @@ export interface Incompatibility {
   readonly state?: string | null;
   readonly cause?: unknown;
   /**
-   * If true, loading the entity emits a warning about this incompatibility. One with the reason
-   * `dropped` causes that warning even without this flag.
+   * If true, loading the entity emits a warning about this incompatibility. An incompatibility with
+   * the reason `dropped` always causes that warning, and does not need this flag.
    */
   readonly warnsOnLoad?: boolean;
 }
@@ -80,8 +80,8 @@ export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
 }
 
 /**
- * Where the user should put a fix: in `migrate[version]` of the kind's options. `isNew` is true if
- * the user has to create that entry, and raise the kind's version.
+ * The entry `migrate[version]` of the kind's options, to which an error message tells the user to
+ * add a fix. If `isNew`, the message says to create that entry and to raise the kind's version.
  */
 export interface Entry {
   readonly version: number;
@@ -189,8 +189,8 @@ export function unreadableBytes(cause: unknown): Incompatibility {
 }
 
 /**
- * The record has a state that the machine lacks. `before` is the state's path before the last
- * migration. To fix the record, that migration must list this path in `states`.
+ * The record has a state, `path`, that the machine lacks. The suggested fix adds that state to
+ * `states` in the last migration. It must use `before`, the state's path before that migration.
  */
 export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
@@ -265,9 +265,9 @@ const whichOf = (id: string, state: string, candidate: string) =>
   `lead \`states\` to '${candidate}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /**
- * In the current machine, a stored running invocation would continue as the `invoke` of `state`.
- * But its stored input matches the `invoke` of the state `candidate`, so its result would probably
- * go to the wrong state.
+ * The result of a running invocation would probably go to the wrong state. The current machine
+ * would resume it as the `invoke` of `state`, but its stored input matches the `invoke` of the
+ * state `candidate`.
  */
 export function movedInvocation(
   src: string,
@@ -491,8 +491,8 @@ export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatib
 }
 
 /**
- * Thrown for incompatibilities after which the rest of an actor's stored state cannot be checked.
- * `Reconciler` catches it, and records them.
+ * Aborts the check of a stored actor when an incompatibility, such as a missing migration, makes
+ * further checks impossible. `Reconciler` catches this error and records its `incompatibilities`.
  */
 export class IncompatibilityError extends Error {
   readonly incompatibilities: readonly Incompatibility[];

@@ -52,8 +52,8 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
 }
 
 /**
- * The actors or delays that the migrations list under `start`, by the names that they have after
- * all later renames.
+ * The actors or delays to start in an entity that is already in their state, as the migrations list
+ * them under `start`. If a later migration renames one, the result has the new name.
  */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
@@ -62,8 +62,8 @@ export function started(part: 'actors' | 'delays', stages: readonly Stage[]): re
 }
 
 /**
- * The delays that the migrations list under `reschedule`, by the names that they have after all
- * later renames.
+ * The delays whose deadlines are to be computed again, as the migrations list them under
+ * `reschedule`. If a later migration renames one, the result has the new name.
  */
 export function rescheduled(stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>
@@ -134,11 +134,12 @@ export function migratedContext(context: unknown, stages: readonly Stage[]): unk
 }
 
 /**
- * Applies the parent's migrations to a stored child actor. Returns the child's new name in `setup`,
- * its snapshot with the migrated input, and the migrations for the child itself, which the parent's
- * migrations list under `children`. Returns null if a migration drops the child.
- *
- * @throws IncompatibilityError
+ * Applies a parent's migrations to one of its stored child actors. Returns null if a migration
+ * drops the child. Otherwise it returns:
+ * - the child's new name in `setup`,
+ * - its snapshot, with the migrated input,
+ * - the migrations to apply to the child itself, which the parent's migrations list under
+ *   `children`.
  */
 export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
   let [src, snapshot] = [name, stored];
@@ -193,8 +194,8 @@ function pathsIn(value: unknown): readonly Path[] {
 }
 
 /**
- * Builds an XState state value from state paths, because a later migration function expects that
- * form.
+ * Builds an XState state value from state paths: `[['open', 'paying']]` becomes
+ * `{ open: 'paying' }`. A migration that is written as a function receives the state in this form.
  */
 function stateValueOf(paths: readonly Path[]): unknown {
   const keys = [...new Set(paths.flatMap((path) => path.slice(0, 1)))];

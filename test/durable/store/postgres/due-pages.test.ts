@@ -65,9 +65,9 @@ describePostgres('pages of due entities', () => {
     expect((await pages(11)).map(({ key }) => [key])).toEqual(await lab.sql(database, all));
   });
 
-  test('do not sort a shard with the index of docs/postgres.md', async () => {
+  test('do not sort a shard with the index of docs/limits.md', async () => {
     const { database, pages, readRows } = await filled('5', 2);
-    await lab.sql(database, blockOf('docs/postgres.md', 'create index concurrently'));
+    await lab.sql(database, blockOf('docs/limits.md', 'create index concurrently'));
     expect(await pages(3)).toHaveLength(3 * PAGE);
     expect(await readRows()).toSatisfy((rows) => rows >= 3 * PAGE && rows < 6 * PAGE);
   });

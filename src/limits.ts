@@ -711,10 +711,17 @@ export const FEEDS = {
   /** Transitions of one entity that are delivered before the other entities are served. */
   stepsInTurn: 25,
   /**
-   * Entities per page. A consumer holds `stepsInTurn` transition ids for each of them, but the body
-   * of only one transition.
+   * Entities per page. A consumer holds `stepsInTurn` transition ids for each of them, but only the
+   * bodies that its current transaction has fetched.
    */
   keysInPage: 50,
+  /**
+   * Transitions that a transaction may prefetch for each one that it has handled. Three statements
+   * then fetch a full transaction.
+   */
+  prefetchFactor: 6,
+  /** A larger transition is not prefetched, so that a consumer prefetches less than 1 MiB. */
+  maxPrefetchedBytes: 16_384,
   /** Backoff after a failed delivery. It doubles from `firstRetryMs` up to `lastRetryMs`. */
   firstRetryMs: 1_000,
   lastRetryMs: 60_000,

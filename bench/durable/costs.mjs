@@ -9,6 +9,7 @@ const BARE_PARTS = {
   history: 'history',
   fields: 'fields',
   feed: 'row',
+  'feed-insert': 'row',
   message: 'row',
 };
 
@@ -40,7 +41,7 @@ export async function measureCosts({ server, rounds, ms }) {
 
 /** The time of an event with a feed, as a multiple of that without one. */
 export async function measureFeedCost({ server, rounds, ms }) {
-  const programs = nodesWith(['plain', 'feed'], server.options);
+  const programs = nodesWith(['plain', 'feed', 'feed-insert'], server.options);
   const rows = await measureRates({ server, programs, callers: [CALLERS], rounds, ms });
   return { rows, ratio: ratioOf(rows, 'perSecond', CALLERS, 'plain', 'feed') };
 }

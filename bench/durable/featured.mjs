@@ -19,6 +19,7 @@ const FEATURES = {
   // One value changes with each event.
   fields: { index: { cents: ({ context }) => context.cents, shop: () => 'main' } },
   feed: { feeds: ['invoices'] },
+  'feed-insert': { feeds: ['invoices'] },
   message: { machine: orderMachine(xstate, reply, report) },
 };
 
@@ -49,6 +50,11 @@ runCommands({
       defineKind({ name: 'orders', machine, input, ...FEATURES[feature] }),
     );
     if (feature === 'feed') orders.feed('invoices', () => {});
+    if (feature === 'feed-insert') {
+      await pool.query('create table invoices (key text, seq bigint)');
+      const text = 'insert into invoices values ($1, $2)';
+      orders.feed('invoices', ({ key, seq }, tx) => tx.query(text, [key, seq]));
+    }
     if (feature === 'message') entities(cluster, defineKind({ name: 'sums', machine, input }));
     await orders.started;
     return '';

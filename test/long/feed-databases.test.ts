@@ -335,8 +335,42 @@ describePostgres('feeds on PostgreSQL', () => {
       return Number(rows[0]?.rows);
     };
     const before = await read();
-    for (const step of steps) await tx.take(step);
-    expect((await read().finally(() => tx.abandon())) - before).toBe(50);
+    for (const [at, step] of steps.entries()) await tx.take(step, steps.slice(at + 1));
+    expect((await read().finally(() => tx.abandon())) - before).toBe(25);
+  });
+
+  test('a transaction prefetches only after its first step, and only a few small ones', async () => {
+    const on = await open();
+    await shop(on);
+    await on.sql(`insert into "Mesh".chartmesh_inbox (cluster, kind, key, shard, body)
+      select 'default', 'tills/sales', 'x', 0, repeat('x', case n when 4 then 20000 else n end)::bytea
+      from generate_series(1, 10) n`);
+    const unlockedSizes = () =>
+      on.sql(`select length(body) from "Mesh".chartmesh_inbox where key = 'x'
+        order by id for update skip locked`);
+    const session = await lab.open(on.store, 'default');
+    const steps = await session.firstSteps('tills/sales', ['x'], 25);
+    const tx = await session.beginFeed('tills/sales', 60_000);
+    const seen = [];
+    for (const [at, step] of steps.slice(0, 4).entries()) {
+      const body = await tx.take(step, steps.slice(at + 1));
+      seen.push({ size: body?.length, unlocked: await unlockedSizes() });
+    }
+    await tx.abandon();
+    expect(seen).toEqual([
+      { size: 1, unlocked: [2, 3, 20_000, 5, 6, 7, 8, 9, 10] },
+      { size: 2, unlocked: [20_000, 9, 10] },
+      { size: 3, unlocked: [20_000, 9, 10] },
+      { size: 20_000, unlocked: [] },
+    ]);
+  });
+
+  test('a handler may switch to a role that has no rights on the inbox', async () => {
+    const on = await open();
+    const { feed, written, told } = await shop(on);
+    feed((_, tx) => tx.query('set local role pg_monitor'));
+    await expect.poll(written).toEqual(ALL);
+    expect(told).toEqual([]);
   });
 
   test('a query builder may give the options of pg', async () => {

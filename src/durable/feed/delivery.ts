@@ -38,8 +38,8 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
 }
 
 /**
- * The transitions that a transaction has taken from the inbox, by deleting their rows. Each maps to
- * the failure of its handler, or to null if there was none.
+ * The transitions that a transaction has taken from the inbox. Each maps to the failure of its
+ * handler, or to null if there was none.
  */
 type Taken = Map<WaitingStep, Failure | null>;
 
@@ -103,7 +103,8 @@ export class Delivery {
       // A transition with a `note` (retry state) has failed before. It may abort the whole
       // transaction, so it gets a transaction of its own.
       if (step === undefined || (step.note !== null && taken.size > 0)) return;
-      const body = await transaction.take(step);
+      const following = this.#remaining.slice(1, FEEDS.maxStepsInTransaction - count);
+      const body = await transaction.take(step, following);
       // Remove the transition from the list only now, after `take` has returned. If it were removed
       // earlier and `take` threw, the delivery could continue with the entity's next transition,
       // which would then overtake this one.

@@ -75,11 +75,14 @@ export interface FeedTransaction {
    */
   tryLockFeed?(): Promise<boolean>;
   /**
-   * Deletes the pending transition from the inbox, and returns its body. Returns null if another
-   * consumer has locked it or already handled it. After null, the caller must skip the entity's
-   * later transitions, to preserve their order.
+   * Returns the body of a pending transition, which leaves the inbox at the commit. Returns null if
+   * another consumer has locked it or already handled it. After null, the caller must skip the
+   * entity's later transitions, to preserve their order.
+   *
+   * `following` are the transitions that the caller expects to take next. The store may prefetch
+   * and lock them. Those that are not taken stay in the inbox.
    */
-  take(step: WaitingStep): Promise<Uint8Array | null>;
+  take(step: WaitingStep, following?: readonly WaitingStep[]): Promise<Uint8Array | null>;
   /**
    * Undoes the latest `take` and all queries since, so that the transition is pending again. It
    * stores `note` (the retry state) in the transition's row, and marks the row as parked: the scan

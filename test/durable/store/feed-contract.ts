@@ -111,6 +111,23 @@ export function feedContract(
       expect(await session.waitingKinds()).toEqual([{ kind: QUEUE, isParked: true }]);
     });
 
+    test('leave also without a write, and stay if they were only announced or put back', async () => {
+      const { begin, steps, written } = await withSteps('a:1', 'b:2', 'c:3', 'd:4', 'e:5');
+      const waiting = await steps(...'abcde');
+      const tx = await begin();
+      for (const [at, step] of waiting.slice(0, 4).entries()) {
+        await tx.take(step, waiting.slice(at + 1));
+        if (step.key === 'b') await tx.write('b');
+        if (step.key === 'c') await tx.putBack(step, '1 5000');
+      }
+      await tx.commit();
+      expect(await written()).toEqual(['b']);
+      expect(await steps(...'abcde')).toMatchObject([
+        { key: 'c', note: '1 5000' },
+        { key: 'e', note: null },
+      ]);
+    });
+
     test('go to one of two rivals', async () => {
       const { open, begin, steps, written } = await withSteps('a:1');
       const [step = NO_STEP] = await steps('a');

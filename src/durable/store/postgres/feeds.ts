@@ -95,8 +95,9 @@ export interface FeedTarget {
 }
 
 /**
- * The transaction in which a feed handler runs. Each transition gets a savepoint, so that a failure
- * rolls back only that transition. All settings are transaction-local, as PgBouncer requires.
+ * The transaction in which a feed handler runs. Inbox rows are locked and deleted in batches. Each
+ * transition whose handler runs SQL gets a savepoint, so that a failure rolls back only that
+ * transition. All settings are transaction-local, as PgBouncer requires.
  *
  * The row locks of earlier handler calls are held until the commit. A later call that waits for a
  * lock can thus deadlock with another transaction, even if that call alone could not. For this
@@ -106,7 +107,12 @@ export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
   readonly #target: FeedTarget;
   readonly #limitMs: number;
-  #hasSavepoint = false;
+  /** Whether the open savepoint belongs to the current transition or to a previous one. */
+  #savepoint: 'none' | 'current' | 'previous' = 'none';
+  /** The bodies of locked rows by id. Null for a row that was taken, or could not be prefetched. */
+  readonly #bodies = new Map<number, Uint8Array | null>();
+  /** The ids of the rows that were taken, and must be deleted before the commit. */
+  readonly #toDelete = new Set<number>();
   /** The number of transitions that `take` has returned in this transaction. */
   #taken = 0;
   hasConflict = false;
@@ -144,30 +150,79 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Deletes the transition's inbox row and returns its body. Returns null if the row is gone, or if
+   * Locks the transition's inbox row and returns its body. Returns null if the row is gone, or if
    * another consumer has locked it. The caller must then skip the entity's later transitions, or
    * they would be handled out of order.
+   */
+  async take(
+    step: WaitingStep,
+    following: readonly WaitingStep[] = [],
+  ): Promise<Uint8Array | null> {
+    if (this.#savepoint === 'current') this.#savepoint = 'previous';
+    if (!this.#bodies.get(step.id)) await this.#lock(step, following);
+    const body = this.#bodies.get(step.id);
+    if (!body) return null;
+    this.#bodies.set(step.id, null);
+    this.#toDelete.add(step.id);
+    this.#taken += 1;
+    return body;
+  }
+
+  /**
+   * Locks and reads the row of `step`, and prefetches small rows of `following`. The prefetch grows
+   * with the transitions handled so far, so a slow handler keeps few rows from other consumers.
    *
-   * The row must match in cluster, queue and key as well as in id, because ids are reused after a
+   * A row must match in cluster, queue and key as well as in id, because ids are reused after a
    * database restore.
    */
-  async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
+  async #lock(step: WaitingStep, following: readonly WaitingStep[]): Promise<void> {
     const { cluster, queue, table } = this.#target;
-    const release = this.#hasSavepoint ? 'release savepoint chartmesh_step;' : '';
-    const timeout = this.#taken > 0 ? lockTimeout(FEEDS.conflictMs) : '';
-    this.#hasSavepoint = true;
+    const prefetched = following
+      .slice(0, this.#taken * FEEDS.prefetchFactor)
+      .filter(({ id }) => !this.#bodies.has(id));
+    const steps = [step, ...prefetched];
+    const keysById = JSON.stringify(Object.fromEntries(steps.map(({ id, key }) => [id, key])));
     // Inline the values, because a query with parameters cannot hold several statements, and each
     // would need its own round trip. The `is true` keeps the planner from using an index for the
-    // comparison of cluster, kind and key, so it finds the row by its primary key `id`.
-    const [[body] = []] = await this.#run(`${release} ${timeout} savepoint chartmesh_step;
-      delete from ${table} where id = (
-        select id from ${table} where id = ${id}
-          and ((cluster, kind, key) = (${[cluster, queue, key].map(literal)})) is true
-        for update skip locked
-      ) returning encode(coalesce(body, ''), 'base64')`);
-    if (typeof body !== 'string') return null;
-    this.#taken += 1;
-    return Buffer.from(body, 'base64');
+    // comparison of cluster, kind and key, so it finds each row by its primary key `id`.
+    const rows = await this.#run(`${this.#releaseSql()}
+      select i.id, encode(coalesce(i.body, ''), 'base64')
+      from json_each_text(${literal(keysById)}::json) wanted (id, key) cross join lateral (
+        select id, body from ${table} where id = wanted.id::bigint and (
+          (cluster, kind, key) = (${[cluster, queue].map(literal)}, wanted.key)
+          and (id = ${step.id} or octet_length(body) <= ${FEEDS.maxPrefetchedBytes})
+        ) is true for update skip locked
+      ) i`);
+    for (const { id } of steps) this.#bodies.set(id, null);
+    for (const [id, body] of rows) this.#bodies.set(Number(id), Buffer.from(body ?? '', 'base64'));
+  }
+
+  /**
+   * Sets the savepoint of the current transition, before its handler's first statement.
+   *
+   * The first transition's row is deleted now, because its handler may give up the right to delete,
+   * as with `set local role`. If that makes a shared transaction fail, each transition is retried
+   * as the first of its own transaction.
+   */
+  async #setSavepoint(): Promise<void> {
+    const isFirst = this.#taken <= 1;
+    await this.#run(`${this.#releaseSql()} ${isFirst ? '' : lockTimeout(FEEDS.conflictMs)}
+      savepoint chartmesh_step; ${isFirst ? this.#deleteSql() : ''}`);
+    this.#savepoint = 'current';
+  }
+
+  /** Returns the SQL that releases the open savepoint, if there is one. The caller must run it. */
+  #releaseSql(): string {
+    const isOpen = this.#savepoint !== 'none';
+    this.#savepoint = 'none';
+    return isOpen ? 'release savepoint chartmesh_step;' : '';
+  }
+
+  /** Returns the SQL that deletes the rows taken since the last call. The caller must run it. */
+  #deleteSql(): string {
+    const ids = [...this.#toDelete];
+    this.#toDelete.clear();
+    return ids.length > 0 ? `delete from ${this.#target.table} where id in (${ids});` : '';
   }
 
   /**
@@ -180,6 +235,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
     options?: object,
   ): ReturnType<FeedTransaction['query']> {
     const query = { ...options, text, values, queryMode: 'extended' };
+    if (this.#savepoint !== 'current') await this.#setSavepoint();
     try {
       const result = await this.#connection.query(query, this.#limitMs + FEEDS.graceMs);
       if (!Array.isArray(result)) return result;
@@ -192,9 +248,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
 
   async putBack({ id }: WaitingStep, note: string): Promise<void> {
     const { table } = this.#target;
-    await this.#run(`rollback to savepoint chartmesh_step;
-      update ${table} set parked = true, once = ${literal(note)}
-      where id = (select id from ${table} where id = ${id} for update skip locked)`);
+    const rollback = this.#savepoint === 'current' ? 'rollback to savepoint chartmesh_step;' : '';
+    this.#toDelete.delete(id);
+    await this.#run(`${rollback} ${this.#releaseSql()}
+      update ${table} set parked = true, once = ${literal(note)} where id = ${id}`);
   }
 
   /**
@@ -203,10 +260,11 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * fails if the transaction was aborted, whereas `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
-    // `take` may have shortened the lock timeout. Restore it, because deferred constraints may have
-    // to wait for locks during the commit.
+    // Restore the full lock timeout, because deferred constraints may have to wait
+    // for locks during the commit.
     const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
-    await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);
+    const text = `${this.#releaseSql()} ${timeout} ${this.#deleteSql()} select ${DURABLE_COMMIT}; commit`;
+    await this.#run(text, this.#limitMs + FEEDS.graceMs);
     this.#connection.release(true);
   }
 

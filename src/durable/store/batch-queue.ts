@@ -162,7 +162,7 @@ export class BatchQueue<Item, Answer> {
       const waiting = { item, bytes, rows, since: clock.now(), resolve, reject };
       if (!lane.push(waiting)) reject(this.#error('overloaded'));
       else if (lane.length === earlyBatch) this.#start();
-      else this.#schedule();
+      else this.#schedule(this.#running > 0);
     });
   }
 
@@ -182,14 +182,21 @@ export class BatchQueue<Item, Answer> {
     return this.#small.length + this.#large.length + this.#running === 0;
   }
 
-  /** Schedules a send for the end of the tick, so that all items of this tick share a statement. */
-  #schedule(): void {
-    if (this.#isScheduled || this.#running >= this.#options.concurrency) return;
+  /**
+   * Schedules a send. An idle queue sends at the end of the tick, for the lowest latency. A busy
+   * one first lets the event loop run the callbacks that are ready, so that their items share a
+   * statement. Otherwise the first of these items would take a connection for itself.
+   */
+  #schedule(isBusy: boolean): void {
+    const { clock, concurrency } = this.#options;
+    if (this.#isScheduled || this.#running >= concurrency) return;
     this.#isScheduled = true;
-    this.#options.clock.endOfTurn(() => {
+    const send = () => {
       this.#isScheduled = false;
       this.#start();
-    });
+    };
+    if (isBusy) clock.afterPoll(send);
+    else clock.endOfTurn(send);
   }
 
   #start(): void {
@@ -200,10 +207,10 @@ export class BatchQueue<Item, Answer> {
       lane.running += 1;
       void this.#settle(lane, lane.nextBatch()).then(() => {
         lane.running -= 1;
-        this.#start();
+        if (this.#isIdle) this.#whenIdle?.();
+        else this.#schedule(true);
       });
     }
-    if (this.#isIdle) this.#whenIdle?.();
   }
 
   /**

@@ -29,8 +29,11 @@ function newQueue(width = 1, bytes = 0, earlyBatch?: number) {
   return { clock, batches, queue };
 }
 
-/** Callbacks of promises have run. */
-const settled = () => new Promise((resolve) => setImmediate(resolve));
+/** Runs the callbacks of promises, and then one turn of the event loop. */
+async function nextTurn(clock: TestClock) {
+  await new Promise((resolve) => setImmediate(resolve));
+  clock.advance(0);
+}
 
 const outcome = (reason: string, kind = 'undone') => ({
   status: 'rejected',
@@ -47,7 +50,7 @@ describe('a batch queue', () => {
     expect(batches.map(({ items }) => items)).toEqual([['a', 'b']]);
     batches[0]?.answer();
     expect(await first).toEqual(['a', 'b']);
-    await settled();
+    await nextTurn(clock);
     batches[1]?.answer();
     expect(await later).toBe('c');
   });
@@ -56,9 +59,20 @@ describe('a batch queue', () => {
     const { clock, batches, queue } = newQueue(2);
     for (const item of ['a', 'b', 'c']) {
       void queue.add(item);
-      clock.settle();
+      clock.advance(0);
     }
     expect(batches.map(({ items }) => items)).toEqual([['a'], ['b']]);
+  });
+
+  test('sends at once while idle, and otherwise gathers a turn of the event loop', () => {
+    const { clock, batches, queue } = newQueue(2);
+    for (const item of ['a', 'b', 'c']) {
+      void queue.add(item);
+      clock.settle();
+    }
+    expect(batches.map(({ items }) => items)).toEqual([['a']]);
+    clock.advance(0);
+    expect(batches.map(({ items }) => items)).toEqual([['a'], ['b', 'c']]);
   });
 
   test('sends many items before the end of their turn while a statement may start', async () => {
@@ -69,7 +83,7 @@ describe('a batch queue', () => {
     clock.settle();
     expect(sizes()).toEqual([3, 3]);
     batches[0]?.answer();
-    await settled();
+    await nextTurn(clock);
     expect(sizes()).toEqual([3, 3, 2]);
   });
 
@@ -98,9 +112,9 @@ describe('a batch queue', () => {
     for (const item of ['a', 'large 1', 'large 2', 'b']) void queue.add(item);
     clock.settle();
     batches[1]?.answer();
-    await settled();
+    await nextTurn(clock);
     void queue.add('c');
-    clock.settle();
+    clock.advance(0);
     expect(batches.map(({ items }) => items)).toEqual([['large 1'], ['a', 'b'], ['c']]);
   });
 
@@ -111,7 +125,7 @@ describe('a batch queue', () => {
     for (const index of [0, 1, 2]) {
       void queue.add(`${index}`);
       batches[index]?.answer();
-      await settled();
+      await nextTurn(clock);
     }
     expect(batches.map(({ items }) => items)).toEqual([
       ['large 1'],
@@ -133,7 +147,7 @@ describe('a batch queue', () => {
       outcome('timeout'),
       outcome('overloaded'),
     ]);
-    await settled();
+    await nextTurn(clock);
     batches[1]?.answer();
     expect((await small).join('')).toBe('abcdefgh');
   });
@@ -146,7 +160,7 @@ describe('a batch queue', () => {
     clock.advance(5_000);
     batches[0]?.fail(new StoreError('test', 'refused', 'undone'));
     expect(await bad).toEqual([outcome('refused')]);
-    await settled();
+    await nextTurn(clock);
     batches[1]?.answer();
     expect(await good).toBe('a');
   });
@@ -174,7 +188,7 @@ describe('a batch queue', () => {
       batches[0]?.fail(new StoreError('test', reason, 'undone'));
       expect(await answers).toEqual([outcome(reason)]);
       expect(await late).toEqual([outcome('timeout')]);
-      await settled();
+      await nextTurn(clock);
       expect(batches[1]?.items).toEqual(['c']);
       batches[1]?.answer();
       expect(await fresh).toBe('c');
@@ -188,7 +202,7 @@ describe('a batch queue', () => {
     void queue.add('b');
     clock.advance(5_000);
     batches[0]?.answer();
-    await settled();
+    await nextTurn(clock);
     expect(batches[1]?.items).toEqual(['b']);
   });
 
@@ -198,12 +212,12 @@ describe('a batch queue', () => {
       const added = Promise.allSettled(Array.from({ length: 100 }, () => queue.add('x')));
       for (let index = batches.length; ; index += 1) {
         clock.settle();
-        await settled();
+        await nextTurn(clock);
         const batch = batches[index];
         if (batch === undefined) break;
         if (batch.items.length > 30) batch.fail(new StoreError('test', 'timeout', 'unknown'));
         else batch.answer();
-        await settled();
+        await nextTurn(clock);
       }
       await added;
       return batches.splice(0).map(({ items }) => items.length);
@@ -258,7 +272,7 @@ describe('a batch queue', () => {
     });
     await expect(queue.add('b')).rejects.toMatchObject({ reason: 'closed' });
     clock.settle();
-    await settled();
+    await nextTurn(clock);
     expect(isClosed).toBe(false);
     batches[0]?.answer();
     await closed;

@@ -246,6 +246,16 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
+   * The generation id of an entity that is known to be active without a read: it is loaded, and
+   * this node's lease is valid, so no other node writes it. Null for any other entity.
+   */
+  activeGeneration(kind: string, key: string): string | null {
+    const assignment = this.#assignmentOf(kind, key);
+    if (assignment === null || this.#ownership().reach.state !== 'reachable') return null;
+    return this.#entities.get(kind, assignment.shard, key)?.activeGeneration ?? null;
+  }
+
+  /**
    * Waits until the entity's stored row has a compare-and-swap tag other than `tag`, and returns
    * that state. Returns null if that does not happen within `timeoutMs`.
    */

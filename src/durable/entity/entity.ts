@@ -179,6 +179,12 @@ export class Entity {
     return this.#leaving !== null;
   }
 
+  /** The generation id, if the machine is in memory and its stored record is active; else null. */
+  get activeGeneration(): string | null {
+    const isActive = this.#record.row?.columns.status === 'active' && !this.isHeldUp;
+    return isActive ? (this.#execution?.generation ?? null) : null;
+  }
+
   /** The entity's root actor. Null while the machine is not in memory. */
   get root(): AnyActorRef | null {
     return this.#execution?.root ?? null;

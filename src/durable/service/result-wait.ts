@@ -1,6 +1,6 @@
 /**
- * The owner's side of `result()`. It reads the entity's record once, and then watches this node's
- * writes. It never loads the entity, so the wait does not keep the entity in memory.
+ * The owner's side of `result()`. It reads the entity's record unless the entity is running here,
+ * and then watches this node's writes. The wait neither loads the entity nor keeps it in memory.
  */
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -40,12 +40,17 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
   let isMissing = false;
   const isWanted = (record: StoredEntity) => isMissing || mayHaveEnded(record);
   const watch = table.watchers.watch(kind, shardOf(key), key, limitMs, isWanted);
-  const present = await table.read(kind, key);
-  let outcome = endIn(present);
-  if (outcome === null && present.type === 'state') {
-    isMissing = present.state === undefined;
-    if (isMissing) outcome = await outcomeOfMissing(host, call);
-    else call.found(present.generation);
+  const generation = table.activeGeneration(kind, key);
+  let outcome: Outcome | null = null;
+  if (generation !== null) call.found(generation);
+  else {
+    const present = await table.read(kind, key);
+    outcome = endIn(present);
+    if (outcome === null && present.type === 'state') {
+      isMissing = present.state === undefined;
+      if (isMissing) outcome = await outcomeOfMissing(host, call);
+      else call.found(present.generation);
+    }
   }
   if (outcome !== null) watch.cancel();
   // Prefer a result from `watch` to `outcome`. If the entity finished and was deleted during the

@@ -102,7 +102,7 @@ test('a waiting caller and a later one get the output, with its type', async () 
   expect(await settle(tab.result())).toEqual({ total: 1 });
 });
 
-test('the wait costs one read, however many transitions it spans', async () => {
+test('the wait for a loaded entity costs no read, however many transitions it spans', async () => {
   const { sim, tabs, settle, reads } = await start();
   const readsOf = async (key: string, isAwaited: boolean) => {
     const tab = await settle(tabs.create(key, {}));
@@ -115,7 +115,18 @@ test('the wait costs one read, however many transitions it spans', async () => {
     await settle(Promise.resolve(result));
     return reads.count - before;
   };
-  expect((await readsOf('awaited', true)) - (await readsOf('alone', false))).toBe(1);
+  expect((await readsOf('awaited', true)) - (await readsOf('alone', false))).toBe(0);
+});
+
+test('an owner that cannot renew its lease does not trust its loaded entity', async () => {
+  const { sim, tabs, settle, reads } = await start();
+  const tab = await settle(tabs.create('a', {}));
+  sim.store.cut('n1');
+  await sim.advance(5_000);
+  const before = reads.count;
+  track(tab.result());
+  await sim.advance(100);
+  expect(reads.count).toBeGreaterThan(before);
 });
 
 test('the wait neither loads the entity nor keeps it loaded', async () => {

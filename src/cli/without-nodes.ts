@@ -12,7 +12,7 @@ const ABSENT: readonly ConnectReason[] = ['refused', 'timeout', 'unreachable'];
 class NoNodeError extends ClusterError {
   readonly code = 'NO_NODE';
   readonly hint =
-    'The `secretNames` of the nodes are not known, so only the usual names are hidden.';
+    'Without the code of the nodes, states have their stored names, before any migration, and only the default `secretNames` are hidden.';
 }
 
 /** `failure`: of the attempt to join. It is thrown when the store cannot stand in. */

@@ -700,19 +700,19 @@ export const FEEDS = {
    * Time slice of one entity. After it, the transaction takes no more transitions and the next
    * entity is served.
    */
-  turnMs: 100,
+  sliceMs: 100,
   /** The time slice on SQLite, where asks are blocked for its duration. */
-  lockingTurnMs: 10,
+  lockingSliceMs: 10,
   /**
    * Transitions per transaction. Each takes a savepoint, and more than 64 savepoints slow down all
    * PostgreSQL readers.
    */
   maxStepsInTransaction: 50,
   /** Transitions of one entity that are delivered before the other entities are served. */
-  stepsInTurn: 25,
+  stepsPerEntity: 25,
   /**
-   * Entities per page. A consumer holds `stepsInTurn` transition ids for each of them, but only the
-   * bodies that its current transaction has fetched.
+   * Entities per page. A consumer holds `stepsPerEntity` transition ids for each of them, but only
+   * the bodies that its current transaction has fetched.
    */
   keysInPage: 50,
   /**

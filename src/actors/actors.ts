@@ -71,7 +71,7 @@ export interface StoreMembership {
 }
 
 /** One life of this node, with its actors. */
-export interface Life extends DataPlaneHost {
+export interface NodeRun extends DataPlaneHost {
   readonly node: ActorNode;
 }
 
@@ -98,7 +98,7 @@ export class Actors implements ActorNodeOwner {
   /** Called after each change of `listed.standing`. */
   readonly membershipChanges = new Listeners<void>();
   /** Called with each new life of this node. */
-  readonly lives = new Listeners<Life>();
+  readonly lives = new Listeners<NodeRun>();
   /** Awaited before the node says goodbye. */
   readonly beforeLeaving = new Set<() => Promise<void>>();
   /** Awaited as well when the node is drained from outside, so its program has prepared nothing. */
@@ -107,7 +107,7 @@ export class Actors implements ActorNodeOwner {
   manager: NodeManager | null = null;
   readonly serving = new Set<Serving>();
   /** The current life, or the last. After the last life, an ask still reports why it failed. */
-  #life: Life | null = null;
+  #life: NodeRun | null = null;
   /** The inspector of that life, for the option `inspect` of `createActor`. */
   inspect: Inspect | null = null;
 
@@ -130,7 +130,7 @@ export class Actors implements ActorNodeOwner {
   }
 
   /** The current life. Null while the node does not run. */
-  get openLife(): Life | null {
+  get openLife(): NodeRun | null {
     return this.#life?.node.isOver ? null : this.#life;
   }
 
@@ -234,7 +234,7 @@ export class Actors implements ActorNodeOwner {
     throw refusal;
   }
 
-  #currentLife(): Life {
+  #currentLife(): NodeRun {
     if (!this.#life) throw new ClusterNotStartedError();
     return this.#life;
   }

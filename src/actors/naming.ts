@@ -87,7 +87,7 @@ export class Naming {
     const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
     // A guest hears of the change from its home.
-    if (isGuest) await endpoints.whenHeard();
+    if (isGuest) await endpoints.whenAnnounced();
     return answer;
   }
 }

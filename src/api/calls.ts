@@ -42,7 +42,7 @@ const DEFAULT_TIMEOUT_MS = 5_000;
 const NOTHING = (): void => {};
 
 /** Does the work of a call. Returns a function to run when the call ends or is aborted. */
-type Work<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void;
+type Cancellable<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void;
 
 export class Calls {
   readonly #lifecycle: NodeLifecycle;
@@ -157,7 +157,7 @@ export class Calls {
     target: string,
     { timeoutMs = DEFAULT_TIMEOUT_MS, signal }: CallOptions,
     { clock, config }: RunningNode,
-    work: Work<T>,
+    work: Cancellable<T>,
   ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (signal?.aborted) return reject(signal.reason);

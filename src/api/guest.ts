@@ -96,7 +96,7 @@ export async function joinAsGuest(
       await cluster.stop();
       throw error;
     }
-    await inside.actors.node.endpoints.whenHeard();
+    await inside.actors.node.endpoints.whenAnnounced();
     // Several seeds may have answered.
     inside.actors.openLife?.links?.closeUnused();
     return cluster;

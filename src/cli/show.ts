@@ -7,7 +7,7 @@ import { NotKnownError } from '../api/inventory/not-known.ts';
 import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
 import { entities } from '../durable/entities.ts';
 import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
-import type { Work } from '../inventory/view.ts';
+import type { InvocationView } from '../inventory/view.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
@@ -133,7 +133,7 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
     const text = inspect(context, { depth: null, breakLength: CONTEXT_WIDTH });
     lines.push(...`context: ${text}`.split('\n'));
   }
-  if (!hasAllSteps) lines.push('earlier steps are not known');
+  if (!hasAllSteps) lines.push('earlier transitions are not known');
   for (const step of steps) {
     lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
   }
@@ -141,7 +141,7 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
 }
 
 function workLine(
-  { name, status, entity, attempt, lastError, retryAt }: Work,
+  { name, status, entity, attempt, lastError, retryAt }: InvocationView,
   now: number,
 ): string {
   if (entity !== null) return `${name}: waits for the answer of ${entity}`;
@@ -150,7 +150,7 @@ function workLine(
   return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
 }
 
-function progressLines({ name, progress }: Work): readonly string[] {
+function progressLines({ name, progress }: InvocationView): readonly string[] {
   if (progress === undefined) return [];
   const text = inspect(progress, { depth: null, breakLength: CONTEXT_WIDTH });
   return `${name}: progress ${text}`.split('\n');

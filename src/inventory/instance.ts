@@ -29,7 +29,7 @@ class FurtherVisit extends Visit {
 
 /** The instance itself is one of its visits, which saves an object for each simple machine. */
 export class Instance extends Visit implements Recorder {
-  tell: Recorder['tell'] = null;
+  forward: Recorder['forward'] = null;
   readonly actor: AnyActorRef;
   readonly machine: MachineRecord;
   readonly key: string | number;

@@ -7,12 +7,17 @@ import {
   isMachineSnapshot,
 } from 'xstate';
 import { parentOf } from '../xstate/actors.ts';
-import { edgesIn, replaceTell, type Tell, type Told } from '../xstate/inspection.ts';
+import {
+  edgesIn,
+  type Inspection,
+  type Inspector,
+  replaceInspector,
+} from '../xstate/inspection.ts';
 
 /** Notes the steps of one actor. */
 export interface Recorder {
   /** Makes the events for inspectors. Only the recorder of a root has it. */
-  tell: Tell | null;
+  forward: Inspector | null;
   took(transitions: readonly AnyTransitionDefinition[], event: string): void;
   /** A step is over. The first one is the start. */
   rested(snapshot: AnyMachineSnapshot): void;
@@ -31,14 +36,14 @@ type Recorded = ActorRefLike & { readonly [RECORDER]?: Recorder | undefined };
 /** Call this before the start of the root actor. */
 export function tap(root: AnyActorRef, recorder: Recorder): void {
   attach(root, recorder);
-  recorder.tell = replaceTell(root.system, hear);
+  recorder.forward = replaceInspector(root.system, receive);
 }
 
 function attach(actor: ActorRefLike, recorder: Recorder): void {
   Object.defineProperty(actor, RECORDER, { value: recorder });
 }
 
-/** XState tells nobody of a root actor that ends with an error. */
+/** XState does not report a root actor that ends with an error. */
 export function failed(actor: AnyActorRef): void {
   recorderOf(actor)?.ended();
 }
@@ -53,15 +58,15 @@ export function left(actor: AnyActorRef): void {
 }
 
 /** All systems share this function. */
-function hear(told: Told): void {
+function receive(inspection: Inspection): void {
   try {
-    pass(told);
+    pass(inspection);
   } catch {
     // What is noted for people must not stop an actor.
   }
-  let root = told.sourceRef ?? told.actorRef;
+  let root = inspection.sourceRef ?? inspection.actorRef;
   for (let parent = parentOf(root); parent; parent = parentOf(root)) root = parent;
-  recorderOf(root)?.tell?.(told);
+  recorderOf(root)?.forward?.(inspection);
 }
 
 /** Undefined for logic without states. */
@@ -71,16 +76,21 @@ export function recorderOf(actor: ActorRefLike): Recorder | undefined {
 }
 
 /** Reads only the fields of each type, as V8 is slow with objects of so many shapes. */
-function pass(told: Told): void {
-  const { type } = told;
+function pass(inspection: Inspection): void {
+  const { type } = inspection;
   if (type === '@xstate.microstep') {
-    const edges = edgesIn(told);
-    if (edges.length > 0) recorderOf(told.actorRef)?.took(edges, told.event?.type ?? '');
+    const edges = edgesIn(inspection);
+    if (edges.length > 0)
+      recorderOf(inspection.actorRef)?.took(edges, inspection.event?.type ?? '');
   } else if (type === '@xstate.snapshot') {
-    const { actorRef, snapshot } = told;
+    const { actorRef, snapshot } = inspection;
     if (isMachineSnapshot(snapshot)) known(actorRef, snapshot)?.rested(snapshot);
-  } else if (type === '@xstate.event' && told.sourceRef && isFailure(told.event?.type)) {
-    recorderOf(told.sourceRef)?.ended();
+  } else if (
+    type === '@xstate.event' &&
+    inspection.sourceRef &&
+    isFailure(inspection.event?.type)
+  ) {
+    recorderOf(inspection.sourceRef)?.ended();
   }
 }
 

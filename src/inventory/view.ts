@@ -20,11 +20,11 @@ export interface Invocation {
   readonly machine: string | null;
   readonly key: string | null;
   /** The steps and questions of an entity in this invocation: itself, or those of its machine. */
-  readonly work?: readonly Work[] | undefined;
+  readonly work?: readonly InvocationView[] | undefined;
 }
 
 /** A `step` or an `askEntity` that has not ended. */
-export interface Work {
+export interface InvocationView {
   readonly name: string;
   /** `asking`, or of a step `queued`, `running` or `paused`. */
   readonly status: string;

@@ -1,20 +1,20 @@
 /** What the machines of a node do, as numbers with attributes. */
 import type { Inventory, MachineCounts } from '../inventory/inventory.ts';
 
-export type Tell = (value: number, attributes: Readonly<Record<string, string>>) => void;
+export type Report = (value: number, attributes: Readonly<Record<string, string>>) => void;
 
 /** Entities by kind. Sleeping ones do not count. */
-export function tellActive(inventory: Inventory, tell: Tell): void {
+export function reportActive(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const counts of inventory.counts()) {
     const entity = kindOf(counts);
     if (entity !== undefined) sums.add(counts.running, { entity });
   }
-  sums.tell(tell);
+  sums.report(report);
 }
 
 /** The same by state, in nested states and in their parents. */
-export function tellStates(inventory: Inventory, tell: Tell): void {
+export function reportStates(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const counts of inventory.counts()) {
     const entity = kindOf(counts);
@@ -24,11 +24,11 @@ export function tellStates(inventory: Inventory, tell: Tell): void {
       sums.add(count, { entity, state: below(root, state) });
     }
   }
-  sums.tell(tell);
+  sums.report(report);
 }
 
 /** Steps between the states of the charts of peers. */
-export function tellTransitions(inventory: Inventory, tell: Tell): void {
+export function reportTransitions(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const { machine, edges } of inventory.counts()) {
     const chart = machine === 'node:peer' ? inventory.chart(machine) : undefined;
@@ -40,7 +40,7 @@ export function tellTransitions(inventory: Inventory, tell: Tell): void {
       sums.add(count, { from: below(root, from), to: below(root, target) });
     }
   }
-  sums.tell(tell);
+  sums.report(report);
 }
 
 /** Of entities; undefined for other machines, and for those inside an entity. */
@@ -65,7 +65,7 @@ class Sums {
     this.#sums.set(name, (this.#sums.get(name) ?? 0) + value);
   }
 
-  tell(tell: Tell): void {
-    for (const [name, sum] of this.#sums) tell(sum, JSON.parse(name));
+  report(report: Report): void {
+    for (const [name, sum] of this.#sums) report(sum, JSON.parse(name));
   }
 }

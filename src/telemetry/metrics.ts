@@ -8,7 +8,7 @@ import {
 import type { ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { ClusterStatus, NodeInfo } from '../membership/node-info.ts';
 import type { CounterName } from '../ports.ts';
-import { tellActive, tellStates, tellTransitions } from './machines.ts';
+import { reportActive, reportStates, reportTransitions } from './machines.ts';
 import { TROUBLE_GAUGES, TroubleWatch } from './trouble.ts';
 
 /** `Cluster`, or what `createCluster()` returns. */
@@ -40,8 +40,8 @@ export type Duration = keyof typeof DURATIONS;
 
 const STATUSES = ['connecting', 'connected', 'disconnected'] as const;
 
-type Tell = (value: number, attributes?: Attributes) => void;
-type Read = (tell: Tell) => void | Promise<void>;
+type Report = (value: number, attributes?: Attributes) => void;
+type Read = (report: Report) => void | Promise<void>;
 
 export class Metrics {
   readonly #cluster: MeasuredCluster;
@@ -95,53 +95,53 @@ export class Metrics {
       this.#ends.push(() => endWithZeros(instrument, known));
     };
 
-    gauge('chartmesh.node.count', '{node}', 'Known other nodes', (tell) => {
+    gauge('chartmesh.node.count', '{node}', 'Known other nodes', (report) => {
       const isRunning = this.#cluster.getStatus() === 'running';
       const nodes = isRunning ? this.#cluster.getNodes() : [];
       for (const state of STATUSES) {
-        tell(nodes.filter(({ status }) => status === state).length, { state });
+        report(nodes.filter(({ status }) => status === state).length, { state });
       }
     });
-    gauge('chartmesh.link.store', '{link}', 'Links to nodes through the store', (tell) =>
-      tell(this.#inside.actors.manager?.diagnose().storeLinks?.length ?? 0),
+    gauge('chartmesh.link.store', '{link}', 'Links to nodes through the store', (report) =>
+      report(this.#inside.actors.manager?.diagnose().storeLinks?.length ?? 0),
     );
-    gauge('chartmesh.outbox.bytes', 'By', 'Messages that wait for other nodes', (tell) =>
-      tell(this.#inside.actors.openLife?.node.queuedBytes ?? 0),
+    gauge('chartmesh.outbox.bytes', 'By', 'Messages that wait for other nodes', (report) =>
+      report(this.#inside.actors.openLife?.node.queuedBytes ?? 0),
     );
-    gauge('chartmesh.shard.owned', '{shard}', 'Shards that this node serves', (tell) => {
+    gauge('chartmesh.shard.owned', '{shard}', 'Shards that this node serves', (report) => {
       for (const { shards } of this.#inside.actors.serving) {
-        for (const [attribute, count] of shards) tell(count, attribute);
+        for (const [attribute, count] of shards) report(count, attribute);
       }
     });
     gauge(
       'chartmesh.step.queued',
       '{step}',
       'Steps that wait for a permit on this node',
-      (tell) => {
+      (report) => {
         const lengths = new Map<string, number>();
         for (const { queues = [] } of this.#inside.actors.serving) {
           for (const [name, length] of queues) lengths.set(name, (lengths.get(name) ?? 0) + length);
         }
-        for (const [queue, length] of lengths) tell(length, { queue });
+        for (const [queue, length] of lengths) report(length, { queue });
       },
     );
     const { inventory } = this.#inside.actors;
     if (inventory === null) return;
-    gauge('chartmesh.entity.active', '{entity}', 'Entities that run on this node', (tell) =>
-      tellActive(inventory, tell),
+    gauge('chartmesh.entity.active', '{entity}', 'Entities that run on this node', (report) =>
+      reportActive(inventory, report),
     );
-    gauge('chartmesh.entity.instances', '{entity}', 'The same, by their states', (tell) =>
-      tellStates(inventory, tell),
+    gauge('chartmesh.entity.instances', '{entity}', 'The same, by their states', (report) =>
+      reportStates(inventory, report),
     );
     const trouble = new TroubleWatch(inventory, this.#inside.clock);
     for (const [name, unit, description, read] of TROUBLE_GAUGES) {
-      gauge(name, unit, description, async (tell) => {
-        for (const counted of await trouble.read()) read(counted, tell);
+      gauge(name, unit, description, async (report) => {
+        for (const counted of await trouble.read()) read(counted, report);
       });
     }
     const steps = { description: 'Steps in the charts of other nodes', unit: '{transition}' };
     const transitions = this.#meter.createObservableCounter('chartmesh.peer.transitions', steps);
-    this.#observe(transitions, (tell) => tellTransitions(inventory, tell));
+    this.#observe(transitions, (report) => reportTransitions(inventory, report));
   }
 
   #counts(): void {
@@ -152,9 +152,9 @@ export class Metrics {
       counts: readonly (readonly [CounterName, Attributes?])[],
     ) => {
       const instrument = this.#meter.createObservableCounter(name, { description, unit });
-      this.#observe(instrument, (tell) => {
+      this.#observe(instrument, (report) => {
         for (const [count, attributes] of counts) {
-          tell(this.#inside.counters.get(count), attributes);
+          report(this.#inside.counters.get(count), attributes);
         }
       });
     };

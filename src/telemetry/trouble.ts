@@ -3,7 +3,7 @@ import { atMost } from '../durable/support/timers.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { StoredInstances, StoredTrouble } from '../inventory/stored.ts';
 import type { Clock } from '../ports.ts';
-import { below, type Tell } from './machines.ts';
+import { below, type Report } from './machines.ts';
 
 /** A slow store must not hold up the other metrics: Prometheus gives a scrape 10 s. */
 const WAIT_MS = 3_000;
@@ -20,37 +20,39 @@ interface Counted {
   readonly at: number;
 }
 
-type Read = (counted: Counted, tell: Tell) => void;
+type Read = (counted: Counted, report: Report) => void;
 
 function byKind(field: 'halted' | 'unreadable' | 'deadLetters' | 'late' | 'oldVersions'): Read {
-  return ({ entity, trouble }, tell) => {
+  return ({ entity, trouble }, report) => {
     const count = trouble?.[field] ?? null;
-    if (count !== null) tell(count, { entity });
+    if (count !== null) report(count, { entity });
   };
 }
 
-const stuckByState: Read = ({ entity, stuck }, tell) => {
-  for (const [state, count] of stuck) tell(count, { entity, state });
+const stuckByState: Read = ({ entity, stuck }, report) => {
+  for (const [state, count] of stuck) report(count, { entity, state });
 };
 
-const waitingByFeed: Read = ({ entity, trouble }, tell) => {
-  for (const { name, waiting } of trouble?.feeds ?? []) tell(waiting, { entity, feed: name });
+const waitingByFeed: Read = ({ entity, trouble }, report) => {
+  for (const { name, waiting } of trouble?.feeds ?? []) report(waiting, { entity, feed: name });
 };
 
-const lagByFeed: Read = ({ entity, trouble, at }, tell) => {
+const lagByFeed: Read = ({ entity, trouble, at }, report) => {
   for (const { name, since } of trouble?.feeds ?? []) {
-    tell(Math.max(0, at - (since ?? at)) / 1_000, { entity, feed: name });
+    report(Math.max(0, at - (since ?? at)) / 1_000, { entity, feed: name });
   }
 };
 
-/** The other kinds of a store tell the same number, which a gauge takes once. */
-const unserved: Read = ({ entity, trouble }, tell) => {
-  if (trouble) tell(0, { entity });
+/** The other kinds of a store report the same number, which a gauge takes once. */
+const unserved: Read = ({ entity, trouble }, report) => {
+  if (trouble) report(0, { entity });
   // Messages without entities have at least one receiver, and must raise the alert, too.
-  for (const { kind, count } of trouble?.unserved ?? []) tell(Math.max(1, count), { entity: kind });
+  for (const { kind, count } of trouble?.unserved ?? [])
+    report(Math.max(1, count), { entity: kind });
 };
 
-const uncounted: Read = ({ entity, isUncounted }, tell) => tell(Number(isUncounted), { entity });
+const uncounted: Read = ({ entity, isUncounted }, report) =>
+  report(Number(isUncounted), { entity });
 
 /** Name, unit, description, and the values of one kind. */
 export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[] = [
@@ -105,7 +107,7 @@ export class TroubleWatch {
     await atMost(this.#clock, WAIT_MS, this.#count(machine, entity, stored));
     const counted = this.#counted.get(stored);
     if (counted && counted !== before) return counted;
-    // Zeros would end the alerts just when nobody can tell.
+    // Zeros would end the alerts just when the true numbers are unknown.
     return { ...unknown, ...before, isUncounted: true };
   }
 

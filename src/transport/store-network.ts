@@ -24,7 +24,7 @@ import {
 /** The answer for an unknown link. Its number sorts it behind all data of that link. */
 const RESET: Packet = { type: PACKET.reset, sequence: 2 ** 47, readBytes: 0, data: NO_DATA };
 
-interface Entry {
+interface LinkEntry {
   readonly peer: string;
   readonly linkId: string;
   readonly link: StoreLink;
@@ -40,7 +40,7 @@ export class StoreNetwork implements Network {
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
   readonly #wake: () => void;
   /** By the uid of the peer and the link id. The link that has sent last comes last. */
-  readonly #links = new Map<string, Entry>();
+  readonly #links = new Map<string, LinkEntry>();
   #resets: Parcel[] = [];
   #listener: ListenHandlers | null = null;
 
@@ -115,13 +115,13 @@ export class StoreNetwork implements Network {
   }
 
   /** The store does not report a dead peer, which would keep an ending link open for ever. */
-  #limitEnding(entry: Entry): void {
+  #limitEnding(entry: LinkEntry): void {
     const nowMs = this.#ports.clock.now();
     entry.endsByMs ??= nowMs + STORE_LINKS.keptMs;
     if (nowMs > entry.endsByMs) entry.link.destroy();
   }
 
-  #add(peer: string, linkId: string, first: number): Entry {
+  #add(peer: string, linkId: string, first: number): LinkEntry {
     const { clock } = this.#ports;
     const owner = { wake: this.#wake, later: (run: () => void) => clock.endOfTurn(run) };
     const link = new StoreLink(storeAddressOf(this.#uid), storeAddressOf(peer), first, owner);

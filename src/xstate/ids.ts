@@ -17,14 +17,14 @@ export function afterIn(type: string, known: readonly string[]) {
 }
 
 /** The parts of the id of an `invoke` that has none of its own; null for other ids. */
-export function placeInId(id: string) {
+export function slotInId(id: string) {
   const [, index, stateId] = /^(\d+)\.(.+)$/s.exec(id) ?? [];
   return stateId === undefined ? null : { index: Number(index), stateId };
 }
 
 /** The same for the `src` of logic that is written into a state. */
-export function placeInSrc(src: string) {
-  return src.startsWith(INLINE_PREFIX) ? placeInId(src.slice(INLINE_PREFIX.length)) : null;
+export function slotInSrc(src: string) {
+  return src.startsWith(INLINE_PREFIX) ? slotInId(src.slice(INLINE_PREFIX.length)) : null;
 }
 
 /** The id of a state as XState looks it up, which would otherwise split the id at its dots. */

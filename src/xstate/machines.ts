@@ -1,6 +1,6 @@
 /** Parts of machines that XState does not document. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { placeInSrc } from './ids.ts';
+import { slotInSrc } from './ids.ts';
 
 export type StateNode = AnyStateMachine['root'];
 
@@ -99,7 +99,7 @@ export function machineAt(
   let machine = root;
   for (const src of sources) {
     const core = coreOf(machine);
-    const place = placeInSrc(src);
+    const place = slotInSrc(src);
     const state = place && statesOf(core.root).find(([, { id }]) => String(id) === place.stateId);
     const entry = state ? invokedBy(state[1])[place.index] : core.implementations.actors[src];
     const logic = typeof entry === 'object' ? logicIn(entry) : null;

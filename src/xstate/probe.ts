@@ -34,7 +34,7 @@ import {
   rename,
   replaceLogic,
 } from './actors.ts';
-import { replaceTell } from './inspection.ts';
+import { replaceInspector } from './inspection.ts';
 import {
   AFTER_PREFIX,
   endsByCompletion,
@@ -155,7 +155,7 @@ const PARTS: Readonly<Record<string, (xstate: XState) => boolean>> = {
     };
     const actions = xstate.spawnChild(src, { systemId: 'child' });
     const actor = started(xstate, xstate.createMachine({ on: { go: { actions } } }));
-    replaceTell(actor.system, ({ type, actorRef }) => {
+    replaceInspector(actor.system, ({ type, actorRef }) => {
       seen.add(type);
       if (type !== '@xstate.actor' || parentOf(actorRef) !== actor) return;
       const child = actorRef as AnyActorRef;

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { AnyActorLogic } from 'xstate';
 import { logicOf, observersOf, parentOf, phaseOf, setParent } from '../../src/xstate/actors.ts';
-import { edgesIn, replaceTell, type Told } from '../../src/xstate/inspection.ts';
+import { edgesIn, type Inspection, replaceInspector } from '../../src/xstate/inspection.ts';
 import { endsByValue, guardsIn, hasTransition, spawnedBy } from '../../src/xstate/logic.ts';
 import { liveFieldsOf } from '../../src/xstate/snapshots.ts';
 import { isPlanning, plannedBy, sendTo } from '../../src/xstate/systems.ts';
@@ -77,8 +77,8 @@ describe.each(versions)('the %s version', (_, xstate) => {
     const actor = createActor(
       createMachine({ initial: 'a', states: { a: { on: { GO: 'b' } }, b: {} } }),
     );
-    const told: Told[] = [];
-    const tell = replaceTell(actor.system, (each) => void told.push(each));
+    const told: Inspection[] = [];
+    const tell = replaceInspector(actor.system, (each) => void told.push(each));
     actor.start().send({ type: 'GO' });
     expect(tell).toBeTypeOf('function');
     const steps = told.filter(({ type }) => type === '@xstate.microstep');

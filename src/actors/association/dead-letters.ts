@@ -10,7 +10,7 @@ import type { Counters } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
 import { lifeText } from './actor-ref-base.ts';
 
-interface Life {
+interface PeerRun {
   readonly nodeId: NodeId;
   readonly uid: string;
 }
@@ -18,12 +18,12 @@ interface Life {
 type LetterHead = Pick<DeadLetter, 'target' | 'from' | 'reason'>;
 
 export class DeadLetters {
-  readonly #self: Life;
+  readonly #self: PeerRun;
   readonly #counters: Counters;
   readonly #tell: (letter: DeadLetter) => void;
   #isTelling = false;
 
-  constructor(self: Life, counters: Counters, tell: (letter: DeadLetter) => void) {
+  constructor(self: PeerRun, counters: Counters, tell: (letter: DeadLetter) => void) {
     this.#self = self;
     this.#counters = counters;
     this.#tell = tell;
@@ -31,7 +31,7 @@ export class DeadLetters {
 
   /** A message from this node to an actor elsewhere. `error` tells why it cannot be sent. */
   unsent(
-    to: Life,
+    to: PeerRun,
     number: number,
     message: unknown,
     reason: DeadLetterReason = 'node_down',
@@ -60,13 +60,13 @@ export class DeadLetters {
   }
 
   /** An answer from this node. */
-  unanswered(to: Life, ask: number, answer: unknown): void {
+  unanswered(to: PeerRun, ask: number, answer: unknown): void {
     const target = `${to.nodeId}/ask/${ask}`;
     this.#dead({ target, from: this.#self.nodeId, reason: 'overloaded' }, answer);
   }
 
   /** Messages that waited for a node when the node was lost. */
-  lost(to: Life, count: number): void {
+  lost(to: PeerRun, count: number): void {
     this.#lost(lifeText(to), this.#self.nodeId, count);
   }
 

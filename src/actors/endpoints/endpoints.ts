@@ -207,7 +207,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   }
 
   /** Resolves once this node knows the endpoints of all connected nodes, or after a time limit. */
-  whenHeard(): Promise<void> {
+  whenAnnounced(): Promise<void> {
     const options = { timeoutMs: KNOWN_WITHIN_MS };
     return this.#waitForNodes((association) =>
       association.askService(['station.all'], options).catch(() => {}),

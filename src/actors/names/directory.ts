@@ -10,7 +10,7 @@ import type { AskHandlers, PartHost, SendHandlers, ServicePart } from '../associ
 import type { EnterAnswer } from '../association/service-messages.ts';
 import type { Ref, RefHost } from '../refs/ref.ts';
 import type { DirectoryWatch, NameLost } from './directory-watch.ts';
-import { changeBytes, type Entry, isActorName, keyOf, readChange } from './entry.ts';
+import { changeBytes, isActorName, keyOf, type NameEntry, readChange } from './entry.ts';
 import { OwnEntries } from './own-entries.ts';
 import { HybridClock, type Owner, Registry } from './registry.ts';
 
@@ -105,7 +105,7 @@ export class Directory extends Registry implements ServicePart {
   unlinked(): void {}
 
   /** Names and groups of the actors of a node. */
-  entriesOf(association: Association): Iterable<Entry> {
+  entriesOf(association: Association): Iterable<NameEntry> {
     const isOwn = association.nodeId === this.#ownEntries.nodeId;
     const owner = isOwn ? this.#ownEntries : this.#peers.get(association);
     return owner?.entries.values() ?? [];
@@ -132,12 +132,12 @@ export class Directory extends Registry implements ServicePart {
     return isItself ? ['done'] : ['taken', holder];
   }
 
-  #enter(kind: Entry['kind'], name: unknown, number: unknown): EnterAnswer {
+  #enter(kind: NameEntry['kind'], name: unknown, number: unknown): EnterAnswer {
     const { limits, ports, table } = this.#node;
     if (!isActorName(name)) return ['invalid'];
     if (!isActorNumber(number) || !table.get(number)) return ['no_actor'];
     const stamp = kind === 'name' ? this.#hybridClock.next(ports.clock.wallNow()) : 0;
-    const entry: Entry = { kind, name, number, stamp };
+    const entry: NameEntry = { kind, name, number, stamp };
     if (this.#ownEntries.entries.has(keyOf(entry))) return ['done'];
     // An entry must fit into a message to other nodes.
     if (changeBytes(entry) + MESSAGE_OVERHEAD_BYTES > limits.maxMessageBytes) return ['invalid'];
@@ -148,7 +148,7 @@ export class Directory extends Registry implements ServicePart {
     return ['done'];
   }
 
-  #leave(kind: Entry['kind'], name: unknown, number: unknown): boolean {
+  #leave(kind: NameEntry['kind'], name: unknown, number: unknown): boolean {
     if (!isActorName(name) || typeof number !== 'number') return false;
     const removed = this.#ownEntries.remove(keyOf({ kind, name, number, stamp: 0 }));
     if (removed) this.#flush();

@@ -2,7 +2,7 @@
 import { FIXED } from '../../limits.ts';
 import { chunked } from '../../membership/chunks.ts';
 
-export interface Entry {
+export interface NameEntry {
   /** `local` is a name of scope 'node', which other nodes are not told. */
   readonly kind: 'name' | 'local' | 'member';
   /** The name of the actor, or of the group. */
@@ -14,7 +14,7 @@ export interface Entry {
 
 /** An entry is new, or is removed. */
 export interface Change {
-  readonly entry: Entry;
+  readonly entry: NameEntry;
   readonly isThere: boolean;
 }
 
@@ -22,7 +22,7 @@ export interface Change {
 const ENTRY_OVERHEAD_BYTES = 40;
 
 /** A name belongs to one actor of a node. An actor is in a group once. */
-export function keyOf({ kind, name, number }: Entry): string {
+export function keyOf({ kind, name, number }: NameEntry): string {
   return kind === 'member' ? `${kind} ${number} ${name}` : `${kind} ${name}`;
 }
 
@@ -42,7 +42,7 @@ export function writeChange({ entry, isThere }: Change): readonly unknown[] {
 }
 
 /** The largest size of the change. */
-export function changeBytes({ name }: Entry): number {
+export function changeBytes({ name }: NameEntry): number {
   return Buffer.byteLength(name) + ENTRY_OVERHEAD_BYTES;
 }
 

@@ -2,7 +2,7 @@ import type { Association } from '../association/association.ts';
 import { pauseBefore } from '../association/planned.ts';
 import { NodePart, type PartHost } from '../association/service.ts';
 import type { ServiceSend } from '../association/service-messages.ts';
-import { type Change, chunksOf, type Entry, keyOf, pieceBytes, writeChange } from './entry.ts';
+import { type Change, chunksOf, keyOf, type NameEntry, pieceBytes, writeChange } from './entry.ts';
 import type { Owner, Registry } from './registry.ts';
 
 /** Delay before retrying a peer whose send queue was full. */
@@ -14,9 +14,9 @@ type OwnHost = Pick<PartHost, 'self' | 'ports' | 'limits'> & { readonly registry
 export class OwnEntries extends NodePart<OwnHost> implements Owner {
   readonly nodeId = this.node.self.id;
   readonly uid = this.node.self.uid;
-  readonly entries = new Map<string, Entry>();
+  readonly entries = new Map<string, NameEntry>();
   /** Entries that are replicated to peers: all except names with scope 'node'. */
-  readonly #shared = new Map<string, Entry>();
+  readonly #shared = new Map<string, NameEntry>();
   readonly #byActor = new Map<number, Set<string>>();
   readonly #peers = new Map<Association, DirectorySync>();
   readonly #retry = pauseBefore(() => this.flush(), this.node.ports.clock, RETRY_MS);
@@ -37,7 +37,7 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
     this.#peers.delete(association);
   }
 
-  put(entry: Entry): void {
+  put(entry: NameEntry): void {
     const key = keyOf(entry);
     this.node.registry.put(this, entry);
     this.#byActor.set(entry.number, (this.#byActor.get(entry.number) ?? new Set()).add(key));
@@ -47,7 +47,7 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
   }
 
   /** Returns the removed entry, or undefined if there was none. */
-  remove(key: string): Entry | undefined {
+  remove(key: string): NameEntry | undefined {
     const entry = this.node.registry.remove(this, key);
     if (!entry) return undefined;
     const keys = this.#byActor.get(entry.number);
@@ -83,7 +83,7 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
 }
 
 interface Unsent {
-  readonly entry: Entry;
+  readonly entry: NameEntry;
   /** Whether the peer may already hold an entry with this key, so that a removal must be sent. */
   readonly isKnown: boolean;
 }
@@ -97,7 +97,7 @@ export class DirectorySync {
    * neither map, so the maps never hold more entries than the two nodes do.
    */
   readonly #present = new Map<string, Unsent>();
-  readonly #removed = new Map<string, Entry>();
+  readonly #removed = new Map<string, NameEntry>();
   /** Progress of a full resync. At its end, the peer removes the entries that were not resent. */
   #resync: 'no' | 'to begin' | 'begun' = 'no';
   /** Messages sent in the current resync. */
@@ -108,19 +108,19 @@ export class DirectorySync {
     this.#chunkBytes = pieceBytes(maxMessageBytes);
   }
 
-  put(key: string, entry: Entry): void {
+  put(key: string, entry: NameEntry): void {
     const isKnown = this.#removed.delete(key) || (this.#present.get(key)?.isKnown ?? false);
     this.#present.set(key, { entry, isKnown });
   }
 
-  removed(key: string, entry: Entry): void {
+  removed(key: string, entry: NameEntry): void {
     const isKnown = this.#present.get(key)?.isKnown ?? true;
     this.#present.delete(key);
     if (isKnown) this.#removed.set(key, entry);
   }
 
   /** Starts a full resync, after which the peer holds exactly these entries. */
-  resendAll(own: ReadonlyMap<string, Entry>): void {
+  resendAll(own: ReadonlyMap<string, NameEntry>): void {
     this.#resync = 'to begin';
     for (const [key, entry] of own) this.put(key, entry);
   }

@@ -1,13 +1,13 @@
 /** The names and groups of all nodes, joined. */
 import type { NodeId } from '../../membership/node-id.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
-import { type Entry, keyOf } from './entry.ts';
+import { keyOf, type NameEntry } from './entry.ts';
 
 /** A life of a node, with the entries of its actors. The entries end with this life. */
 export interface Owner {
   readonly nodeId: NodeId;
   readonly uid: string;
-  readonly entries: Map<string, Entry>;
+  readonly entries: Map<string, NameEntry>;
 }
 
 export class Registry {
@@ -19,7 +19,7 @@ export class Registry {
   /** The number of entries, of all owners. */
   size = 0;
   /** Hears of each new or removed entry of any node. */
-  onChange: (owner: Owner, entry: Entry, isThere: boolean) => void = () => {};
+  onChange: (owner: Owner, entry: NameEntry, isThere: boolean) => void = () => {};
 
   /** `random`: uniform in [0, 1). */
   constructor(refHost: RefHost, random: () => number) {
@@ -27,7 +27,7 @@ export class Registry {
     this.groups = new GroupTable(random);
   }
 
-  put(owner: Owner, entry: Entry): void {
+  put(owner: Owner, entry: NameEntry): void {
     const key = keyOf(entry);
     const present = owner.entries.get(key);
     if (present?.number === entry.number && present.stamp === entry.stamp) return;
@@ -41,7 +41,7 @@ export class Registry {
   }
 
   /** Returns the removed entry. */
-  remove(owner: Owner, key: string): Entry | undefined {
+  remove(owner: Owner, key: string): NameEntry | undefined {
     const entry = owner.entries.get(key);
     if (!entry) return undefined;
     this.size -= 1;

@@ -22,11 +22,11 @@ import {
   eventsFrom,
   type InstanceView,
   type Invocation,
+  type InvocationView,
   type StoredHistory,
   type StoredStep,
   statesOf,
   stepsOf,
-  type Work,
 } from '../../inventory/view.ts';
 import { HISTORY } from '../../limits.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
@@ -387,7 +387,7 @@ export function invocationsIn(
   });
 }
 
-function workIn(id: string, child: StoredChild): readonly Work[] {
+function workIn(id: string, child: StoredChild): readonly InvocationView[] {
   const { steps = [], questions = [] } = openWorkOf({
     status: 'active',
     children: { [id]: child },

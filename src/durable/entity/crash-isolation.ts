@@ -73,7 +73,7 @@ export class CrashIsolation {
   }
 }
 
-/** The facts about an entity's running machine (`Execution`) that `Suspect` needs. */
+/** The facts about an entity's running machine (`Execution`) that `CrashCounter` needs. */
 interface Activity {
   /** True while work that a dead process left unfinished is still in progress. */
   readonly hasRecoveredWork: boolean;
@@ -86,8 +86,8 @@ interface Activity {
 }
 
 /**
- * A wildcard in `Suspect.#awaited` that matches the name of any invocation. A reloaded entity uses
- * it, because the store says only that some invocation was postponed, and not which.
+ * A wildcard in `CrashCounter.#awaited` that matches the name of any invocation. A reloaded entity
+ * uses it, because the store says only that some invocation was postponed, and not which.
  */
 const ANY_CODE = '';
 
@@ -100,7 +100,7 @@ const ANY_CODE = '';
  * No attempt is under way then, and the number is stored negated: -2 means that there were two
  * crashes, and that the next attempt begins when the work starts again.
  */
-export class Suspect {
+export class CrashCounter {
   /** True until the entity has checked whether an earlier process left work unfinished. */
   isUntried = true;
   /** The number of the current attempt, counting from 1. It is 0 while no attempt is under way. */

@@ -20,7 +20,7 @@ import { isPersistent } from '../record/request-id.ts';
 import { Deferred } from '../support/deferred.ts';
 import { Alarm, backoffMs, pause } from '../support/timers.ts';
 import { Batch } from './batch.ts';
-import { MAX_ATTEMPTS, Suspect } from './crash-isolation.ts';
+import { CrashCounter, MAX_ATTEMPTS } from './crash-isolation.ts';
 import { DelegatedRequests } from './delegated-requests.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { requestIdOf } from './incoming.ts';
@@ -109,7 +109,7 @@ export class Entity {
   readonly #record: StoredEntity;
   readonly #delegated = new DelegatedRequests();
   readonly #failedReleases = new Map<string, Refusal>();
-  readonly #crashes: Suspect;
+  readonly #crashes: CrashCounter;
   /**
    * This timer has two jobs. After effects have run, it triggers the extra write that marks them as
    * done (see `RECORD_EFFECTS_MS`). It also checks whether the idle entity can be unloaded.
@@ -163,7 +163,7 @@ export class Entity {
       owner.changed(assignment, record),
     );
     this.#alarm = new Alarm(host.clock, () => this.#onAlarm());
-    this.#crashes = new Suspect(host.crashIsolation, host.clock, this.#wake);
+    this.#crashes = new CrashCounter(host.crashIsolation, host.clock, this.#wake);
     this.#usedAt = host.clock.now();
   }
 
@@ -565,7 +565,7 @@ export class Entity {
         ? {
             type: first.request.type,
             needsRead: this.#needsRead(first),
-            isSuspect: first.isSuspect,
+            needsOwnWrite: first.needsOwnWrite,
             hasWaited: first.hasWaited,
           }
         : null,
@@ -751,7 +751,7 @@ export class Entity {
 
   #mayFollow(entry: Entry): boolean {
     const { type } = entry.request;
-    if (type === 'forget' || type === 'retry' || entry.isSuspect) return false;
+    if (type === 'forget' || type === 'retry' || entry.needsOwnWrite) return false;
     if (this.#execution?.hasDueDelays(this.#queue.delaysPrecede(entry))) return false;
     return !this.#execution?.isFull && !this.#needsRead(entry);
   }
@@ -765,7 +765,7 @@ export class Entity {
     const [only] = taken;
     if (only === undefined) return this.#failOwnWork(cause);
     if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
-    else if (hasOwnWork && !only.isSuspect) only.isSuspect = true;
+    else if (hasOwnWork && !only.needsOwnWrite) only.needsOwnWrite = true;
     else only.refusal = { reason: 'not_storable', cause };
     return this.#discardBatch();
   }

@@ -71,7 +71,7 @@ export interface EntryFacts {
    * True if a write that included this entry has failed. The entry then gets a write of its own, to
    * find out whether it was the cause.
    */
-  readonly isSuspect: boolean;
+  readonly needsOwnWrite: boolean;
   /**
    * True if the action `flush` has already run once for this entry. That action writes the
    * machine's unstored changes ahead of an entry that must not share a write with them.
@@ -116,7 +116,7 @@ export function nextAction(facts: RunFacts): RunAction {
   if (machine !== null && !facts.hasRunDelays) return 'runDelays';
   if (machine?.isRestarting) return 'restart';
   if (first === null || machine?.hasDueDelays) return 'storeOwnWork';
-  const runsAlone = first.type === 'forget' || first.type === 'retry' || first.isSuspect;
+  const runsAlone = first.type === 'forget' || first.type === 'retry' || first.needsOwnWrite;
   if (runsAlone && machine?.hasUnstoredWork && mustFlushBefore(first, machine)) return 'flush';
   if (first.type === 'forget') return 'forget';
   if (first.type === 'retry') return 'finishRetry';

@@ -135,11 +135,11 @@ export class Entry {
    * True if this entry shared a write with other changes of the machine, and that write failed. The
    * entry and those changes are then written separately, to find the cause.
    */
-  isSuspect = false;
+  needsOwnWrite = false;
   /**
    * True if this entry has already waited once for a separate write of the machine's unstored
-   * changes. A `forget`, a `retry` and an entry with `isSuspect` wait like this, because they must
-   * not share a write with other changes.
+   * changes. A `forget`, a `retry` and an entry with `needsOwnWrite` wait like this, because they
+   * must not share a write with other changes.
    */
   hasWaited = false;
   /** For a `retry` command: true once the entity has started to execute the command. */

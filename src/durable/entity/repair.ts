@@ -16,7 +16,7 @@ import { eventHash } from '../record/event-hash.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
 import { failed, type Outcome } from './outcome.ts';
-import { merged, type Work, withContext } from './repair/inputs.ts';
+import { merged, type RepairItem, withContext } from './repair/inputs.ts';
 import type { Repair } from './repair/request.ts';
 import { withWaiting } from './repair/waiting.ts';
 import type { StoredEntity } from './stored-entity.ts';
@@ -54,7 +54,7 @@ export interface Difference {
  */
 export interface PlannedWork
   extends Pick<
-    Work,
+    RepairItem,
     'name' | 'part' | 'key' | 'isChanged' | 'doubt' | 'event' | 'due' | 'receiver'
   > {
   /**
@@ -230,7 +230,7 @@ function compared(
     ];
   };
   const events = change.work.filter(({ part }) => part === 'fields');
-  const rank = ({ doubt, isChanged }: Work) => (doubt ? 0 : isChanged ? 1 : 2);
+  const rank = ({ doubt, isChanged }: RepairItem) => (doubt ? 0 : isChanged ? 1 : 2);
   const unlisted = new Set(events.sort((a, b) => rank(a) - rank(b)).slice(MAX_EVENTS));
   const work = change.work.filter((each) => !unlisted.has(each));
   const differences = [

@@ -116,7 +116,7 @@ export class Consumer {
         taken += await delivery.run();
         // Stop the scan if another consumer holds the lock on the whole feed, since that consumer
         // will find the same transitions.
-        if (delivery.hasYielded) return { cooldownMs: FEEDS.turnMs, delayMs: STANDBY_POLL_MS };
+        if (delivery.hasYielded) return { cooldownMs: FEEDS.sliceMs, delayMs: STANDBY_POLL_MS };
       } while (after !== null && !this.#isStopped);
     } catch (cause) {
       this.#storeFailed(cause, isParked);
@@ -141,7 +141,7 @@ export class Consumer {
     const ready: WaitingStep[] = [];
     const held = new Set<string>();
     let waitMs = Number.POSITIVE_INFINITY;
-    for (const step of await store.firstSteps(queue, keys, FEEDS.stepsInTurn)) {
+    for (const step of await store.firstSteps(queue, keys, FEEDS.stepsPerEntity)) {
       if (held.has(step.key)) continue;
       const ownMs = waitMsOf(step, clock.wallNow());
       if (step.note === null || (isParked && ownMs === 0)) ready.push(step);

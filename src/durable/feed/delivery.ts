@@ -97,7 +97,7 @@ export class Delivery {
   async #fill(transaction: FeedTransaction, taken: Taken): Promise<void> {
     const { clock, isLocking, isStopped } = this.#host;
     if (!(await this.#lockFeedIfExclusive(transaction))) return;
-    const until = clock.now() + (isLocking ? FEEDS.lockingTurnMs : FEEDS.turnMs);
+    const until = clock.now() + (isLocking ? FEEDS.lockingSliceMs : FEEDS.sliceMs);
     for (let count = 0; count < FEEDS.maxStepsInTransaction && !isStopped(); count += 1) {
       const [step] = this.#remaining;
       // A transition with a `note` (retry state) has failed before. It may abort the whole

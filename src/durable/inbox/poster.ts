@@ -4,7 +4,7 @@
  * kind, or by a direct write from this node to the store.
  */
 import type { EventObject } from 'xstate';
-import type { Life } from '../../actors/actors.ts';
+import type { NodeRun } from '../../actors/actors.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
@@ -74,7 +74,7 @@ interface Call {
 }
 
 export class Poster {
-  readonly #nodeRun: Life;
+  readonly #nodeRun: NodeRun;
   readonly #host: PosterHost;
   readonly #commitNotifier: CommitNotifier;
   /**
@@ -99,7 +99,7 @@ export class Poster {
   #open = 0;
   #isStopped = false;
 
-  constructor(nodeRun: Life, host: PosterHost) {
+  constructor(nodeRun: NodeRun, host: PosterHost) {
     this.#nodeRun = nodeRun;
     this.#host = host;
     this.#commitNotifier = new CommitNotifier(host.mesh, nodeRun.ports.clock);

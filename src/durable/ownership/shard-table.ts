@@ -24,7 +24,7 @@ export interface Tenure extends ShardClaim {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-interface Entry extends Mutable<Shard> {
+interface ShardEntry extends Mutable<Shard> {
   /**
    * When this node learned the owner and epoch, as a number from `nextSequence`. It lets `read`
    * recognise a shard map that was requested earlier, and so may be outdated.
@@ -43,14 +43,14 @@ interface Entry extends Mutable<Shard> {
  */
 export class ShardTable {
   readonly #host: ShardHost;
-  readonly #kinds = new Map<string, Map<number, Entry>>();
+  readonly #kinds = new Map<string, Map<number, ShardEntry>>();
   /**
    * Caches each kind's shards in order, since each hand-over batch reads them repeatedly. Adding a
    * shard invalidates the cache.
    */
-  readonly #sorted = new Map<string, readonly Entry[]>();
+  readonly #sorted = new Map<string, readonly ShardEntry[]>();
   /** Caches the list of the shards of all kinds. */
-  #all: readonly Entry[] | null = null;
+  #all: readonly ShardEntry[] | null = null;
   #own: LeaseId | null = null;
   #sequence = 0;
 
@@ -160,7 +160,7 @@ export class ShardTable {
     return new Promise((resolve) => entry.waiting.push(resolve));
   }
 
-  #set(entry: Entry, leaseId: LeaseId | null, epoch: number): void {
+  #set(entry: ShardEntry, leaseId: LeaseId | null, epoch: number): void {
     const isMoved = entry.leaseId !== leaseId || entry.epoch !== epoch;
     entry.learnedAt = this.nextSequence();
     if (!isMoved) return;
@@ -173,12 +173,12 @@ export class ShardTable {
     this.#host.moved(entry.kind, entry.shard);
   }
 
-  #compare(entry: Entry): void {
+  #compare(entry: ShardEntry): void {
     const isMine = entry.leaseId !== null && entry.leaseId === this.#own;
     this.#send(entry, isMine ? 'mine' : 'elsewhere');
   }
 
-  #send(entry: Entry, event: ShardEvent): void {
+  #send(entry: ShardEntry, event: ShardEvent): void {
     const { state, effects } = moveShard(entry.state, event);
     entry.state = state;
     for (const effect of effects) {
@@ -189,17 +189,17 @@ export class ShardTable {
     if (!isTransitional(state)) for (const resolve of entry.waiting.splice(0)) resolve();
   }
 
-  get #entries(): readonly Entry[] {
+  get #entries(): readonly ShardEntry[] {
     this.#all ??= [...this.#kinds.values()].flatMap((shards) => [...shards.values()]);
     return this.#all;
   }
 
-  #entry(kind: string, shard: number): Entry {
-    const shards = this.#kinds.get(kind) ?? new Map<number, Entry>();
+  #entry(kind: string, shard: number): ShardEntry {
+    const shards = this.#kinds.get(kind) ?? new Map<number, ShardEntry>();
     this.#kinds.set(kind, shards);
     const known = shards.get(shard);
     if (known) return known;
-    const entry: Entry = {
+    const entry: ShardEntry = {
       kind,
       shard,
       state: 'remote',

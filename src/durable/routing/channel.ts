@@ -19,7 +19,7 @@ const MAX_RETRY_MS = 80;
  * calling node then sends it only while no other suspect event is in flight. After one more crash,
  * the call fails with the reason `crashed`.
  */
-const DEATHS_OF_SUSPECT = 2;
+const DEATHS_BEFORE_QUARANTINE = 2;
 /**
  * The failure reasons for which `delivered: 'no'` in a reply cannot be trusted. The entity's owner
  * may give these without checking whether an earlier send of the request has stored the event.
@@ -83,7 +83,8 @@ interface Pending {
   target: Target | null;
   /**
    * The processes that this node lost contact with while the request was in flight to them. The
-   * request may have crashed them, so it fails after too many losses (see `DEATHS_OF_SUSPECT`).
+   * request may have crashed them, so it fails after too many losses (see
+   * `DEATHS_BEFORE_QUARANTINE`).
    */
   losses: readonly Target[];
 }
@@ -93,10 +94,10 @@ export interface ChannelHost {
   readonly random: Random;
   /**
    * The suspect request that this node has in flight, or null. A request is suspect if several
-   * nodes crashed while they had it (`DEATHS_OF_SUSPECT`). Only one is sent at a time, so that a
-   * further crash can be blamed on it.
+   * nodes crashed while they had it (`DEATHS_BEFORE_QUARANTINE`). Only one is sent at a time, so
+   * that a further crash can be blamed on it.
    */
-  suspect: object | null;
+  quarantined: object | null;
   /** The connection to other nodes. Null while this node is not running. */
   readonly mesh: Pick<EntityMesh, 'ask' | 'routes'> | null;
 }
@@ -257,8 +258,9 @@ export class Channel {
   /** Sends a request. Returns false if it cannot be sent now. */
   #depart(node: string, pending: Pending): boolean {
     const { clock, mesh } = this.#host;
-    const isSuspect = deathsIn(pending.losses) >= DEATHS_OF_SUSPECT && pending.delivered !== 'yes';
-    if (mesh === null || (isSuspect && this.#host.suspect !== null)) return false;
+    const isQuarantined =
+      deathsIn(pending.losses) >= DEATHS_BEFORE_QUARANTINE && pending.delivered !== 'yes';
+    if (mesh === null || (isQuarantined && this.#host.quarantined !== null)) return false;
     const { kind, key, shard, number } = this.#end;
     const { exchange } = pending;
     const departure = pending.departures + 1;
@@ -288,7 +290,7 @@ export class Channel {
         noticed: (delivered, cause) => {
           if (delivered === 'yes' && exchange.noticed) return exchange.noticed(cause);
           if (delivered === 'yes') pending.delivered = delivered;
-          if (delivered === 'yes') this.#clearSuspect(pending);
+          if (delivered === 'yes') this.#endQuarantine(pending);
           pending.cause = cause;
         },
       });
@@ -298,7 +300,7 @@ export class Channel {
       exchange.refused(error);
       return true;
     }
-    if (isSuspect) this.#host.suspect = pending;
+    if (isQuarantined) this.#host.quarantined = pending;
     pending.target = { node, uid, epoch: this.#owner() === node ? frame.epoch : 0 };
     pending.departures = departure;
     pending.isUnderWay = true;
@@ -345,17 +347,17 @@ export class Channel {
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
-    if (deathsIn(pending.losses) <= DEATHS_OF_SUSPECT) return;
+    if (deathsIn(pending.losses) <= DEATHS_BEFORE_QUARANTINE) return;
     const failure = { reason: 'crashed', delivered: this.#remove(pending), error: undefined };
     exchange.answered({ type: 'failed', ...failure }, true);
   }
 
-  #clearSuspect(pending: Pending): void {
-    if (this.#host.suspect === pending) this.#host.suspect = null;
+  #endQuarantine(pending: Pending): void {
+    if (this.#host.quarantined === pending) this.#host.quarantined = null;
   }
 
   #return(pending: Pending): void {
-    this.#clearSuspect(pending);
+    this.#endQuarantine(pending);
     pending.isUnderWay = false;
     this.#underWay -= 1;
     this.#isMoving = true;
@@ -378,7 +380,7 @@ export class Channel {
 
   #remove(pending: Pending): Delivered {
     const delivered = deliveredOf(pending);
-    this.#clearSuspect(pending);
+    this.#endQuarantine(pending);
     if (pending.isUnderWay) this.#underWay -= 1;
     pending.isUnderWay = false;
     if (this.#open.delete(pending) && this.isIdle) {

@@ -136,8 +136,8 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /** Resolves once the connected nodes have announced which kinds they serve. */
-  whenHeard(): Promise<void> {
-    return this.#node.endpoints.whenHeard();
+  whenAnnounced(): Promise<void> {
+    return this.#node.endpoints.whenAnnounced();
   }
 
   /** Announces to all nodes which kinds this node serves. */

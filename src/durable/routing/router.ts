@@ -82,7 +82,7 @@ export class Router implements EntityRouter {
   readonly followers: Followers;
   /** The connection to other nodes. Null while this node is not running. */
   mesh: EntityMesh | null = null;
-  suspect: object | null = null;
+  quarantined: object | null = null;
   readonly #host: RouterHost;
   readonly #channels = new Map<string, Channel>();
   readonly #deadlines: Deadlines;
@@ -286,8 +286,8 @@ export class Router implements EntityRouter {
    * before. Resolves to the command's result, or to undefined if the entity's node runs an earlier
    * release (storage format 1). Rejects with EntityError.
    */
-  manage(kind: string, key: string, order: AdminCommand, options: AskOptions): Promise<unknown> {
-    return this.#request(kind, key, { ...order, id: this.#nextId() }, options, valueIn);
+  manage(kind: string, key: string, command: AdminCommand, options: AskOptions): Promise<unknown> {
+    return this.#request(kind, key, { ...command, id: this.#nextId() }, options, valueIn);
   }
 
   /**

@@ -1,6 +1,6 @@
 /** Serves the entities of one store, for one run of this node from start to stop. */
 
-import type { Life } from '../../actors/actors.ts';
+import type { NodeRun } from '../../actors/actors.ts';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { StoresDifferError } from '../../errors/durable.ts';
@@ -113,7 +113,7 @@ export class EntityServer {
   readonly permits: StorePermits;
   readonly #storeName: string;
   readonly #store: StoreSession;
-  readonly #nodeRun: Life;
+  readonly #nodeRun: NodeRun;
   readonly #host: ServerHost;
   readonly #form: RecordForm;
   readonly #postRelay: Relay;
@@ -134,7 +134,7 @@ export class EntityServer {
   #open = 0;
   #stopped: Promise<void> | null = null;
 
-  constructor(home: EntityStore, opened: StoreSession, nodeRun: Life, host: ServerHost) {
+  constructor(home: EntityStore, opened: StoreSession, nodeRun: NodeRun, host: ServerHost) {
     const { name, simulation } = home;
     const { node, ports, reporter, limits } = nodeRun;
     const { clock, counters, random } = ports;

@@ -1,5 +1,5 @@
 /** Manages the entities of a `Cluster` object. It outlives the stops and restarts of the node. */
-import type { Actors, Life } from '../../actors/actors.ts';
+import type { Actors, NodeRun } from '../../actors/actors.ts';
 import { type EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
 import { idleCopyProblem } from '../../errors/copies.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
@@ -53,7 +53,7 @@ export class EntityService {
   #poster: Poster | null = null;
   readonly #earlyPosts: EarlyPosts;
   /** The current run of the node, or the last one while the node is stopped. */
-  #nodeRun: Life | null = null;
+  #nodeRun: NodeRun | null = null;
   /**
    * Warnings that were raised before the node first started, and are emitted when it does. The list
    * stays short, because the router raises only a limited number of warnings.
@@ -144,7 +144,7 @@ export class EntityService {
     const served = this.#served.get(name);
     if (served?.store === store) await this.#serveIn(session, served);
     if (store !== null && this.#nodeRun?.isGuest) await this.#poster?.open(store);
-    await session.mesh.whenHeard();
+    await session.mesh.whenAnnounced();
   }
 
   async #serveIn(session: EntitySession, served: Served): Promise<void> {
@@ -211,7 +211,7 @@ export class EntityService {
 
   async started(): Promise<void> {
     const session = await this.#running();
-    await session.mesh.whenHeard();
+    await session.mesh.whenAnnounced();
   }
 
   /** Hands the entities of a kind over to other nodes. */
@@ -301,7 +301,7 @@ export class EntityService {
     this.#nodeRun?.warn?.(this.#warnings.splice(0));
   }
 
-  #begin(nodeRun: Life): void {
+  #begin(nodeRun: NodeRun): void {
     const { router } = this;
     const session: EntitySession = new EntitySession(nodeRun, {
       probe: (node) => this.#host.probe(node),

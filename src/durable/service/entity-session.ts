@@ -2,7 +2,7 @@
  * Manages the entities during one run of this node, from start to stop. It holds an `EntityServer`
  * for each store, and the routes to other nodes.
  */
-import type { Life, Obstacle, Serving } from '../../actors/actors.ts';
+import type { NodeRun, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { EntitiesLeftBehindError, StoreError } from '../../errors/stores.ts';
 import { BlockReports } from '../admin/block-reports.ts';
@@ -45,7 +45,7 @@ export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'route
 
 export class EntitySession {
   readonly mesh: EntityMesh;
-  readonly #nodeRun: Life;
+  readonly #nodeRun: NodeRun;
   readonly #host: SessionHost;
   readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
   /** The servers whose store is open. */
@@ -71,7 +71,7 @@ export class EntitySession {
   /** True once shutdown has started. No further store is opened. */
   #isLeaving = false;
 
-  constructor(nodeRun: Life, host: SessionHost) {
+  constructor(nodeRun: NodeRun, host: SessionHost) {
     this.#nodeRun = nodeRun;
     this.#host = host;
     this.#attempts = new RunningAttempts(nodeRun.ports.clock);

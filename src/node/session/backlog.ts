@@ -15,7 +15,7 @@ const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;
 /** The memory of an entry besides its bytes, or tiny entries would far exceed the queue's limit. */
 const ENTRY_BYTES = 256;
 
-interface Entry {
+interface BacklogItem {
   /** The body, with free bytes before it for the head of a record and after it for a tag. */
   readonly roomy: Buffer;
   /** The number of letters: messages whose sender would not learn of their loss. */
@@ -24,7 +24,7 @@ interface Entry {
   readonly slab: Slab | null;
 }
 
-interface Large extends Entry {
+interface Large extends BacklogItem {
   readonly target: number | null;
   /** The number of records which leave before this message: all earlier ones. */
   readonly after: number;
@@ -41,7 +41,7 @@ export interface Piece {
 }
 
 export class Backlog {
-  readonly #records = new Fifo<Entry>();
+  readonly #records = new Fifo<BacklogItem>();
   /** Messages sent in parts, and messages which must not overtake them. */
   readonly #large = new Fifo<Large>();
   /** The actors with messages in `#large`. */

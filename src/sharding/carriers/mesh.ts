@@ -115,7 +115,7 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
 
   async takePart(service: string, watcher: PartWatcher): Promise<Part> {
     const endpoint = this.#carrier.serving();
-    await endpoint.whenHeard();
+    await endpoint.whenAnnounced();
     // The node or the transport may have stopped meanwhile.
     if (this.#carrier.endpoint() !== endpoint) throw clusterDown('no');
     return endpoint.services.join(service, watcher);

@@ -34,7 +34,7 @@ export interface MachineHost {
   connectivityChanged(): void;
 }
 
-interface Life {
+interface SimulatedRun {
   /** Null during the creation of the process. */
   cluster: LocalCluster | null;
   readonly clock: NodeClock;
@@ -63,7 +63,7 @@ export class SimulatedMachine implements SimulatedNode {
   #isLeaving = false;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;
-  #life: Life | null = null;
+  #life: SimulatedRun | null = null;
   #wallOffsetMs = 0;
   /** Number of starts and stops. A late failure of an earlier start must not set `startError`. */
   #attempt = 0;
@@ -237,12 +237,12 @@ export class SimulatedMachine implements SimulatedNode {
     });
   }
 
-  #createLife(options: StartOptions): Life {
+  #createLife(options: StartOptions): SimulatedRun {
     this.#lives += 1;
     const clock = this.#host.clock.node(options.wallOffsetMs ?? this.#wallOffsetMs, this.name);
     const source = this.#host.random.fork(`${this.name}, life ${this.#lives}`);
     const network = this.#host.network.host(this.#address, clock);
-    const life: Life = { cluster: null, clock, random: source.fork('user'), network };
+    const life: SimulatedRun = { cluster: null, clock, random: source.fork('user'), network };
     this.#life = life;
     try {
       this.#createCluster(life, source);
@@ -254,7 +254,7 @@ export class SimulatedMachine implements SimulatedNode {
     }
   }
 
-  #createCluster(life: Life, source: SeededRandom): void {
+  #createCluster(life: SimulatedRun, source: SeededRandom): void {
     const defaults = this.#ports(life, source);
     const cluster = new LocalCluster({ ...defaults, ...this.#host.replacements(this, defaults) });
     life.cluster = cluster;
@@ -267,12 +267,12 @@ export class SimulatedMachine implements SimulatedNode {
     this.#host.processCreated(this);
   }
 
-  #stopNode({ cluster }: Life): void {
+  #stopNode({ cluster }: SimulatedRun): void {
     void cluster?.stop();
     this.#isLeaving = this.status === 'running';
   }
 
-  #stopAfterThaw(life: Life): void {
+  #stopAfterThaw(life: SimulatedRun): void {
     this.#stopNode(life);
     // A stopped node reports no further change of status, so the waiting start begins here.
     this.#startIfPending();
@@ -287,7 +287,7 @@ export class SimulatedMachine implements SimulatedNode {
     if (this.#pendingStart) this.start(this.#pendingStart);
   }
 
-  #ports({ clock, network }: Life, source: SeededRandom): ClusterPorts {
+  #ports({ clock, network }: SimulatedRun, source: SeededRandom): ClusterPorts {
     return {
       actors: new Actors(),
       clock,

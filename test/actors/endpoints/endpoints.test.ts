@@ -72,7 +72,7 @@ test('whoever comes later knows it, too, and it goes with its node', async () =>
   const log = new Log().open(first);
   log.post('early');
   const second = await startEnd('second', { seeds: [first.id] });
-  await second.actors.running().endpoints.whenHeard();
+  await second.actors.running().endpoints.whenAnnounced();
   const late = new Log().open(second);
   expect(late.told).toEqual(['first early']);
   late.post('late');

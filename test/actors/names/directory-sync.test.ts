@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { ServiceSend } from '../../../src/actors/association/service-messages.ts';
-import { type Entry, keyOf, readChange } from '../../../src/actors/names/entry.ts';
+import { keyOf, type NameEntry, readChange } from '../../../src/actors/names/entry.ts';
 import { DirectorySync } from '../../../src/actors/names/own-entries.ts';
 
-const entryOf = (name: string, number: number, stamp = 0): Entry => ({
+const entryOf = (name: string, number: number, stamp = 0): NameEntry => ({
   ...{ kind: 'member', name, number, stamp },
 });
 
@@ -14,7 +14,7 @@ class Side {
   /** Messages are accepted, but lost. */
   isLost = false;
   messages: unknown[][] = [];
-  readonly has = new Map<string, Entry>();
+  readonly has = new Map<string, NameEntry>();
   readonly told: string[] = [];
   #doubtful: readonly string[] = [];
   #pieces = 0;
@@ -47,15 +47,15 @@ class Side {
 function pair(maxMessageBytes = 1_000_000) {
   const side = new Side();
   const sync = new DirectorySync(side, maxMessageBytes);
-  const own = new Map<string, Entry>();
+  const own = new Map<string, NameEntry>();
   return {
     side,
     own,
-    put: (entry: Entry) => {
+    put: (entry: NameEntry) => {
       own.set(keyOf(entry), entry);
       sync.put(keyOf(entry), entry);
     },
-    remove: (entry: Entry) => {
+    remove: (entry: NameEntry) => {
       own.delete(keyOf(entry));
       sync.removed(keyOf(entry), entry);
     },

@@ -9,7 +9,7 @@ const MACHINE = {
   hasRecoveredActions: false,
   hasDueDelays: false,
 };
-const EVENT = { type: 'event', needsRead: false, isSuspect: false, hasWaited: false } as const;
+const EVENT = { type: 'event', needsRead: false, needsOwnWrite: false, hasWaited: false } as const;
 /** A loaded, healthy entity with an event at the head of its queue. */
 const FACTS = {
   isLeaving: false,
@@ -49,16 +49,16 @@ test.each<[string, object, string]>([
   ['due delays run before the first entry', { hasRunDelays: false }, 'runDelays'],
   ['further due delays get the next write', machine({ hasDueDelays: true }), 'storeOwnWork'],
   ['a restart precedes due delays', machine({ isRestarting: true, hasDueDelays: true }), 'restart'],
-  ['a suspect event runs alone', first({ isSuspect: true }), 'runOne'],
+  ['a suspect event runs alone', first({ needsOwnWrite: true }), 'runOne'],
   ['an isolated entity runs each event alone', { isIsolated: true, ...unstored() }, 'runOne'],
   [
     'own work is stored before a suspect',
-    { ...unstored(), ...first({ isSuspect: true }) },
+    { ...unstored(), ...first({ needsOwnWrite: true }) },
     'flush',
   ],
   [
     'a suspect waits for one write only',
-    { ...unstored({ hasActed: false }), ...first({ isSuspect: true, hasWaited: true }) },
+    { ...unstored({ hasActed: false }), ...first({ needsOwnWrite: true, hasWaited: true }) },
     'runOne',
   ],
   ['a forget without own work runs at once', first({ type: 'forget' }), 'forget'],

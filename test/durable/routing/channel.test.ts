@@ -19,7 +19,7 @@ function begin() {
   const ask = (node: string, _frame: unknown, { answered }: Listener) =>
     sent.push({ node, done: answered }) > 0;
   const channel = new Channel(
-    { clock, random: systemRandom, suspect: null, mesh: { routes, ask } },
+    { clock, random: systemRandom, quarantined: null, mesh: { routes, ask } },
     { kind: 'orders', key: 'o-17', shard: 7, number: 1 },
   );
   const answers: unknown[] = [];

@@ -28,7 +28,7 @@ export type Doubt = 'event' | 'differs' | 'unknown' | 'sent' | 'computed' | 'cop
  * One item of unfinished work that a repair may affect: an invocation, a spawned actor, a pending
  * action, an undelivered event or the entity's output.
  */
-export interface Work {
+export interface RepairItem {
   /**
    * The item's name in the repair plan. For an actor it is the name of its logic, or its id if
    * several actors share that logic. The child of a child machine is named `outer/name`.
@@ -80,7 +80,7 @@ export function withContext(
   machine: AnyStateMachine | null,
   decisions: Decisions,
   prefix = '',
-): { readonly actor: StoredActor; readonly work: readonly Work[] } {
+): { readonly actor: StoredActor; readonly work: readonly RepairItem[] } {
   if (actor.children === undefined) return { actor: { ...actor, context }, work: [] };
   const { inputs } = decisions;
   const all = Object.entries(actor.children);
@@ -89,7 +89,7 @@ export function withContext(
     uses.set(word, (uses.get(word) ?? 0) + 1);
   }
   const isChanged = !isDeepStrictEqual(actor.context, context);
-  const work: Work[] = [];
+  const work: RepairItem[] = [];
   const children = all.map(([id, child]) => {
     const { snapshot, src } = child;
     if (snapshot.status !== 'active') return [id, child];
@@ -135,7 +135,7 @@ export function keyOf(
   { key }: Pick<StoredActor, 'key'>,
   names: readonly string[],
   { newKeys, number }: Decisions,
-): Work['key'] {
+): RepairItem['key'] {
   if (key === undefined) return null;
   const isNew = names.some((name) => newKeys.includes(name));
   return { value: isNew ? `${key}-${number}` : key, isNew };
@@ -185,10 +185,9 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // Decide whether the value that is returned below is certain. A promise or a step has its input
-    // stored. If the old context reproduces that input, the new context can be trusted to give the
-    // new one. A child machine stores only its context, which the repair leaves as it is. That is
-    // certainly right only if the parent's old and new context give the same input.
+    // For a promise or a step (`isCode`), the recomputed input can be trusted if the old context
+    // reproduces the stored input. A child machine keeps its context, which is right only if the
+    // repair does not change the child's input.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {

@@ -15,34 +15,35 @@ import type {
   StoredActor,
   StoredDelay,
 } from '../../record/entity-record.ts';
-import { type Decisions, type Doubt, decided, followed, keyOf, type Work } from './inputs.ts';
+import { type Decisions, type Doubt, decided, followed, keyOf, type RepairItem } from './inputs.ts';
 
-type Naming = Pick<Work, 'name' | 'names'>;
+type Naming = Pick<RepairItem, 'name' | 'names'>;
 
 /**
  * Applies a repair to the record's pending actions, undelivered events and output. Returns the
- * changed record, and a description (`Work`) of each of those items for the repair's plan. The
- * second argument is the root actor with the repair already applied, as `withContext` returns it.
+ * changed record, and a description (`RepairItem`) of each of those items for the repair's plan.
+ * The second argument is the root actor with the repair already applied, as `withContext` returns
+ * it.
  */
 export function withWaiting(
   before: EntityRecord,
-  { actor: root, work: invocations }: { actor: StoredActor; work: readonly Work[] },
+  { actor: root, work: invocations }: { actor: StoredActor; work: readonly RepairItem[] },
   kind: string,
   decisions: Decisions,
-): { readonly record: EntityRecord; readonly work: readonly Work[] } {
+): { readonly record: EntityRecord; readonly work: readonly RepairItem[] } {
   const { inputs } = decisions;
   const hasNewContext =
     !isDeepStrictEqual(before.root.context, root.context) ||
     invocations.some(({ part, isChanged }) => part === 'context' && isChanged);
   const doubtOf = (value: unknown) => (hasNewContext && value !== undefined ? 'computed' : null);
-  const work: Work[] = [];
+  const work: RepairItem[] = [];
   const decide = (
     naming: Naming,
-    part: Work['part'],
+    part: RepairItem['part'],
     from: unknown,
     made = from,
     doubt: Doubt | null = doubtOf(from),
-  ): Work => {
+  ): RepairItem => {
     const given = naming.names.find((each) => Object.hasOwn(inputs, each));
     const to = given === undefined ? made : decided(made, inputs[given]);
     const isChanged = !isDeepStrictEqual(from, to);
@@ -75,7 +76,7 @@ export function withWaiting(
     return each.isChanged && isEvent && changed ? changed : event;
   };
 
-  const copyFor = (action: StoredAction, copy: unknown): Work => {
+  const copyFor = (action: StoredAction, copy: unknown): RepairItem => {
     const naming = nameOf(`context:${actionName(action)}`);
     if (action.at === null) return decide(naming, 'context', copy);
     const [was, is] = [contextAt(before.root, action.at), contextAt(root, action.at)];

@@ -7,7 +7,7 @@ import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
 import { DURABLE } from '../../../limits.ts';
 import { isUnnamed, parentOf, rename } from '../../../xstate/actors.ts';
-import { edgesIn, replaceTell, type Told } from '../../../xstate/inspection.ts';
+import { edgesIn, type Inspection, replaceInspector } from '../../../xstate/inspection.ts';
 import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';
 import type { System } from '../../../xstate/systems.ts';
 import type { EffectHost } from './effects.ts';
@@ -56,7 +56,7 @@ export class HostedSystem {
 
   constructor(host: EffectHost, system: System) {
     this.host = host;
-    const inspect = replaceTell(system, (inspection) => {
+    const inspect = replaceInspector(system, (inspection) => {
       this.#receive(inspection);
       inspect?.(inspection);
     });
@@ -126,7 +126,7 @@ export class HostedSystem {
     throw new EndlessLoopError(name, DURABLE.maxSteps, type);
   }
 
-  #receive(inspection: Told): void {
+  #receive(inspection: Inspection): void {
     const logic = this.#logic;
     if (inspection.type === '@xstate.microstep') {
       if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);

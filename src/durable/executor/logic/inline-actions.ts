@@ -145,11 +145,11 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // The name matches, so the position and the source code are the same. But all actions from one
-    // factory function have the same source, so an action of another transition may have moved into
-    // this position. The hash `literals` detects that, because it also covers the transition's
-    // event and guard. `reply()` actions skip this check: their `literals` covers the code that
-    // computes the reply, and an edit of that code must not prevent the match.
+    // An equal name is no proof, because all actions from one factory function have the same source
+    // code. So also compare `literals`, a hash that covers the transition's event and guard.
+    //
+    // `reply()` actions are exempt. Their hash also covers the code that computes the reply, which
+    // a deploy may change.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }

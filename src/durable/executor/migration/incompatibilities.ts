@@ -83,7 +83,7 @@ export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {
  * The entry `migrate[version]` of the kind's options, to which an error message tells the user to
  * add a fix. If `isNew`, the message says to create that entry and to raise the kind's version.
  */
-export interface Entry {
+export interface MigrationEntry {
   readonly version: number;
   readonly isNew: boolean;
 }
@@ -91,7 +91,7 @@ export interface Entry {
 export function placed(
   incompatibility: Incompatibility,
   inside: readonly string[],
-  entry: Entry,
+  entry: MigrationEntry,
 ): Placed {
   const { advice, part } = incompatibility;
   if (part === undefined) return { ...incompatibility, inside, remedy: advice ?? '' };

@@ -1,7 +1,7 @@
 /** Matches each stored delay and child of a machine to an `after` or `invoke` of its chart. */
 
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { afterIn, placeInId, placeInSrc } from '../../../xstate/ids.ts';
+import { afterIn, slotInId, slotInSrc } from '../../../xstate/ids.ts';
 import {
   coreOf,
   invokedBy,
@@ -290,10 +290,10 @@ type Child = NonNullable<ReturnType<typeof readChild>>;
 function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
   const migrated = migratedChild(stored.src, stored.snapshot, actor.stages);
   if (migrated === null) return null;
-  const traced = (slot: ReturnType<typeof placeInId>) =>
+  const traced = (slot: ReturnType<typeof slotInId>) =>
     slot && { index: slot.index, ...traceIn(actor, slot.stateId) };
-  const made = placeInId(id);
-  const inline = traced(placeInSrc(migrated.src));
+  const made = slotInId(id);
+  const inline = traced(slotInSrc(migrated.src));
   // Records of storage format 1 do not say whether a child was invoked or spawned. For those, treat
   // a child as invoked if its id or `src` has the form that XState generates for an `invoke`, such
   // as the id `0.order.paying`. A child with a custom id and a named `src` cannot be recognised
@@ -344,7 +344,7 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
   const hasActor = (child: Child, slot: Invocation) => {
     const src = String(slot.definition.src);
     if (child.inline === null) return child.src === src;
-    return placeInSrc(src) !== null && (hasId(child, slot) || isAt(child.inline, slot));
+    return slotInSrc(src) !== null && (hasId(child, slot) || isAt(child.inline, slot));
   };
   const isSame = (child: Child, slot: Invocation) =>
     child.id === idAt(slot) && hasActor(child, slot);
@@ -567,7 +567,7 @@ function reconcileChild(
 ): ReconciledChild | null {
   const { id, stored, snapshot, stages } = child;
   const { definition } = slot ?? {};
-  const isInline = child.inline !== null && placeInSrc(String(definition?.src)) !== null;
+  const isInline = child.inline !== null && slotInSrc(String(definition?.src)) !== null;
   const src = isInline ? String(definition?.src) : child.src;
   const logic = isInline ? slot?.logic : logicOf(actor, src);
   const state = (child.byId ?? child.inline)?.path?.join('.') ?? null;

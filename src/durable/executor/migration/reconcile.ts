@@ -25,9 +25,9 @@ import type { PreparedMachine } from '../logic/prepare-machine.ts';
 import {
   actionByPosition,
   ambiguousAction,
-  type Entry,
   type Incompatibility,
   IncompatibilityError,
+  type MigrationEntry,
   notFinished,
   type Placed,
   placed,
@@ -104,7 +104,7 @@ export function reconcileRecord(
  * is the last one that such a record passes through. If there is none, or if it is a function, the
  * user has to raise the kind's version and add a new migration (`isNew`).
  */
-export function entryFor(version: number, kind: ReconciledKind): Entry {
+export function entryFor(version: number, kind: ReconciledKind): MigrationEntry {
   const last = kind.version + Math.sign(version - kind.version);
   const isNew = last === kind.version || typeof kind.migrations[last] === 'function';
   return { version: isNew ? kind.version : last, isNew };

@@ -59,7 +59,7 @@ import { inAscii, storableRelayRow } from './sanitize.ts';
 import { PostgresSearches } from './searches.ts';
 import * as sql from './sql.ts';
 import type { Parameter, Row, Run } from './statement.ts';
-import { countStuck, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './statistics.ts';
 import type { Tables } from './tables.ts';
 import { writeRecords } from './writes.ts';
 

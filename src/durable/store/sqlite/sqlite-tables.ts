@@ -49,7 +49,7 @@ import * as letters from './sqlite-letters.ts';
 import { SqliteLimits } from './sqlite-limits.ts';
 import { SqliteSearches } from './sqlite-searches.ts';
 import { Statements } from './statements.ts';
-import { countStuck, troubleOf, versionsOf } from './survey.ts';
+import { countStuck, troubleOf, versionsOf } from './statistics.ts';
 
 type NodeColumns = Omit<ListedNode, 'yields'> & { readonly yields: number };
 type LeaseColumns = Omit<LeaseRow, 'serves'> & { readonly serves: string };

@@ -44,7 +44,7 @@ export class MeshEndpoint implements EndpointHandler {
     this.services = new ServiceDirectory(node.loopback.nodeId, clock, () => void this.#announce());
     this.#endpoint = node.endpoints.open(this, node.loopback);
     this.outgoing.from = this.#endpoint.number;
-    this.#othersKnown = node.endpoints.whenHeard().then(() => this.outgoing.endpointsKnown());
+    this.#othersKnown = node.endpoints.whenAnnounced().then(() => this.outgoing.endpointsKnown());
   }
 
   /** Resolves once every connected node knows the subscription. */
@@ -59,8 +59,8 @@ export class MeshEndpoint implements EndpointHandler {
   }
 
   /** Resolves once the announcements of all connected nodes have arrived. */
-  whenHeard(): Promise<void> {
-    return this.#node.endpoints.whenHeard();
+  whenAnnounced(): Promise<void> {
+    return this.#node.endpoints.whenAnnounced();
   }
 
   async close(): Promise<void> {

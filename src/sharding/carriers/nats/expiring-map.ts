@@ -4,7 +4,7 @@ import type { Clock } from '../../../ports.ts';
 /** The limit for entries of any size. */
 const MAX_ENTRIES = 10_000;
 
-interface Entry<T> {
+interface Expiring<T> {
   readonly value: T;
   readonly bytes: number;
   until: number;
@@ -12,7 +12,7 @@ interface Entry<T> {
 
 /** A map with expiry and a limit in bytes, for data that another node may never ask for. */
 export class ExpiringMap<T> {
-  readonly #entries = new Map<string, Entry<T>>();
+  readonly #entries = new Map<string, Expiring<T>>();
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #expireAfterMs: number;

@@ -24,7 +24,7 @@ const MAX_UNSENT = 10_000;
 /** Below this number of requests, a sweep for expired requests is not worth its time. */
 const MIN_SWEEP = 1_000;
 
-interface Work {
+interface OpenRequest {
   readonly shard: number;
   /** After this time the requester no longer waits, even if its cancellation was lost. */
   readonly until: number;
@@ -47,7 +47,7 @@ export class NatsResponder {
   /** The subscribers, with the subjects of their shards. */
   readonly #subscribers = new Map<ShardSubscriber, string>();
   /** Running requests, by the subject of their answers. */
-  readonly #requests = new Map<string, Work>();
+  readonly #requests = new Map<string, OpenRequest>();
   /** Subscriptions to cancellations for unsubscribed shards, with the requests still running. */
   readonly #endingCancels = new Map<NatsSubscription, Set<string>>();
   /** Number of running requests at which the next sweep starts. */
@@ -149,7 +149,7 @@ export class NatsResponder {
   }
 
   /** Forgets a request after its answer or its cancellation. */
-  #forget(reply: string): Work | undefined {
+  #forget(reply: string): OpenRequest | undefined {
     const work = this.#requests.get(reply);
     this.#requests.delete(reply);
     for (const [cancels, open] of this.#endingCancels) {

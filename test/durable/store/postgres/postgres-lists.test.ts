@@ -6,7 +6,7 @@ import { POSTGRES_SCHEMA } from '../../../../src/durable/store/postgres/schema.t
 import { PostgresSearches } from '../../../../src/durable/store/postgres/searches.ts';
 import { COUNT, STATES } from '../../../../src/durable/store/postgres/sql.ts';
 import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
-import { troubleOf, versionsOf } from '../../../../src/durable/store/postgres/survey.ts';
+import { troubleOf, versionsOf } from '../../../../src/durable/store/postgres/statistics.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
 
 const ENTITIES = 100_000;

@@ -365,11 +365,23 @@ describePostgres('feeds on PostgreSQL', () => {
     ]);
   });
 
-  test('a handler may switch to a role that has no rights on the inbox', async () => {
+  test.each([
+    ['has no rights on the inbox', []],
+    [
+      'sees no rows of the inbox',
+      [
+        'grant usage on schema "Mesh" to pg_monitor',
+        'grant all on "Mesh".chartmesh_inbox to pg_monitor',
+        'alter table "Mesh".chartmesh_inbox enable row level security',
+      ],
+    ],
+  ])('a handler may switch to a role that %s', async (_, setup) => {
     const on = await open();
     const { feed, written, told } = await shop(on);
+    for (const text of ['grant all on sales to pg_monitor', ...setup]) await on.sql(text);
     feed((_, tx) => tx.query('set local role pg_monitor'));
     await expect.poll(written).toEqual(ALL);
+    expect(await on.sql('select id from "Mesh".chartmesh_inbox')).toEqual([]);
     expect(told).toEqual([]);
   });
 

@@ -9,7 +9,7 @@ import {
 } from '../feed-session.ts';
 import type { PlainQuery } from './client.ts';
 import type { CheckedOutConnection } from './connections.ts';
-import { failureOf, stateOf } from './failure.ts';
+import { failure, failureOf, stateOf } from './failure.ts';
 import { NOW, WAITING_KINDS } from './sql.ts';
 import { DURABLE_COMMIT, type Row } from './statement.ts';
 
@@ -206,8 +206,9 @@ export class PostgresFeedTransaction implements FeedTransaction {
    */
   async #setSavepoint(): Promise<void> {
     const isFirst = this.#taken <= 1;
-    await this.#run(`${this.#releaseSql()} ${isFirst ? '' : lockTimeout(FEEDS.conflictMs)}
-      savepoint chartmesh_step; ${isFirst ? this.#deleteSql() : ''}`);
+    const timeout = isFirst ? '' : lockTimeout(FEEDS.conflictMs);
+    const text = `${this.#releaseSql()} ${timeout} savepoint chartmesh_step;`;
+    await (isFirst && this.#toDelete.size > 0 ? this.#deleteTaken(text) : this.#run(text));
     this.#savepoint = 'current';
   }
 
@@ -218,11 +219,20 @@ export class PostgresFeedTransaction implements FeedTransaction {
     return isOpen ? 'release savepoint chartmesh_step;' : '';
   }
 
-  /** Returns the SQL that deletes the rows taken since the last call. The caller must run it. */
-  #deleteSql(): string {
+  /**
+   * Runs the statements in `before`, and deletes the rows taken since the last call. It counts
+   * them, because row-level security hides rows without an error, and they would be delivered
+   * again.
+   */
+  async #deleteTaken(before: string): Promise<void> {
     const ids = [...this.#toDelete];
     this.#toDelete.clear();
-    return ids.length > 0 ? `delete from ${this.#target.table} where id in (${ids});` : '';
+    const deleted = await this.#run(
+      `${before} delete from ${this.#target.table} where id in (${ids}) returning id`,
+    );
+    if (deleted.length === ids.length) return;
+    this.#connection.release(false);
+    throw failure('permission', 'undone', 'the current role cannot delete rows of chartmesh_inbox');
   }
 
   /**
@@ -263,8 +273,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
     // Restore the full lock timeout, because deferred constraints may have to wait
     // for locks during the commit.
     const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
-    const text = `${this.#releaseSql()} ${timeout} ${this.#deleteSql()} select ${DURABLE_COMMIT}; commit`;
-    await this.#run(text, this.#limitMs + FEEDS.graceMs);
+    if (this.#toDelete.size > 0) await this.#deleteTaken(this.#releaseSql());
+    await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);
     this.#connection.release(true);
   }
 

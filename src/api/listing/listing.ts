@@ -270,7 +270,10 @@ export class Listing implements StoreMembership {
   #guestTargets(): readonly Listed[] {
     const recent = (this.#others ?? []).filter(({ ageMs }) => ageMs < LISTING.guestsMs);
     const members = recent.filter(({ ageMs, yields }) => ageMs < LISTING.deadMs && !yields);
-    return members.length > 0 ? members : recent;
+    // The replacement of a crashed node yields to its entry for a moment, and must not be left out.
+    const isGone = (other: Listed) =>
+      this.#seemsDead(other) && this.#running?.dials.failureOf(other);
+    return members.every(isGone) ? recent : members;
   }
 
   #whyAlone(): ConnectError {

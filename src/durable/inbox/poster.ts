@@ -40,6 +40,12 @@ import { backoffMs, pause } from '../support/timers.ts';
 import { CommitNotifier } from './commit-notifier.ts';
 import { type PostScope, WaitingPosts } from './waiting-posts.ts';
 
+/**
+ * How long a guest waits for a node to store its post, before it writes to the store itself. A
+ * working node finishes the statement within this time.
+ */
+const NODE_WAIT_MS = DURABLE.statementTimeoutMs;
+
 export interface PosterHost {
   readonly mesh: EntityMesh;
   readonly router: Pick<Router, 'query'>;
@@ -325,7 +331,11 @@ export class Poster {
     // guest also prefers the request, because its database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#nodeRun.isGuest);
-    const home = asks ? null : this.#homeOf(kind);
+    // If the guest's node has died, the guest writes directly after all. Both writes may happen, so
+    // they must go to the same store, which deduplicates them by `callId`.
+    const hasFallback = asks && answerer !== self && this.#sharesStore(kind);
+    if (hasFallback && (await this.#askBriefly(call, args))) return;
+    const home = asks && !hasFallback ? null : this.#homeOf(kind);
     for (let failures = 0; home !== null; failures += 1) {
       try {
         if (await this.#storeIn(home, call, args)) return;
@@ -333,12 +343,32 @@ export class Poster {
       } catch (error) {
         if (error instanceof EntityError) throw error;
         if (this.#isStopped) throw failure(call, 'stopped', undefined);
+        if (hasFallback) break;
         if (!(error instanceof StoreError && error.retryable)) throw failure(call, 'store', error);
         call.cause = error;
       }
       await this.#inTime(call, pause(clock, backoffMs(failures)));
     }
     await this.#ask(call, 'post', args);
+  }
+
+  /** Whether all nodes that serve the kind use the store that this node has for it. */
+  #sharesStore(kind: string): boolean {
+    const id = this.#ownAddress(kind)?.address.id;
+    return this.#host.mesh.routes.storesOf(kind).every((each) => each === id);
+  }
+
+  /** Asks a node to store the post. Returns false if none has replied within `NODE_WAIT_MS`. */
+  async #askBriefly(call: Call, args: PostArguments): Promise<boolean> {
+    const until = Math.min(call.until, this.#nodeRun.ports.clock.now() + NODE_WAIT_MS);
+    try {
+      await this.#ask(call, 'post', args, until);
+      return true;
+    } catch (error) {
+      const { reason } = fieldsOf(error);
+      if (until < call.until && (reason === 'timeout' || reason === 'not_served')) return false;
+      throw error;
+    }
   }
 
   /**
@@ -396,9 +426,14 @@ export class Poster {
    * That error marks the post as safe to repeat only if the post has an idempotency key (`once`),
    * since a repeat could otherwise deliver the event twice.
    */
-  async #ask<TName extends 'post' | 'address'>(call: Call, name: TName, args: unknown) {
+  async #ask<TName extends 'post' | 'address'>(
+    call: Call,
+    name: TName,
+    args: unknown,
+    until = call.until,
+  ) {
     if (this.#isStopped) throw failure(call, 'stopped', undefined);
-    const timeoutMs = Math.max(1, call.until - this.#nodeRun.ports.clock.now());
+    const timeoutMs = Math.max(1, until - this.#nodeRun.ports.clock.now());
     try {
       return await this.#host.router.query(call.kind, name, args, {
         timeoutMs,

@@ -190,6 +190,37 @@ describe('nodes with one store', () => {
     },
   );
 
+  test.each(['is killed', 'cannot reply'])(
+    'store the post of a connected guest once if its node %s',
+    { tags: 'slow' },
+    async (fault) => {
+      const { world, store, create, start, settle, pass, addAll } = lab();
+      const first = await start(A);
+      await addAll(first);
+      const guest = create(D, { isGuest: true });
+      await settle(joinAsGuest(guest.cluster, { store, clusterSecret: SECRET, ...PACE }));
+      const counter = entities(guest.cluster, { name: 'counters' }).get('k-0');
+      expect(await settle(counter.ask({ type: 'add' }))).toBe(2);
+      if (fault === 'is killed') first.kill();
+      else world.network.cutOneWay(A, D);
+      await settle(counter.post({ type: 'add' }));
+      const next = await start(B);
+      entities(next.cluster, counters);
+      await pass(6_000);
+      const served = entities(next.cluster, { name: 'counters' }).get('k-0');
+      expect(await settle(served.ask({ type: 'add' }))).toBe(4);
+    },
+  );
+
+  test('take a guest as soon as the replacement of a killed node has started', async () => {
+    const { store, create, start, settle } = lab();
+    (await start(A)).kill();
+    await start(B);
+    const guest = create(D, { isGuest: true });
+    await settle(joinAsGuest(guest.cluster, { store, clusterSecret: SECRET, ...PACE }));
+    expect(peers(guest)).toEqual([1]);
+  });
+
   test('refuse a guest with a wrong cluster name, whose posts would never run', async () => {
     const { store, create, start, settle, addAll } = lab();
     await addAll(await start(A));

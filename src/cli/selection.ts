@@ -3,9 +3,9 @@ import { NotKnownError } from '../api/inventory/not-known.ts';
 import type { ClusterCounts } from '../api/inventory/reader.ts';
 import { type MachineTotal, silentIn } from '../api/inventory/totals.ts';
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
-import { preview } from '../errors.ts';
+import { ClusterError, preview } from '../errors.ts';
 import { type InstanceRow, isMeant } from '../inventory/instances.ts';
-import { idsByPath } from '../inventory/state-values.ts';
+import { idsByPath, pathTest } from '../inventory/state-values.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall } from './call.ts';
 import { Changing, ChangingError } from './changing.ts';
@@ -14,7 +14,7 @@ import { isServed } from './kind-names.ts';
 import type { Reader } from './reader.ts';
 import { TroubleError, troublesIn } from './troubles.ts';
 
-export type Listing = Pick<BaseCall, 'filter' | 'options' | 'warn'> & {
+export type Listing = Pick<BaseCall, 'filter' | 'options' | 'warn' | 'note'> & {
   readonly reader: Reader;
   /** Empty for all kinds. */
   readonly kind: string;
@@ -36,6 +36,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
   const { cause, where: _, ...filter } = listing.filter;
   const away: string[] = [];
   const kinds = await servedKinds(listing, type);
+  await noteAmbiguity(listing, kinds);
   let isEmpty = true;
   for (const { machine, kind } of kinds) {
     const changing = new Changing(type, systemClock.wallNow());
@@ -98,6 +99,27 @@ function hasCause(error: string, cause: string): boolean {
 function unanswered(error: unknown): null {
   if (error instanceof InvalidEntityOptionError || error instanceof EntityError) throw error;
   return null;
+}
+
+class AmbiguousStateError extends ClusterError {
+  readonly code = 'AMBIGUOUS_STATE';
+  readonly hint = 'To select only one of them, pass its full name.';
+}
+
+/** `--state` matches the end of a path, so it may select more states than the operator expects. */
+async function noteAmbiguity(listing: Listing, kinds: readonly MachineTotal[]): Promise<void> {
+  const { reader, filter, options, note } = listing;
+  const { state } = filter;
+  if (state === undefined) return;
+  for (const total of kinds) {
+    // The list itself reports a node that does not answer.
+    const chart = await reader.chart(total, options).catch(() => undefined);
+    if (chart === undefined) continue;
+    const isNamed = pathTest(chart, state);
+    const ids = [...idsByPath(chart)].flatMap(([path, id]) => (isNamed(path) ? [id] : []));
+    if (ids.length < 2) continue;
+    note(new AmbiguousStateError(`--state ${preview(state)} selects ${ids.join(' and ')}`));
+  }
 }
 
 /** A mistyped state gives the same empty list as a state without instances. */

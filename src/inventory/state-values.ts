@@ -17,14 +17,10 @@ export function pathsOf(value: StateValue): readonly string[] {
   ]);
 }
 
-/**
- * Tests whether `wanted` names the state at a path. The whole path of a state names only that
- * state, as in the option `in` of lists. Any other name matches the end of a path or of an id.
- */
+/** Tests whether `wanted` names the state at a path, by the end of its path or of its id. */
 export function pathTest(chart: Chart | null, wanted: string): (path: string) => boolean {
   if (chart === null) return (path) => isMeant(path, wanted);
   const ids = idsByPath(chart);
-  if (ids.has(wanted)) return (path) => path === wanted;
   // A sleeping entity may be in a state that only an earlier version of the machine has.
   return (path) => isMeant(path, wanted) || isMeant(ids.get(path) ?? `${chart.id}.${path}`, wanted);
 }

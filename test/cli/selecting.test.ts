@@ -59,6 +59,15 @@ test.each([
   expect(await listed(...args, '--where', 'year=2026')).toEqual(keys);
 });
 
+test('a name that selects several states is reported with their full names', async () => {
+  const { node } = await claimsOn(memoryStore());
+  const list = (state: string) =>
+    callProgram(['ls', 'entities', '--seed', node.id, '--strict', '--state', state]);
+  const stderr = expect.stringContaining('selects claim.failed and claim.refund.failed');
+  expect(await list('failed')).toMatchObject({ code: 0, stderr });
+  expect(await list('claim.failed')).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('an empty state with its own `id` is no unknown state', async () => {
   const { node, claims } = await claimsOn(memoryStore());
   await claims.forget('review');

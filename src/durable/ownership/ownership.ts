@@ -19,7 +19,7 @@ import { LeaseTable } from './lease-table.ts';
 import { MissingLinks } from './missing-links.ts';
 import { OwnershipProtocol } from './ownership-protocol.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
-import { candidatesFor, isOld } from './ranks.ts';
+import { candidatesFor, isOld, versionOf } from './ranks.ts';
 import { ReachWatch } from './reach-watch.ts';
 import { Registration } from './registration.ts';
 import { RenewalLoop } from './renewal-loop.ts';
@@ -230,6 +230,15 @@ export class Ownership {
   ownerOf(kind: string, shard: number): ShardOwner {
     const { leaseId: life = null, epoch = 0 } = this.#shards.get(kind, shard) ?? {};
     return { node: life === null ? null : this.#nameOf(life), epoch };
+  }
+
+  /** A connected node that serves the kind's newest version, if that is above `version`. */
+  newerNodeOf(kind: string, version: number): string | null {
+    const newer = this.#leases.rows.filter(({ serves }) =>
+      serves.some((each) => each.kind === kind && versionOf(each.version) > version),
+    );
+    const nodes = candidatesFor(kind, newer, true).map((leaseId) => this.#peers.nodeOf(leaseId));
+    return nodes.find((node) => node !== null) ?? null;
   }
 
   /**

@@ -8,7 +8,12 @@ import { DURABLE } from '../../limits.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { IncompatibilityError } from '../executor/migration/incompatibilities.ts';
-import { migratedState, type Stage, stagesOf } from '../executor/migration/migrations.ts';
+import {
+  migratedState,
+  movedPath,
+  type Stage,
+  stagesOf,
+} from '../executor/migration/migrations.ts';
 import { chartOf, pathString } from '../executor/migration/reconcile-states.ts';
 
 /**
@@ -120,6 +125,26 @@ export function currentValueOf(kind: StateSource, state: string): StateValue {
     }
   }
   return stored;
+}
+
+/**
+ * Translates the path of a state in machine version `version` to the current machine. The result
+ * has several paths if a migration has moved states out of that state. The caller must first check
+ * the version with `traceFault`.
+ */
+export function currentPathsOf(
+  kind: StateSource,
+  path: string,
+  version: number,
+): readonly string[] {
+  let paths = [path];
+  for (const { names } of stagesOf(kind.migrations, version, kind.version)) {
+    const inner = Object.keys(names.states ?? {}).filter((renamed) =>
+      paths.some((outer) => renamed.startsWith(`${outer}.`)),
+    );
+    paths = [...paths, ...inner].map((each) => movedPath(each.split('.'), names).join('.'));
+  }
+  return paths;
 }
 
 function onlyStates(stage: Stage): Stage {

@@ -10,6 +10,7 @@ import { failed, type Outcome } from '../entity/outcome.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { dropPortion } from '../feed/drop-feed.ts';
 import { listDeadLetters, takeDeadLetters } from '../query/dead-letter-queries.ts';
+import { answerForwarded } from '../query/forwarded.ts';
 import { historyRows } from '../query/history.ts';
 import { countEntities, listEntities } from '../query/listing.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
@@ -58,6 +59,7 @@ interface Query {
 const QUERIES = {
   list: { run: listEntities, effect: 'reads' },
   count: { run: countEntities, effect: 'reads' },
+  forwarded: { run: answerForwarded, effect: 'reads' },
   address: { run: async ({ address }) => address, effect: 'reads' },
   post: { run: storePost, effect: 'writes' },
   deadLetters: { run: listDeadLetters, effect: 'reads' },

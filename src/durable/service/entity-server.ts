@@ -259,7 +259,7 @@ export class EntityServer {
   answer(frame: RequestFrame, response: Response): void {
     const { kind, key, epoch, request, sequence } = frame;
     if (request.type === 'relay') return void this.#relay(kind, request, response);
-    if (request.type === 'query') return void this.#query(kind, request, response);
+    if (request.type === 'query') return void this.#query(frame, request, response);
     this.ownership.outdated(kind, shardOf(key), epoch);
     const channel = this.#arrivals.accept(response.association.uid, sequence);
     if (channel === null) return response.answer(this.#elsewhere(kind, key));
@@ -392,12 +392,34 @@ export class EntityServer {
     return outcome.type === 'answer' ? { ...outcome, isResult: true } : outcome;
   }
 
-  async #query(name: string, request: QueryRequest, response: Response): Promise<void> {
-    const kind = this.table.kindOf(name);
-    const answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
+  async #query(frame: RequestFrame, request: QueryRequest, response: Response): Promise<void> {
+    const kind = this.table.kindOf(frame.kind);
+    let answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
+    if (kind && answer.type === 'failed' && answer.reason === 'outdated') {
+      answer = (await this.#forward(frame, request, kind.version)) ?? answer;
+    }
     if (answer.type !== 'moved') return response.answer(answer);
     notifyCause(answer, response);
     response.answer({ type: 'moved', node: null, epoch: 0, mayHaveRun: answer.mayHaveRun });
+  }
+
+  /**
+   * Passes a list or a count to a node with a newer version of the kind, which can interpret the
+   * records that this node cannot. Returns null if there is no such node, or if it refuses too.
+   */
+  async #forward(
+    frame: RequestFrame,
+    { name: call, args: filter }: QueryRequest,
+    version: number,
+  ): Promise<Outcome | EntityAnswer | null> {
+    const node = this.ownership.newerNodeOf(frame.kind, version);
+    if (node === null || (call !== 'list' && call !== 'count')) return null;
+    const request = { type: 'query', name: 'forwarded', args: { call, filter, version } } as const;
+    const answer = await new Promise<EntityAnswer | null>((answered) => {
+      if (!this.#host.mesh.ask(node, { ...frame, request }, { answered })) answered(null);
+    }).catch((error) => failed('threw', 'no', error));
+    if (answer === null || answer.type === 'moved') return MOVED;
+    return answer.type === 'answer' ? { ...answer, isResult: true } : null;
   }
 
   async #relay(kind: string, request: RelayRequest, response: Response): Promise<void> {

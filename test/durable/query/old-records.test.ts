@@ -153,6 +153,34 @@ test('a migration by function makes only `in` outdated', async () => {
   expect(await shop.keys({ in: 'open' })).toBe('a b');
 });
 
+test('during a deploy, an old node lists by the state names of its own version', async () => {
+  const shop = await filled(plain, plain);
+  const migrate = { 1: { states: { open: 'unpaid' } } };
+  await shop.deploy(kindWith([], { machine: orderWith('unpaid'), version: 2, migrate }), 'n2');
+  await shop.add('d', {});
+  expect(await shop.keys({ in: 'open' }, 'n1')).toBe('a b d');
+  expect(await shop.keys({ in: ['open.reminded', 'closed'] }, 'n1')).toBe('b c');
+  expect(await shop.keys({ in: 'unpaid' }, 'n2')).toBe('a b d');
+});
+
+test('an old node also finds the entities that a migration moves out of a state', async () => {
+  const shop = await filled(plain, plain);
+  const migrate = { 1: { states: { 'open.reminded': 'paid' } } };
+  await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
+  await shop.add('d', {});
+  expect(await shop.keys({ in: 'open' }, 'n1')).toBe('a b d');
+});
+
+test('an old node is refused if a function migrates its state names', async () => {
+  const shop = await filled(plain, plain);
+  const next = kindWith([], { version: 2, migrate: { 1: (old) => old } });
+  await shop.deploy(next, 'n2');
+  await shop.sim.settle(shop.orders().forget('c'));
+  for (const key of 'ab') await shop.ask(key, { type: 'set', values: {} });
+  expect(await shop.keys({ in: 'open' }, 'n2')).toBe('a b');
+  await expectOutdated(shop, { in: 'open' }, 'has version 2, and no migration leads');
+});
+
 test('after a deploy was taken back, `in` needs the way down', async () => {
   const shop = await filled(plain);
   expect(await shop.keys({ in: 'open' })).toBe('a b');

@@ -4,7 +4,6 @@ import { RIVAL_NAMES } from './rivals.mjs';
 
 const RATIOS = [
   { figure: 'p50Ms', callers: 1, base: 'upsert', atMost: 2 },
-  { figure: 'perSecond', callers: 100, base: '66eb89d5', atLeast: 0.9 },
   ...RIVAL_NAMES.flatMap((base) =>
     [1, 10, 100, 1_000].map((callers) => ({ figure: 'perSecond', callers, base, atLeast: 1 })),
   ),

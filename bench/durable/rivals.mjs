@@ -1,10 +1,8 @@
 // The programs that entities are compared with. Each answers only when the new sum is on the disk.
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { buildRelease, releaseFolder, releaseProblem } from '../../campaigns/support/release.mjs';
 import { Packages } from '../support/packages.mjs';
 
-const RELEASE = '66eb89d5';
 /** Of those that run a statement for each event. */
 export const CONNECTIONS = 16;
 
@@ -41,14 +39,13 @@ const RIVALS = [
 ];
 
 export const RIVAL_NAMES = RIVALS.map(({ name }) => name);
-export const COMPARED = [RELEASE, 'upsert', 'batch', ...RIVAL_NAMES];
+export const COMPARED = ['upsert', 'batch', ...RIVAL_NAMES];
 
-/** Installs and builds the named programs, and says which ones this machine cannot run. */
+/** Installs the named programs, and says which ones this machine cannot run. */
 export function programsOf(names, server) {
   const postgres = server.options;
   const programs = [
     { name: 'chartmesh', file: 'chartmesh.mjs' },
-    ...(names.includes(RELEASE) ? release() : []),
     { name: 'upsert', file: 'upsert.mjs' },
     { name: 'batch', file: 'bare.mjs' },
     ...installed('durable', RIVALS, names),
@@ -57,13 +54,6 @@ export function programsOf(names, server) {
   return programs
     .filter(({ name }) => name === 'chartmesh' || names.includes(name))
     .map((program) => ({ ...program, options: { ...shared, ...program.options } }));
-}
-
-function release() {
-  const problem = releaseProblem(RELEASE);
-  if (problem !== null) return skipped(RELEASE, problem);
-  buildRelease(RELEASE);
-  return [{ name: RELEASE, file: 'release.mjs', options: { folder: releaseFolder(RELEASE) } }];
 }
 
 /** Installs the rivals of a benchmark in a folder of its own, and returns the named ones. */

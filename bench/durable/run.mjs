@@ -70,10 +70,7 @@ if (rates.length > 0) {
   );
 }
 if (chart && rates.length > 0) {
-  writeFileSync(
-    chart,
-    chartOf(rates.filter(({ program }) => !['batch', '66eb89d5'].includes(program))),
-  );
+  writeFileSync(chart, chartOf(rates.filter(({ program }) => program !== 'batch')));
 }
 for (const part of Object.values(cluster)) console.table(part);
 

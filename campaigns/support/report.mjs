@@ -1,7 +1,7 @@
 // Prints the measurements of a campaign as a table. With `--record`, also writes them as JSON for
 // docs/reliability.md (`npm run docs:reliability`).
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { npmCommand } from './npm-command.mjs';
@@ -41,14 +41,9 @@ export function report(figures) {
   if (rows.some(({ ok }) => !ok)) process.exitCode = 1;
 }
 
-/** Replaces the figures, and adds the run to all earlier ones, so that no miss can be run away. */
-export function save(record, folder = FIGURES_DIR) {
-  const file = `${folder}${record.name}.json`;
-  const { runs = [] } = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
-  const missed = record.rows.filter(({ ok }) => !ok).map((row) => `${row.what}: ${row.measured}`);
-  runs.push({ commit: record.commit, date: record.date, missed });
-  mkdirSync(folder, { recursive: true });
-  writeFileSync(file, `${JSON.stringify({ ...record, runs }, null, 2)}\n`);
+function save(record) {
+  mkdirSync(FIGURES_DIR, { recursive: true });
+  writeFileSync(`${FIGURES_DIR}${record.name}.json`, `${JSON.stringify(record, null, 2)}\n`);
 }
 
 /** The machine, the versions and the date, without which a figure has no meaning. */

@@ -1,0 +1,211 @@
+// The text of docs/reliability.md: the guarantees, and the campaigns that test them.
+
+/** A result to show: its label on the page, and part of the name under which it is recorded. */
+export type Shown = readonly [label: string, recorded: string];
+
+export interface Summary {
+  /** What the campaign does. */
+  readonly about: string;
+  /** Without these, the row shows how many checks have passed. */
+  readonly shown?: readonly Shown[];
+}
+
+export interface Guarantee {
+  readonly title: string;
+  readonly text: string;
+  /** By the name of the campaign's file in docs/figures. */
+  readonly campaigns: Readonly<Record<string, Summary>>;
+}
+
+const EVENTS: Shown = ['wrong events', 'events lost, doubled or out of order'];
+const SEEDS: Shown = ['seeds that break an invariant', 'seeds that broke a promise'];
+const ROLLING: readonly Shown[] = [
+  EVENTS,
+  ['failed asks', 'asks that failed'],
+  ['p99 latency', 'answers: 99 % within'],
+];
+const SCALE: readonly Shown[] = [
+  ['full mesh after the last `start()`', 'meshed after the last start()'],
+  ['`nodeDown` everywhere after the kill', 'others after SIGKILL'],
+  ['median RSS', 'median process'],
+  ['idle load of both cores', 'load of all cores'],
+];
+const waitAfter = (fault: string): Shown => ['slowest ask', `longest wait of an ask: ${fault}`];
+
+export const GUARANTEES: readonly Guarantee[] = [
+  {
+    title: 'Acknowledged events survive crashes',
+    text: `An event that an entity has acknowledged is stored, and is applied once and in order.
+[Concepts](concepts.md) has the exact guarantees. In these campaigns, real processes serve entities
+under load while faults are injected. Afterwards the stored state is compared with what the callers
+were told. A wrong event is one that was lost, duplicated or applied out of order.`,
+    campaigns: {
+      'entities-kill': { about: 'Nodes are killed', shown: [EVENTS, waitAfter('kill')] },
+      'entities-kill-links': {
+        about: 'Nodes that share only PostgreSQL are killed',
+        shown: [EVENTS, waitAfter('kill')],
+      },
+      'entities-freeze': { about: 'Nodes are paused', shown: [EVENTS, waitAfter('freeze')] },
+      'entities-cut': { about: 'Connections between nodes are reset', shown: [EVENTS] },
+      'entities-sqlite': { about: 'Kills, pauses and resets, on SQLite', shown: [EVENTS] },
+      'entities-frozen': {
+        about: 'A node is paused between a write and its effects',
+        shown: [['effects that it runs after a takeover', 'after it had been replaced']],
+      },
+      model: { about: 'Simulated: generated machines and faults, checked by a reference model' },
+      'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
+    },
+  },
+  {
+    title: 'Nodes recover from database failures',
+    text: `Entities take no events while their database is unavailable, and continue without a restart when it
+returns. Nothing that the database has kept is lost. A restore or an asynchronous failover loses
+commits, and entities then continue from their older state.`,
+    campaigns: {
+      'entities-store': { about: 'PostgreSQL crashes', shown: [EVENTS] },
+      'entities-store-links': {
+        about: 'PostgreSQL crashes while it carries all links',
+        shown: [EVENTS],
+      },
+      'entities-failover': { about: 'A synchronous standby takes over', shown: [EVENTS] },
+      'entities-failover-links': {
+        about: 'A synchronous standby takes over while PostgreSQL carries all links',
+        shown: [EVENTS],
+      },
+      'entities-loss': { about: 'Responses of PostgreSQL are lost', shown: [EVENTS] },
+      'entities-full': { about: 'The disk is full for a while', shown: [EVENTS] },
+      'entities-dump': { about: 'A snapshot stays open, as during `pg_dump`', shown: [EVENTS] },
+      'entities-restore': {
+        about: 'A backup is restored under running nodes',
+        shown: [['entities that do not continue', 'keys that do not go on from the backup']],
+      },
+      'entities-locked': {
+        about: 'The entity table is locked',
+        shown: [['database connections', 'connections to the server']],
+      },
+    },
+  },
+  {
+    title: 'Deploys lose no work, and limits hold',
+    text: `A node that stops hands its entities over, and repeats no step that ends in time. A
+[limit](machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.`,
+    campaigns: {
+      'entities-rolling': {
+        about: 'Five nodes restart in turn, at 500 asks a second',
+        shown: ROLLING,
+      },
+      'entities-rolling-links': {
+        about: 'The same, with nodes that share only PostgreSQL',
+        shown: ROLLING,
+      },
+      'entities-versions': { about: 'A new version is deployed and rolled back', shown: [EVENTS] },
+      'entities-steps': {
+        about: 'Steps run through table locks, a scale-up and a rolling deploy',
+        shown: [['repeated steps', 'steps that called it more than once']],
+      },
+      'entities-limits': {
+        about: 'Nodes are killed under a limit of 50 calls a second',
+        shown: [['most calls in any second', 'calls in any second']],
+      },
+      rolling: {
+        about: 'Five nodes with actors restart in turn, gracefully or by `kill -9`',
+        shown: [['asks lost despite retries', 'again where the error advises it: lost']],
+      },
+      rotation: {
+        about: '50 nodes rotate their secret under load',
+        shown: [['failed requests', 'failed requests']],
+      },
+    },
+  },
+  {
+    title: 'Membership converges',
+    text: `Nodes that can reach each other end up with exactly one session, and a failed node is
+[reported as down](failure-detection.md). All nodes of these campaigns share one machine. When many
+start at once and saturate its cores, live nodes may be reported as down and then up again.`,
+    campaigns: {
+      simulation: {
+        about: '3 to 9 simulated nodes with random crashes, pauses, partitions and clock jumps',
+        shown: [SEEDS],
+      },
+      'simulation-large': { about: 'The same with 20 nodes', shown: [SEEDS] },
+      'simulation-mutants': { about: 'Planted bugs, which the simulation must find' },
+      races: {
+        about: 'Two nodes dial each other simultaneously, 10,000 times',
+        shown: [['races without exactly one session', 'races that did not end in one session']],
+      },
+      'scale-50': { about: '50 processes start at once, and one is killed', shown: SCALE },
+      'scale-100': { about: 'The same with 100 processes', shown: SCALE },
+      networks: {
+        about: 'Hosts lose power, pause or move; networks split, and lose or delay packets',
+        shown: [['failed scenarios', 'tests that did not hold']],
+      },
+      'networks-loss': {
+        about: 'Five hosts with 5 % packet loss, 2 % duplicates and 40 to 60 ms latency',
+        shown: [['false reports', 'nodeDown of the living']],
+      },
+      'tls-join': {
+        about: 'A node joins 200 times: median time (p99; CPU time)',
+        shown: [
+          ['with a secret', 'plain TCP'],
+          ['with `tls: true`', 'tls: true'],
+          ['with certificates', 'mutual TLS'],
+        ],
+      },
+    },
+  },
+  {
+    title: 'Hostile input is contained',
+    text: `A client without the secret cannot join, and malformed input cannot crash a node.
+[Security](../SECURITY.md) says what each kind of attacker can still do. If you raise the accept
+limits and expect floods, start Node.js with \`--max-semi-space-size=1\`.`,
+    campaigns: {
+      'hostile-frames': {
+        about: 'Unauthenticated clients send malformed frames and noise',
+        shown: [['failed requests between members', 'requests during the attack, failed']],
+      },
+      'hostile-load': {
+        about: 'Unauthenticated clients open 1,000 connections a second',
+        shown: [
+          ['sessions that the flooded node lost', '250 addresses: nodeDown, sessions lost'],
+          ['slowest join', 'flood each from a new address: slowest of 10 joins'],
+          ['load of one core', 'new address: of one core'],
+        ],
+      },
+      'hostile-insider': {
+        about: 'Members with the secret send hostile records',
+        shown: [['longest stall of a node', 'longest stall of any node']],
+      },
+      'hostile-replay': {
+        about: 'Recorded sessions are replayed, mixed and reflected',
+        shown: [['accepted proofs', 'proofs accepted']],
+      },
+      'hostile-codec': {
+        about: 'Records have random values, splits and flipped bits',
+        shown: [['accepted records with a flipped bit', 'single-bit flips of 1000 records']],
+      },
+    },
+  },
+  {
+    title: 'Resource use is bounded',
+    text: `A node's memory does not grow with the sessions and requests that it has handled, and sleeping
+entities cause no database traffic of their own.`,
+    campaigns: {
+      'endurance-cycles': {
+        about: 'Sessions are opened and broken',
+        shown: [['heap growth per 1,000 sessions', 'growth of the heap per 1,000 sessions']],
+      },
+      'endurance-asks': {
+        about: 'A million asks, some without a reply',
+        shown: [['heap growth per 1,000 asks', 'growth of the heap of who asks']],
+      },
+      'endurance-virtual': {
+        about: 'Small clusters run for a simulated day each, with six faults an hour',
+        shown: [['hours that end with a missing link', 'two nodes did not see each other']],
+      },
+      'entities-idle': {
+        about: '1,000 entities sleep on three nodes',
+        shown: [['transactions of a node per second', 'transactions of a node per second']],
+      },
+    },
+  },
+];

@@ -147,6 +147,7 @@ describePostgres('the Next.js example', () => {
       };
 
       const next = await start();
+      await expect.poll(async () => (await fetch(`${app.url}/readyz`)).status).toBe(200);
       const [clicked, requested] = [await app.newOrder(), await app.newOrder()];
       await click(clicked, 'add');
       await expect.poll(() => heading(clicked)).toBe('1000 cents, open');

@@ -78,12 +78,12 @@ export class Arbiter {
     contest.parked.delete(contender);
     const dials = contest.committed.filter(({ role }) => role === 'dial');
     if (contender.role === 'accept' && dials.length === contest.committed.length) {
+      // Commit the acceptance first. Otherwise the end of a dial would let a parked dial go too.
+      contest.committed.push(contender);
       for (const dial of dials) {
         contest.committed.splice(contest.committed.indexOf(dial), 1);
         dial.expired();
       }
-      contest.committed.push(contender);
-      this.#contests.set(peer, contest);
       contender.go();
       return;
     }

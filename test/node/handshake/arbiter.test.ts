@@ -108,6 +108,18 @@ describe('the arbiter', () => {
     expect(clock.pending).toBe(0);
   });
 
+  it('keeps a second dial parked when an accept takes over from a slow dial', () => {
+    const { clock, calls, enter, leave } = contest(SMALL);
+    const slow = enter('slow dial', 'dial');
+    slow.expired = () => leave(slow, false);
+    const accept = enter('accept', 'accept');
+    clock.advance(500);
+    enter('second dial', 'dial');
+    clock.advance(500);
+    leave(accept, true);
+    expect(calls).toEqual(['slow dial goes', 'accept goes', 'second dial lost']);
+  });
+
   it('judges each peer by itself', () => {
     const { arbiter, calls, enter } = contest(SMALL);
     enter('dial', 'dial');

@@ -20,7 +20,8 @@ export async function answerForwarded(host: ListHost, args: unknown): Promise<un
   const { paths } = checkFilter(call === 'list' ? 'list' : 'count', filter);
   const fault = traceFault(kind, Number(version));
   if (fault !== null) throw outdated(kind.name, `the caller has version ${version}, and ${fault}`);
-  const current = paths?.flatMap((path) => currentPathsOf(kind, path, Number(version)));
+  const current = paths === null ? undefined : currentPathsOf(kind, paths, Number(version));
+  if (current === null) throw outdated(kind.name, 'a migration has merged the wanted states');
   const run = call === 'list' ? listEntities : countEntities;
   return run(host, { ...fieldsOf(filter), in: current });
 }

@@ -128,21 +128,25 @@ export function currentValueOf(kind: StateSource, state: string): StateValue {
 }
 
 /**
- * Translates the path of a state in machine version `version` to the current machine. The result
- * has several paths if a migration has moved states out of that state. The caller must first check
- * the version with `traceFault`.
+ * Translates the paths of states in machine version `version` to the current machine, and adds the
+ * states that a migration has moved out of them. Returns null if a migration has moved another
+ * state into them, because the result would select too much. The caller must first check the
+ * version with `traceFault`.
  */
 export function currentPathsOf(
   kind: StateSource,
-  path: string,
+  wanted: readonly string[],
   version: number,
-): readonly string[] {
-  let paths = [path];
+): readonly string[] | null {
+  const isWithin = (path: string, outers: readonly string[]) =>
+    outers.some((outer) => `${path}.`.startsWith(`${outer}.`));
+  let paths = wanted;
   for (const { names } of stagesOf(kind.migrations, version, kind.version)) {
-    const inner = Object.keys(names.states ?? {}).filter((renamed) =>
-      paths.some((outer) => renamed.startsWith(`${outer}.`)),
-    );
-    paths = [...paths, ...inner].map((each) => movedPath(each.split('.'), names).join('.'));
+    const move = (path: string) => movedPath(path.split('.'), names).join('.');
+    const renamed = Object.keys(names.states ?? {});
+    const inner = renamed.filter((path) => isWithin(path, paths));
+    paths = [...new Set([...paths, ...inner].map(move))];
+    if (renamed.some((path) => !inner.includes(path) && isWithin(move(path), paths))) return null;
   }
   return paths;
 }

@@ -171,6 +171,15 @@ test('an old node also finds the entities that a migration moves out of a state'
   expect(await shop.keys({ in: 'open' }, 'n1')).toBe('a b d');
 });
 
+test('an old node is refused if a migration moves another state into the wanted one', async () => {
+  const shop = await filled(plain, plain);
+  const migrate = { 1: { states: { breaking: 'open.reminded' } } };
+  await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
+  await shop.add('d', {});
+  await expectOutdated(shop, { in: 'open' }, 'has version 2, and no migration leads');
+  expect(await shop.keys({ in: ['open', 'breaking'] }, 'n1')).toBe('a b d');
+});
+
 test('an old node is refused if a function migrates its state names', async () => {
   const shop = await filled(plain, plain);
   const next = kindWith([], { version: 2, migrate: { 1: (old) => old } });

@@ -102,6 +102,8 @@ export class Poster {
    */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
+  /** After a node has not replied, a guest writes directly until then, so no queue builds up. */
+  #directUntil = Number.NEGATIVE_INFINITY;
   #open = 0;
   #isStopped = false;
 
@@ -358,16 +360,19 @@ export class Poster {
     return this.#host.mesh.routes.storesOf(kind).every((each) => each === id);
   }
 
-  /** Asks a node to store the post. Returns false if none has replied within `NODE_WAIT_MS`. */
+  /** Asks a node to store the post. Returns false if none has replied soon enough. */
   async #askBriefly(call: Call, args: PostArguments): Promise<boolean> {
-    const until = Math.min(call.until, this.#nodeRun.ports.clock.now() + NODE_WAIT_MS);
+    const { clock } = this.#nodeRun.ports;
+    if (clock.now() < this.#directUntil) return false;
+    const until = clock.now() + Math.min(NODE_WAIT_MS, (call.until - clock.now()) / 2);
     try {
       await this.#ask(call, 'post', args, until);
       return true;
     } catch (error) {
       const { reason } = fieldsOf(error);
-      if (until < call.until && (reason === 'timeout' || reason === 'not_served')) return false;
-      throw error;
+      if (reason !== 'timeout' && reason !== 'not_served') throw error;
+      this.#directUntil = clock.now() + DURABLE.askMs;
+      return false;
     }
   }
 

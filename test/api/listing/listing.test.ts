@@ -191,7 +191,7 @@ describe('nodes with one store', () => {
   );
 
   test.each(['is killed', 'cannot reply'])(
-    'store the post of a connected guest once if its node %s',
+    'store each post of a connected guest once if its node %s',
     { tags: 'slow' },
     async (fault) => {
       const { world, store, create, start, settle, pass, addAll } = lab();
@@ -203,12 +203,12 @@ describe('nodes with one store', () => {
       expect(await settle(counter.ask({ type: 'add' }))).toBe(2);
       if (fault === 'is killed') first.kill();
       else world.network.cutOneWay(A, D);
-      await settle(counter.post({ type: 'add' }));
+      await settle(Promise.all(Array.from({ length: 20 }, () => counter.post({ type: 'add' }))));
       const next = await start(B);
       entities(next.cluster, counters);
       await pass(6_000);
       const served = entities(next.cluster, { name: 'counters' }).get('k-0');
-      expect(await settle(served.ask({ type: 'add' }))).toBe(4);
+      expect(await settle(served.ask({ type: 'add' }))).toBe(23);
     },
   );
 

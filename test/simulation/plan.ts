@@ -154,10 +154,20 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const all = [...faults, ...more];
   if (hasDead) {
     const buried = burial(random.fork('burial'), shape, sinceMs);
-    return { ...shape, calmMs, faults: [...withoutRevival(all, buried), buried.steps] };
+    return withSeeds({ ...shape, calmMs, faults: [...withoutRevival(all, buried), buried.steps] });
   }
   const isOver = (steps: Fault) => steps.every(({ atMs }) => atMs < calmMs);
-  return { ...shape, calmMs, faults: all.filter(isOver) };
+  return withSeeds({ ...shape, calmMs, faults: all.filter(isOver) });
+}
+
+/**
+ * A store lists the address that a node had at its start. If two running nodes both get another
+ * address, they find each other only through seeds with host names (see docs/limits.md).
+ */
+function withSeeds(plan: Plan): Plan {
+  const moved = plan.faults.flat().flatMap((step) => (step.type === 'readdress' ? step.node : []));
+  if (plan.entities === null || new Set(moved).size < 2) return plan;
+  return { ...plan, seeds: plan.seeds.map(() => [...plan.seeds.keys()]) };
 }
 
 /** What happens in some seeds besides; drawn apart, so that the other seeds stay what they are. */

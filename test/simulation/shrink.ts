@@ -22,7 +22,8 @@ export async function shrink(failure: Failure, maxRuns: number): Promise<Failure
   };
   await isBetter({ ...best.plan, traffic: null });
   await isBetter({ ...best.plan, shards: null });
-  await isBetter({ ...best.plan, entities: null });
+  // Nodes with entities have no seeds, so without their store they would never converge (I6).
+  if (rule !== 'I6') await isBetter({ ...best.plan, entities: null });
   // Halves first, then quarters, and in the end one fault after the other.
   for (let size = best.plan.faults.length; size >= 1; size = Math.floor(size / 2)) {
     for (let at = 0; at < best.plan.faults.length && left > 0; ) {

@@ -17,6 +17,8 @@ export async function measureTests(files, env = {}) {
   const figuresFile = join(folder, 'figures');
   const resultsFile = join(folder, 'results.json');
   writeFileSync(figuresFile, '');
+  // In CI, the report file of vitest.config.ts overrides `--outputFile`.
+  const outputs = { CHARTMESH_FIGURES: figuresFile, CHARTMESH_REPORT: resultsFile };
   try {
     const tests = spawn(
       'node_modules/.bin/vitest',
@@ -24,7 +26,7 @@ export async function measureTests(files, env = {}) {
         ...['run', '--no-file-parallelism', '--reporter', 'verbose'],
         ...['--reporter', 'json', '--outputFile', resultsFile, ...files],
       ],
-      { stdio: 'inherit', env: { ...process.env, ...env, CHARTMESH_FIGURES: figuresFile } },
+      { stdio: 'inherit', env: { ...process.env, ...env, ...outputs } },
     );
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => tests.kill(signal));
     const [code] = await once(tests, 'exit');

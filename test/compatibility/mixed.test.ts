@@ -1,8 +1,8 @@
 /** Nodes of release 1e0283a1 and of today's build find each other in a store, and share a kind. */
-import { execFile } from 'node:child_process';
+
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { run } from '../../campaigns/support/child-process.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
 import { type Build, folderOf, type StartedMember } from './member.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
@@ -32,11 +32,12 @@ async function startBoth(site: Site, first: Build) {
 
 /** The JSON lines that the command of this build prints. A failure of the command rejects. */
 async function command(build: Build, seed: StartedMember, args: readonly string[]) {
-  const { stdout } = await promisify(execFile)(
+  const { status, stdout, stderr } = await run(
     process.execPath,
     [join(folderOf(build), 'dist/cli/main.js'), ...args, '--json', '--timeout=30'],
     { env: { ...process.env, CHARTMESH_SECRET: SECRET, CHARTMESH_SEEDS: seed.id } },
   );
+  if (status !== 0) throw new Error(`the command has ended with ${status}: ${stderr}`);
   return stdout
     .trimEnd()
     .split('\n')

@@ -198,6 +198,7 @@ describePostgres('the transaction adapters', () => {
     generator client {
       provider = "prisma-client"
       output   = "./generated"
+      importFileExtension = "js"
     }
     datasource db {
       provider = "postgresql"

@@ -1,7 +1,8 @@
 /** `stopOnSignals`, in real processes. */
-import { spawn } from 'node:child_process';
+
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
+import { spawn } from '../../campaigns/support/child-process.mjs';
 import { createTestCluster } from '../../src/testing/index.ts';
 
 const PROGRAM = `

@@ -1,8 +1,9 @@
 // @module-tag full
-import { fork } from 'node:child_process';
+
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { fork } from '../../../campaigns/support/child-process.mjs';
 import { freePort } from '../../support/free-port.ts';
 
 /** Opens a stream, and counts its first states by status. The stream stays open. */

@@ -166,7 +166,7 @@ limits and expect floods, start Node.js with \`--max-semi-space-size=1\`.`,
       'hostile-load': {
         about: 'Unauthenticated clients open 1,000 connections a second',
         shown: [
-          ['sessions that the flooded node lost', '250 addresses: nodeDown, sessions lost'],
+          ['sessions lost or replaced', '250 addresses: nodeDown, sessions lost'],
           ['slowest join', 'flood each from a new address: slowest of 10 joins'],
           ['load of one core', 'new address: of one core'],
         ],

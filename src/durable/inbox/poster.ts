@@ -345,6 +345,7 @@ export class Poster {
       } catch (error) {
         if (error instanceof EntityError) throw error;
         if (this.#isStopped) throw failure(call, 'stopped', undefined);
+        // The guest's role may be read-only, so wait for a node after all.
         if (hasFallback) break;
         if (!(error instanceof StoreError && error.retryable)) throw failure(call, 'store', error);
         call.cause = error;

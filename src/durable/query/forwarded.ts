@@ -3,25 +3,48 @@
  * node cannot interpret the states that newer nodes have stored, so it forwards the call.
  */
 import { fieldsOf } from '../../fields.ts';
+import { movedPath, type Stage, stagesOf } from '../executor/migration/migrations.ts';
 import { checkFilter } from './filter.ts';
 import { countEntities, type ListHost, listEntities } from './listing.ts';
 import { outdated } from './signatures.ts';
-import { currentPathsOf, traceFault } from './stored-states.ts';
+import { traceFault } from './stored-states.ts';
 
 /**
- * `args` has the name of the `call`, its `filter`, and the `version` of the machine whose states
- * the filter names.
+ * `args` has the name of the `call` and its `filter`. It also has the `version` of the older
+ * machine, and the paths of all its `states`.
  *
  * @throws EntityError, InvalidEntityOptionError, StoreError
  */
 export async function answerForwarded(host: ListHost, args: unknown): Promise<unknown> {
   const { kind } = host;
-  const { call, filter, version } = fieldsOf(args);
+  const { call, filter, version, states } = fieldsOf(args);
   const { paths } = checkFilter(call === 'list' ? 'list' : 'count', filter);
   const fault = traceFault(kind, Number(version));
   if (fault !== null) throw outdated(kind.name, `the caller has version ${version}, and ${fault}`);
-  const current = paths === null ? undefined : currentPathsOf(kind, paths, Number(version));
+  const stages = stagesOf(kind.migrations, Number(version), kind.version);
+  const current = paths ? translate(paths, [states].flat().map(String), stages) : undefined;
   if (current === null) throw outdated(kind.name, 'a migration has merged the wanted states');
   const run = call === 'list' ? listEntities : countEntities;
   return run(host, { ...fieldsOf(filter), in: current });
+}
+
+/**
+ * The current paths of the `wanted` states and their descendants. Returns null if any other of the
+ * old `states` ends up in one of those paths, because the filter would then select too much.
+ */
+function translate(
+  wanted: readonly string[],
+  states: readonly string[],
+  stages: readonly Stage[],
+): readonly string[] | null {
+  const move = (path: string) =>
+    stages.reduce((moved, { names }) => movedPath(moved.split('.'), names).join('.'), path);
+  const selected = states.filter((path) => isWithin(path, wanted)).map(move);
+  if (states.some((path) => !isWithin(path, wanted) && isWithin(move(path), selected))) return null;
+  // A parent selects its children, some of which may no longer exist.
+  return selected.filter((path) => !selected.some((outer) => path.startsWith(`${outer}.`)));
+}
+
+function isWithin(path: string, outers: readonly string[]): boolean {
+  return outers.some((outer) => `${path}.`.startsWith(`${outer}.`));
 }

@@ -8,12 +8,7 @@ import { DURABLE } from '../../limits.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { IncompatibilityError } from '../executor/migration/incompatibilities.ts';
-import {
-  migratedState,
-  movedPath,
-  type Stage,
-  stagesOf,
-} from '../executor/migration/migrations.ts';
+import { migratedState, type Stage, stagesOf } from '../executor/migration/migrations.ts';
 import { chartOf, pathString } from '../executor/migration/reconcile-states.ts';
 
 /**
@@ -125,30 +120,6 @@ export function currentValueOf(kind: StateSource, state: string): StateValue {
     }
   }
   return stored;
-}
-
-/**
- * Translates the paths of states in machine version `version` to the current machine, and adds the
- * states that a migration has moved out of them. Returns null if a migration has moved another
- * state into them, because the result would select too much. The caller must first check the
- * version with `traceFault`.
- */
-export function currentPathsOf(
-  kind: StateSource,
-  wanted: readonly string[],
-  version: number,
-): readonly string[] | null {
-  const isWithin = (path: string, outers: readonly string[]) =>
-    outers.some((outer) => `${path}.`.startsWith(`${outer}.`));
-  let paths = wanted;
-  for (const { names } of stagesOf(kind.migrations, version, kind.version)) {
-    const move = (path: string) => movedPath(path.split('.'), names).join('.');
-    const renamed = Object.keys(names.states ?? {});
-    const inner = renamed.filter((path) => isWithin(path, paths));
-    paths = [...new Set([...paths, ...inner].map(move))];
-    if (renamed.some((path) => !inner.includes(path) && isWithin(move(path), paths))) return null;
-  }
-  return paths;
 }
 
 function onlyStates(stage: Stage): Stage {

@@ -38,6 +38,7 @@ import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { GRACE_PERIOD_SHARE, timingFor } from '../ownership/timing.ts';
 import { StorePermits } from '../permits/store-permits.ts';
+import { statePathsOf } from '../query/stored-states.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { isOnce } from '../record/request-id.ts';
@@ -396,7 +397,7 @@ export class EntityServer {
     const kind = this.table.kindOf(frame.kind);
     let answer = kind ? await answerQuery({ ...this.#forQueries, kind }, request) : MOVED;
     if (kind && answer.type === 'failed' && answer.reason === 'outdated') {
-      answer = (await this.#forward(frame, request, kind.version)) ?? answer;
+      answer = (await this.#forward(frame, request, kind)) ?? answer;
     }
     if (answer.type !== 'moved') return response.answer(answer);
     notifyCause(answer, response);
@@ -410,11 +411,12 @@ export class EntityServer {
   async #forward(
     frame: RequestFrame,
     { name: call, args: filter }: QueryRequest,
-    version: number,
+    kind: EntityKind,
   ): Promise<Outcome | EntityAnswer | null> {
-    const node = this.ownership.newerNodeOf(frame.kind, version);
+    const node = this.ownership.newerNodeOf(kind.name, kind.version);
     if (node === null || (call !== 'list' && call !== 'count')) return null;
-    const request = { type: 'query', name: 'forwarded', args: { call, filter, version } } as const;
+    const args = { call, filter, version: kind.version, states: statePathsOf(kind) };
+    const request = { type: 'query', name: 'forwarded', args } as const;
     const answer = await new Promise<EntityAnswer | null>((answered) => {
       if (!this.#host.mesh.ask(node, { ...frame, request }, { answered })) answered(null);
     }).catch((error) => failed('threw', 'no', error));

@@ -165,10 +165,26 @@ test('during a deploy, an old node lists by the state names of its own version',
 
 test('an old node also finds the entities that a migration moves out of a state', async () => {
   const shop = await filled(plain, plain);
-  const migrate = { 1: { states: { 'open.reminded': 'paid' } } };
-  await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
+  const machine = createMachine({
+    initial: 'open',
+    states: {
+      open: { initial: 'fresh', states: { fresh: {} } },
+      overdue: {},
+      closed: { type: 'final' },
+    },
+  });
+  const migrate = { 1: { states: { 'open.reminded': 'overdue' } } };
+  await shop.deploy(kindWith([], { machine, version: 2, migrate }), 'n2');
   await shop.add('d', {});
   expect(await shop.keys({ in: 'open' }, 'n1')).toBe('a b d');
+});
+
+test('an old node is refused if a migration merges the wanted state into another', async () => {
+  const shop = await filled(plain, plain);
+  const migrate = { 1: { states: { 'open.reminded': 'paid' } } };
+  await shop.deploy(kindWith([], { version: 2, migrate }), 'n2');
+  await shop.add('d', {}, 'pay');
+  await expectOutdated(shop, { in: 'open' }, 'has version 2, and no migration leads');
 });
 
 test('an old node is refused if a migration moves another state into the wanted one', async () => {

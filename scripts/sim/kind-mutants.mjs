@@ -221,6 +221,11 @@ export const KIND_MUTANTS = [
     },
     edits: [
       edit(QUEUE, 'this.#entries];\n    this.dropRows(true);', 'this.#entries];'),
+      edit(
+        'src/durable/entity/entity.ts',
+        'error instanceof OutdatedError && queue.hasRows',
+        'false',
+      ),
       // The write's check of its messages would otherwise hide the mistake.
       edit('src/durable/entity/batch.ts', 'this.parts.consumed.push(row);', ''),
     ],

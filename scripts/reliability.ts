@@ -77,8 +77,8 @@ are campaigns: long runs with injected faults, which you can repeat in a clone. 
 more than its row shows, and every check that failed is named in the row. \`--help\` lists its
 options, and \`--record\` writes all its results to \`docs/figures\`.
 
-**These results were recorded before release 0.2.0.** Each is from one run, whose commit is named in
-its file, and times depend on the machine. Measured on
+**The results of the model and of \`--links auto\` are from release 0.2.0; all others are older.** Each
+is from one run, whose commit is named in its file, and times depend on the machine. Measured on
 ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.`;
 }
 

@@ -283,7 +283,7 @@ const MACHINES = [
     name: 'machines: the answer to a kept question leaves before its write',
     edits: [
       edit(
-        'src/durable/entity/entity.ts',
+        'src/durable/entity/runner.ts',
         'this.#computed = null;',
         `this.#computed = null;
          for (const { ask, reply } of written?.answered ?? []) {

@@ -1,6 +1,6 @@
 /**
- * The lifecycle of an entity on the node that serves it, as a transition table. `Entity` has a
- * handler for each state, and the handler's result selects the next state here.
+ * The lifecycle of an entity on the node that serves it, as a transition table. `Entity` calls the
+ * handler of each state, and the handler's result selects the next state here.
  *
  *   asleep ─▶ waiting ─▶ reading ─▶ running ⇄ storing
  *                         ▲  │        │ ⇅
@@ -78,4 +78,9 @@ export function after(state: State, result: string): State {
   const next = transitions[result];
   if (next === undefined) throw new Error(`an entity that is ${state} cannot be ${result}`);
   return next;
+}
+
+/** For data that the current state always has, such as the computed batch in `storing`. */
+export function unreachable(): never {
+  throw new Error('an entity is in a lifecycle state without the data of that state');
 }

@@ -1,5 +1,5 @@
 /**
- * `nextAction` is the pure function that decides what a running entity does next. `Entity` collects
+ * `nextAction` is the pure function that decides what a running entity does next. `Runner` collects
  * its inputs (`RunFacts`), and carries out the chosen action.
  */
 import type { Request } from './queue.ts';

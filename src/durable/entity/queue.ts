@@ -184,6 +184,12 @@ export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
   /**
+   * The sequence number (`order`) of the last entry that arrived before the entity's latest
+   * successful read began; -1 before the first read. That read has confirmed the state in memory
+   * for these entries, so they can be answered without asking the store again.
+   */
+  readUpTo = -1;
+  /**
    * The queued entries. A new queue starts with a placeholder for the inbox, so that a newly loaded
    * entity reads its inbox before anything else.
    */

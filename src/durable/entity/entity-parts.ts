@@ -1,0 +1,17 @@
+/** What the handlers of an entity's lifecycle states share. */
+import type { EntityAssignment, EntityHost } from './entity-host.ts';
+import type { Queue } from './queue.ts';
+import type { StoredEntity } from './stored-entity.ts';
+
+export interface EntityParts {
+  readonly assignment: EntityAssignment;
+  readonly host: EntityHost;
+  readonly queue: Queue;
+  readonly record: StoredEntity;
+  /** True while the entity's shard is being handed over to another node. */
+  isLeaving(): boolean;
+  /** Makes an idle entity run its lifecycle again. */
+  readonly wake: () => void;
+  /** Unloads the entity at once, without a write. */
+  drop(): void;
+}

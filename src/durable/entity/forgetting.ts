@@ -1,0 +1,59 @@
+/** Deletes an entity, for a call of `forget` or at the end of its `forgetAfterMs`. */
+import type { Execution } from '../executor/execution.ts';
+import type { EntityParts } from './entity-parts.ts';
+import { requestIdOf } from './incoming.ts';
+import type { Result } from './lifecycle.ts';
+import { DONE, failed } from './outcome.ts';
+import { purge } from './purge.ts';
+import { isGivenUp } from './queue.ts';
+import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
+import { removalOf } from './removal.ts';
+
+/** Whether a finished entity has reached the end of its `forgetAfterMs`, and must be deleted. */
+export function isExpired({ record, assignment, host }: EntityParts): boolean {
+  const { kind, key } = assignment;
+  const envelope = record.readableEnvelope;
+  if (!envelope?.isOver || envelope.due === null || kind.keepAwake.has(key)) return false;
+  // A deploy may have increased or removed `forgetAfterMs` since the due time was written.
+  const keptUntil = envelope.since + (kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
+  const now = host.clock.wallNow();
+  return envelope.due >= envelope.since && envelope.due <= now && keptUntil <= now;
+}
+
+/**
+ * The handler of the state `forgetting`. It calls `onDeleted` once the deletion is stored, and
+ * before any caller gets a reply.
+ */
+export async function forget(
+  parts: EntityParts,
+  execution: Execution | null,
+  onDeleted: () => void,
+): Promise<Result<'forgetting'>> {
+  const { queue, record, host, assignment } = parts;
+  const first = queue.at(0);
+  const isRequested = first?.request.type === 'forget' && !needsRead(first, parts, execution);
+  const id = isRequested ? requestIdOf(first.request) : null;
+  if (id === null || !record.answerTo(id)) {
+    // Give the machine no more input, but discard it only after the deletion is stored. Discarding
+    // aborts its steps with the reason `cancelled`, which tells them that they will never run
+    // again. That would be untrue if the deletion then failed.
+    execution?.stopInput();
+    const { form, clock } = host;
+    const removal = removalOf(assignment, record, host, isRequested);
+    const until = clock.wallNow() + DUPLICATE_WINDOW_MS;
+    const receipts = id === null ? [] : [{ id, print: null, until, answer: form.nothing.bytes }];
+    queue.inFlight = isRequested ? 1 : 0;
+    if (isRequested && first.request.type === 'forget' && first.request.purges) {
+      const isWanted = () => !isGivenUp(first, clock.now());
+      const isDone = await purge(record, form, { removal, receipts, isWanted });
+      if (!isDone) first.settle(failed('timeout', 'maybe', undefined));
+    } else await record.remove({ ...removal, receipts: [...removal.receipts, ...receipts] });
+    onDeleted();
+    queue.settleOpen(failed('forgotten', 'yes', undefined));
+  }
+  if (isRequested) queue.take(1)[0]?.settle(DONE);
+  // Drop the inbox rows that were queued for the deleted entity, and read the inbox again. Messages
+  // that are still in the inbox go to a new entity with this key.
+  queue.dropRows(true);
+  return 'forgotten';
+}

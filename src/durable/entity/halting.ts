@@ -1,0 +1,106 @@
+/**
+ * Halts an entity that cannot run, and refuses its requests until an operator retries or deletes
+ * it.
+ */
+import { explainedText, thrownText } from '../../errors/short-text.ts';
+import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
+import type { Refusal } from '../executor/execution.ts';
+import type { EntityParts } from './entity-parts.ts';
+import { type Result, unreachable } from './lifecycle.ts';
+import { failed } from './outcome.ts';
+import { type Entry, isGivenUp, repairOf } from './queue.ts';
+import { needsRead } from './receipt-lookup.ts';
+import type { Recovery } from './recovery.ts';
+import { refusedCalls } from './refusals.ts';
+import { answerTo } from './repair.ts';
+import { NO_PARTS } from './stored-entity.ts';
+
+export interface HaltCause {
+  readonly reason: 'halted' | 'unreadable';
+  readonly cause: unknown;
+}
+
+export class Halting {
+  /**
+   * Why the entity cannot run; null if it can. It is cleared by a `retry`, by a `forget`, or when a
+   * read finds that the stored record has changed.
+   */
+  cause: HaltCause | null = null;
+  readonly #parts: EntityParts;
+  readonly #recovery: Recovery;
+
+  constructor(parts: EntityParts, recovery: Recovery) {
+    this.#parts = parts;
+    this.#recovery = recovery;
+  }
+
+  /** The handler of the state `halting`: marks the row, and reports the halt. */
+  async mark(): Promise<Result<'halting'>> {
+    const { record, queue, host } = this.#parts;
+    const { reason: status, cause } = this.cause ?? unreachable();
+    // Build the reason to store. For `halted`, it includes the messages of the error's causes. For
+    // `unreadable`, the error's own message already explains the cause.
+    const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
+    const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
+    const { columns } = record.row ?? unreachable();
+    const isMarked = columns.status === status && columns.halted === halted;
+    // Never change the status from `halted` to `unreadable`. An unreadable entity continues by
+    // itself once some version of the machine can read it, but a halted one must wait for a
+    // `retry`.
+    if (!isMarked && (status === 'halted' || record.halted === null)) {
+      // The last argument clears the row's due time, but only for `halted`. An unreadable record
+      // stays due, because the next version of the application may be able to read it.
+      await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
+      if (!queue.isRetrying) host.halted(record.id, cause);
+    }
+    this.#recovery.stored(0);
+    return 'marked';
+  }
+
+  /** The handler of the state `halted`: refuses requests up to the next `retry` or `forget`. */
+  refuse(): Result<'halted'> {
+    const parts = this.#parts;
+    const { record, queue, host, assignment } = parts;
+    const { reason, cause } = this.cause ?? {
+      reason: 'halted',
+      cause: new Error(record.halted ?? ''),
+    };
+    const outcome = failed(reason, 'no', cause);
+    queue.settleOpen(outcome);
+    queue.dropRows(false);
+    if (parts.isLeaving()) parts.drop();
+    for (let first = queue.at(0); first && !parts.isLeaving(); first = queue.at(0)) {
+      const { type } = first.request;
+      const isWanted = !isGivenUp(first, host.clock.now());
+      if (isWanted && type === 'forget')
+        return needsRead(first, parts, null) ? 'mustRead' : 'forget';
+      if (isWanted && type === 'retry' && !first.hasBegun) {
+        const repair = repairOf(first);
+        const answer = repair && answerTo(repair, record, assignment.kind, host);
+        if (answer) {
+          queue.take(1)[0]?.settle(answer);
+          continue;
+        }
+        first.hasBegun = true;
+        this.cause = null;
+        return 'retry';
+      }
+      rememberRefusals(parts, queue.take(1), { reason, cause });
+      first.settle(outcome);
+    }
+    return 'idle';
+  }
+}
+
+/**
+ * Remembers that these calls were refused, because the store failed or the entity is halted. If the
+ * reply gets lost, the caller repeats the call. The repeated call must be refused too, or it could
+ * run after later calls have changed the state.
+ */
+export function rememberRefusals(
+  { host, record }: EntityParts,
+  entries: readonly Entry[],
+  refusal: Refusal,
+): void {
+  for (const call of refusedCalls(entries, refusal, false)) host.refusals.add(record.id, call);
+}

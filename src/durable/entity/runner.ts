@@ -1,0 +1,506 @@
+/**
+ * Runs an entity's machine on its queued requests, and stores the result before any effect runs. The
+ * machine may be discarded at any time, and is then restored from the stored record.
+ */
+import type { AbortCause } from '../../errors/steps.ts';
+import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
+import { DURABLE } from '../../limits.ts';
+import type { Execution, Refusal, Written } from '../executor/execution.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { Ticket } from '../machine/permits.ts';
+import { isQueuedDue } from '../record/due-times.ts';
+import { Batch } from './batch.ts';
+import { DelegatedRequests } from './delegated-requests.ts';
+import type { EntityHost } from './entity-host.ts';
+import type { EntityParts } from './entity-parts.ts';
+import { isExpired } from './forgetting.ts';
+import type { HaltCause, Halting } from './halting.ts';
+import { launch } from './launch.ts';
+import { type Result, unreachable } from './lifecycle.ts';
+import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
+import { answered, failed } from './outcome.ts';
+import { type Entry, isGivenUp, type Queue, repairOf } from './queue.ts';
+import { needsRead } from './receipt-lookup.ts';
+import type { Recovery } from './recovery.ts';
+import { MovedError, type StoredEntity } from './stored-entity.ts';
+
+/**
+ * If a write takes longer than this, another node may have taken the entity over meanwhile, and run
+ * the effects that the new record lists. So after such a slow write, this node asks the store
+ * whether it still owns the entity before it runs those effects.
+ */
+const CONFIRM_AFTER_MS = 1_500;
+/**
+ * Maximum number of events that may make the machine throw in one batch. Each throw discards the
+ * machine, and all earlier events of the batch then have to run again.
+ */
+const MAX_FAILED_EVENTS = 8;
+
+/** What a `Runner` needs of its `Entity`. */
+export interface RunnerOwner {
+  readonly gate: AttemptGate;
+  /** Returns the ticket that the step at `path` kept while the entity was unloaded. */
+  readonly claim: (path: string) => Ticket | undefined;
+  /** Called after each successful write. */
+  stored(): void;
+  /** Called when effects have run that the stored record still lists as pending. */
+  acted(): void;
+}
+
+export class Runner {
+  readonly delegated = new DelegatedRequests();
+  readonly #parts: EntityParts;
+  readonly #host: EntityHost;
+  readonly #queue: Queue;
+  readonly #record: StoredEntity;
+  readonly #recovery: Recovery;
+  readonly #halting: Halting;
+  readonly #owner: RunnerOwner;
+  readonly #failedReleases = new Map<string, Refusal>();
+  /**
+   * The running machine. It is null until the entity first needs it, and is reset to null after
+   * each failure.
+   */
+  #execution: Execution | null = null;
+  /**
+   * The batch and the record to write next. `#compute` sets this field, and `store` consumes it.
+   */
+  #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
+  /**
+   * The maximum number of entries in the next write. It is halved after a refused write, to find
+   * the event that cannot be stored.
+   */
+  #batchSize: number = DURABLE.maxEventsInWrite;
+  /**
+   * The error that the machine threw while it started without any event, as entities in `keepAwake`
+   * do. While this is set, the entity does not try to start again until it gets an event or a
+   * `retry` command.
+   */
+  #startFailure: { readonly cause: unknown } | null = null;
+
+  constructor(parts: EntityParts, recovery: Recovery, halting: Halting, owner: RunnerOwner) {
+    this.#parts = parts;
+    this.#host = parts.host;
+    this.#queue = parts.queue;
+    this.#record = parts.record;
+    this.#recovery = recovery;
+    this.#halting = halting;
+    this.#owner = owner;
+  }
+
+  get execution(): Execution | null {
+    return this.#execution;
+  }
+
+  // ---- running the machine on the queued entries ------------------------------------------------
+
+  /** The handler of the state `running`. */
+  run(): Result<'running'> {
+    if (!this.#parts.isLeaving())
+      this.#queue.dropAbandoned(this.#host.clock.now(), this.#record.failure);
+    const first = this.#queue.at(0);
+    // `nextAction` decides what the entity does next, and `#perform` does it. Actions that only
+    // prepare the machine return null, and the loop continues. It has at most three rounds:
+    // `restore` or `start`, then `runDelays`, then an action with a result.
+    for (let hasRunDelays = false; ; ) {
+      const action = nextAction(this.#factsOf(first, hasRunDelays));
+      const result = this.#perform(action, first);
+      if (result !== null) return result;
+      hasRunDelays ||= action === 'runDelays';
+    }
+  }
+
+  #factsOf(first: Entry | undefined, hasRunDelays: boolean): RunFacts {
+    const execution = this.#execution;
+    const { kind, key } = this.#parts.assignment;
+    const stored = this.#record.exists ? 'present' : 'missing';
+    return {
+      isLeaving: this.#parts.isLeaving(),
+      isHalted: this.#record.halted !== null && !this.#queue.isRetrying,
+      record: isExpired(this.#parts) ? 'expired' : stored,
+      startsByItself: kind.keepAwake.has(key) && this.#startFailure === null,
+      hasRunDelays,
+      isIsolated: this.#recovery.isAlone,
+      machine: execution && {
+        isInvalid: execution.invalidation !== null,
+        isRestarting: execution.isInputStopped,
+        hasUnstoredWork: execution.isDirty || execution.hasUnrecordedEffects,
+        hasActed: execution.hasActed,
+        hasRecoveredActions: execution.hasRecoveredActions,
+        hasDueDelays: execution.hasDueDelays(this.#queue.delaysPrecede(first)),
+      },
+      first: first
+        ? {
+            type: first.request.type,
+            needsRead: needsRead(first, this.#parts, execution),
+            needsOwnWrite: first.needsOwnWrite,
+            hasWaited: first.hasWaited,
+          }
+        : null,
+    };
+  }
+
+  /**
+   * Does what `nextAction` has chosen; `action` is not an XState action. Returns the event, such as
+   * `computed`, on which the entity leaves its lifecycle state `running` (see `lifecycle.ts`).
+   * Returns null if it has only prepared the machine, so that `nextAction` must choose again.
+   */
+  #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
+    const execution = this.#execution;
+    switch (action) {
+      case 'restore':
+        return this.#restore();
+      case 'start': {
+        const started = this.#start();
+        return 'reason' in started ? this.#failOwnWork(started.cause) : null;
+      }
+      case 'runDelays':
+        return this.#runDelays(execution ?? unreachable(), first);
+      case 'leave':
+        return this.#runLast();
+      case 'reload':
+        this.discard();
+        return 'mustRead';
+      case 'read':
+        return 'mustRead';
+      case 'forget':
+        return 'forget';
+      case 'halt':
+        return this.#failOwnWork(execution?.invalidation?.cause);
+      case 'restart':
+        return this.#runToRestart(execution ?? unreachable());
+      case 'storeOwnWork':
+        return this.#compute(0);
+      case 'flush':
+        (first ?? unreachable()).hasWaited = true;
+        execution?.markDirty();
+        return this.#compute(0);
+      case 'finishRetry':
+        return this.#endRetry(first ?? unreachable());
+      case 'runOne':
+        return this.#compute(1);
+      case 'runBatch':
+        return this.#compute(this.#batchSize);
+    }
+  }
+
+  #restore(): 'mustHalt' | null {
+    try {
+      this.#execution = this.#launch();
+    } catch (error) {
+      return this.requestHalt('unreadable', error);
+    }
+    const { row, isStopped } = this.#record;
+    const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
+    // If the row is due, or is marked as halted or unreadable, force a write even if the machine
+    // has nothing to do. Only writing a new record clears the due time or the mark.
+    //
+    // Steps that still wait for permits need no write. Their row only seems due, because `due`
+    // marks that wait with a negative number (see `due-times.ts`).
+    const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
+    if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
+    return null;
+  }
+
+  /**
+   * Fires the delays that are due. Returns `recovered` if the machine is then about to restart an
+   * invocation that a dead process left unfinished. That invocation may crash this process too, so
+   * the attempt must be counted in the store before it starts.
+   */
+  #runDelays(execution: Execution, first: Entry | undefined): 'recovered' | 'mustRead' | null {
+    const queue = this.#queue;
+    if (execution.hasDueDelays(queue.delaysPrecede(first))) {
+      if (!execution.hasDueDelays(queue.delaysMayFireBy)) {
+        queue.dropRows(true);
+        return 'mustRead';
+      }
+      execution.endDelays(DURABLE.maxEventsInWrite, queue.delaysMayFireBy);
+    }
+    if (execution.invalidation) return null;
+    const command = queue.isRetrying ? queue.firstCall : first;
+    if (command) resetAttempts(command, execution);
+    return this.#recovery.startsNewAttempt(execution) ? 'recovered' : null;
+  }
+
+  /**
+   * Computes the last record before the shard moves to another node. That record says which effects
+   * have already run, so that the new owner does not repeat them.
+   */
+  #runLast(): Result<'running'> {
+    const execution = this.#execution;
+    if (execution?.invalidation && this.#record.exists)
+      return this.#failOwnWork(execution.invalidation.cause);
+    execution?.stopInput();
+    execution?.handOverAttempts();
+    if (execution?.hasUnrecordedEffects) execution.markDirty();
+    const result = this.#compute(0);
+    if (result !== 'computed') this.#parts.drop();
+    return result;
+  }
+
+  /**
+   * Handles a `retry` command with the option `restarts`. To restart the running invocations, it
+   * discards the machine, which is then restored from its record. It first stores which actions
+   * have run, or the restored machine would repeat them.
+   *
+   * Actions that run after a write can change the state again and need another write, without end.
+   * So changes of state are stored only while the caller of `retry` is still waiting.
+   */
+  #runToRestart(execution: Execution): Result<'running'> {
+    const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.hasUnrecordedEffects;
+    // Once nothing is left to store, discard the machine, which aborts its invocations. The record
+    // still lists them as running, so the restored machine starts them again.
+    if (!mustStore) return this.#discardBatch();
+    execution.markDirty();
+    return this.#compute(0);
+  }
+
+  /**
+   * Runs up to `limit` queued entries, and builds the record to write. The record also includes
+   * what the machine has done without an entry, such as fired delays.
+   */
+  #compute(limit: number): Result<'running'> {
+    const [queue, record] = [this.#queue, this.#record];
+    const batch = new Batch(
+      this.#parts.assignment,
+      this.#host,
+      record,
+      this.#execution,
+      this.#start,
+    );
+    const { dispatcher } = batch;
+    const now = this.#host.clock.now();
+    for (
+      let index = 0, failedEvents = 0;
+      index < limit && failedEvents < MAX_FAILED_EVENTS;
+      index += 1
+    ) {
+      const entry = queue.at(index);
+      if (entry === undefined || (index > 0 && !this.#mayFollow(entry))) break;
+      if (entry.refusal !== null) failedEvents += 1;
+      if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
+      else batch.add(entry);
+      this.#execution?.deferred.release();
+      const invalidation = this.#execution?.invalidation;
+      // The machine has thrown, so it must be discarded with all that this batch has done. The
+      // batch then runs again, and refuses the event that threw. A reply to an `askEntity` cannot
+      // be refused, so if the machine threw on such a reply, the entity halts instead.
+      if (invalidation)
+        return dispatcher.hasFailedAnswer
+          ? this.#failOwnWork(invalidation.cause)
+          : this.#discardBatch();
+    }
+    if (
+      !dispatcher.mustGoOn &&
+      this.#execution &&
+      this.#recovery.startsNewAttempt(this.#execution)
+    ) {
+      // The batch is about to restart code that may have crashed an earlier process. That attempt
+      // must be counted in the store first, so discard the batch. Its events run again afterwards.
+      this.#discardBatch();
+      return 'recovered';
+    }
+    // Store a new entity only if its machine has accepted an event or has work of its own to store.
+    // Otherwise discard the machine.
+    const isWanted = record.exists || dispatcher.taken.length > 0 || dispatcher.hasOwnWork;
+    if (!isWanted) this.discard();
+    const execution = this.#execution;
+    queue.inFlight = batch.verdicts.length;
+    const isMarked = this.#recovery.attemptsToStore(this.#execution) === record.attempts;
+    if (queue.inFlight === 0 && !execution?.isDirty && isMarked) return 'idle';
+    try {
+      this.#computed = { batch, written: execution?.isDirty ? execution.record() : null };
+      return 'computed';
+    } catch (error) {
+      return this.#bisect(batch, error);
+    }
+  }
+
+  #mayFollow(entry: Entry): boolean {
+    const { type } = entry.request;
+    if (type === 'forget' || type === 'retry' || entry.needsOwnWrite) return false;
+    if (this.#execution?.hasDueDelays(this.#queue.delaysPrecede(entry))) return false;
+    return !this.#execution?.isFull && !needsRead(entry, this.#parts, this.#execution);
+  }
+
+  /**
+   * Called when the batch's record cannot be stored. It halves the batch for the next try, until
+   * the one event that causes the failure is found and refused.
+   */
+  #bisect({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'mustHalt' {
+    const { taken, hasOwnWork } = dispatcher;
+    const [only] = taken;
+    if (only === undefined) return this.#failOwnWork(cause);
+    if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
+    else if (hasOwnWork && !only.needsOwnWrite) only.needsOwnWrite = true;
+    else only.refusal = { reason: 'not_storable', cause };
+    return this.#discardBatch();
+  }
+
+  #discardBatch(): 'again' {
+    this.#queue.abort(false);
+    this.discard();
+    return 'again';
+  }
+
+  /**
+   * Halts the entity after a failure of work that no queued event caused, such as a fired delay.
+   * There is no event to refuse, and the work would fail again.
+   *
+   * If the entity has no row to mark as halted, the failure is only kept in memory. That happens
+   * when an entity in `keepAwake` fails as it starts, before its first write.
+   */
+  #failOwnWork(cause: unknown): 'again' | 'mustHalt' {
+    if (this.#execution?.deferred.hasFailed) return this.#discardBatch();
+    if (this.#record.exists) return this.requestHalt('halted', cause);
+    this.#startFailure = { cause };
+    if (!this.#queue.isRetrying) this.#host.halted(this.#record.id, cause);
+    return this.#discardBatch();
+  }
+
+  /** Discards the machine, and notes why the entity must halt. */
+  requestHalt(reason: HaltCause['reason'], cause: unknown): 'mustHalt' {
+    this.#halting.cause = { reason, cause };
+    this.#discardBatch();
+    return 'mustHalt';
+  }
+
+  /**
+   * Handles a `retry` command for an entity that is not halted. The first call begins any work that
+   * the command needs, and leaves the command queued: it repeats a failed start, or restarts the
+   * running invocations. Once no such work is left, the reply says whether the command had an
+   * effect.
+   */
+  #endRetry(entry: Entry): 'again' {
+    const failure = this.#startFailure;
+    const { request, hasBegun } = entry;
+    const restarts =
+      request.type === 'retry' && request.restarts && this.#execution?.hasRunningCode;
+    if ((failure || restarts) && !hasBegun && !repairOf(entry)) {
+      entry.hasBegun = true;
+      this.#startFailure = null;
+      if (restarts) this.#execution?.stopInput();
+      return 'again';
+    }
+    this.#queue.take(1);
+    const value = hasBegun || entry.resetIn !== null;
+    entry.settle(failure ? failed('threw', 'no', failure.cause) : answered({ value }));
+    return 'again';
+  }
+
+  /** Starts the machine of a new entity, or returns why it cannot start. */
+  readonly #start = (input?: () => unknown): Execution | Refusal => {
+    this.discard();
+    try {
+      this.#execution = this.#launch(input);
+    } catch (cause) {
+      return { reason: 'threw', cause };
+    }
+    const { invalidation } = this.#execution;
+    if (invalidation) this.discard();
+    return invalidation ?? this.#execution;
+  };
+
+  #launch(
+    input = () => this.#parts.assignment.kind.input?.(this.#parts.assignment.key),
+  ): Execution {
+    return launch(this.#parts.assignment, this.#host, this.#record, input, {
+      wasHalted: this.#record.isStopped || this.#queue.isRetrying,
+      repair: this.#queue.repair,
+      gate: this.#owner.gate,
+      claim: this.#owner.claim,
+      failedReleases: this.#failedReleases,
+      wake: this.#parts.wake,
+      delegated: (replyTo, until) => this.delegated.add(replyTo, until, this.#host.clock.wallNow()),
+      answered: (id, reply) => {
+        this.#queue.add({ type: 'answer', id, reply }, null);
+        this.#parts.wake();
+      },
+    });
+  }
+
+  /** Stops the machine, and so drops everything that has happened since the last write. */
+  discard(cause: AbortCause = 'interrupted'): void {
+    const execution = this.#execution;
+    this.#execution = null;
+    execution?.stop(cause);
+  }
+
+  /** Called when the entity has been deleted, so that a new one with its key starts afresh. */
+  deleted(): void {
+    this.discard('cancelled');
+    this.#halting.cause = null;
+    this.#startFailure = null;
+    this.#recovery.stored(0);
+  }
+
+  // ---- writing a batch to the store -------------------------------------------------------------
+
+  /** The handler of the state `storing`. */
+  async store(): Promise<Result<'storing'>> {
+    const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
+    const { batch, written } = this.#computed ?? unreachable();
+    const [sentAt, wallSentAt] = [clock.now(), clock.wallNow()];
+    const [wasStopped, was] = [record.isStopped, record.tag];
+    if (batch.parts.ran.length > 0 && !batch.execution?.hasRecoveredEffects)
+      this.#recovery.progressed();
+    const attempts = this.#recovery.attemptsToStore(this.#execution);
+    this.#computed = null;
+    try {
+      await this.#write(batch, written, attempts);
+    } catch (error) {
+      // Report the dead letters if the write was stored (`record.tag` has changed) although the
+      // entity now has a new owner. The write has removed the refused messages from the inbox, so
+      // the new owner cannot report them.
+      if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
+      // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
+      // and no node would ever report them, so report them now.
+      else if (record.isInDoubt && batch.parts.refused.length > 0) batch.reportDeadLetters('maybe');
+      const isRefused =
+        error instanceof UnstorableTextError ||
+        (error instanceof StoreError && error.reason === 'refused');
+      if (!isRefused || written === null) throw error;
+      return this.#bisect(batch, error);
+    }
+    this.#owner.stored();
+    this.#batchSize = Math.min(2 * this.#batchSize, DURABLE.maxEventsInWrite);
+    this.#recovery.stored(attempts);
+    const opened = batch.commit(queue, written);
+    if (written === null) return 'stored';
+    this.#startFailure = null;
+    if (wasStopped) queue.dropRows(true);
+    // After a slow write, confirm that this node still owns the entity before its effects run:
+    // another node may have taken over while this process was paused. Measure with the wall clock
+    // too, because the monotonic clock stops while the host is suspended.
+    const tookMs = Math.max(clock.now() - sentAt, clock.wallNow() - wallSentAt);
+    if (tookMs > CONFIRM_AFTER_MS) await record.confirm();
+    if (batch.execution === this.#execution) batch.act(queue, opened);
+    if (this.#execution?.hasUnrecordedEffects) this.#owner.acted();
+    return 'stored';
+  }
+
+  #write(batch: Batch, written: Written | null, attempts: number): Promise<void> | null {
+    const record = this.#record;
+    if (written && batch.execution) {
+      return record.save(written, batch.execution.generation, attempts, batch.partsWith(written));
+    }
+    if (batch.hasParts || attempts !== record.attempts)
+      return record.mark({ attempts }, batch.parts);
+    // There is nothing to write, but another node may have taken over and changed the entity. So
+    // confirm with the store that the replies come from the current state. Skip that if the last
+    // read started after these requests arrived, because that read has confirmed it.
+    const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
+    return newest > this.#queue.readUpTo ? record.confirm() : null;
+  }
+}
+
+/**
+ * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
+ * `resetsAttempts`. Call it before the entity's next write. That write may start a step's next
+ * attempt, and a failure under the old count could use up the step's last retry.
+ */
+function resetAttempts(entry: Entry, execution: Execution): void {
+  const { request } = entry;
+  if (request.type !== 'retry' || !request.resetsAttempts || entry.resetIn === execution) return;
+  if (execution.resetAttempts()) entry.resetIn = execution;
+}

@@ -116,7 +116,7 @@ test('a node tells what it does, in seconds and without keys', { tags: 'slow' },
   expect(JSON.stringify([...all])).not.toContain('a secret key');
   const page = readFileSync(new URL('../../docs/observability.md', import.meta.url), 'utf8');
   // The test of the alerts has a feed.
-  const rows = ['Metrics', 'Trouble of entities']
+  const rows = ['Metrics', 'Entity health metrics']
     .flatMap((title) => tableRows(section(page, title)))
     .filter(([name]) => !name?.includes('.feed.'));
   const told = new Map(

@@ -34,7 +34,13 @@ async function deploy([first, second]: readonly [string, string], migration: obj
     const { stdout } = await cli('ls', 'entities', 'orders', '--state', state, '--json');
     return [...stdout.matchAll(/"id":"orders\/(\w)"/g)].map(([, key]) => key).join('');
   };
-  return { orders, cli, listed, migrate: () => migrateAll(kind, { store }) };
+  const totals = async (): Promise<Record<string, { count: number }>> => {
+    const lines = (await cli('ls', '--json')).stdout.trim().split('\n');
+    const rows = lines.map((line) => JSON.parse(line));
+    const own = rows.filter((row) => row.machine === 'entity:orders');
+    return Object.fromEntries(own.map((row) => [row.state.replace(/^order\.|Id$/, ''), row]));
+  };
+  return { orders, cli, listed, totals, migrate: () => migrateAll(kind, { store }) };
 }
 
 const byObject = { states: { open: 'unpaid' } };
@@ -77,3 +83,22 @@ test('once all records are migrated, a remaining function no longer prevents the
   expect(await listed('paid')).toBe('c');
   expect(find.mock.calls).toMatchObject([[{ order: 'since', skippedStates: ['unpaid'] }]]);
 });
+
+test.each([
+  ['a chain of renames', ['paid', 'settled'], { open: 'paid', paid: 'settled' }, [3, 1]],
+  ['a swap', ['paid', 'open'], { open: 'paid', paid: 'open' }, [3, 1]],
+  ['a new state with an old name', ['open', 'unpaid'], { open: 'unpaid', paid: 'unpaid' }, [1, 3]],
+] as const)(
+  'the totals agree with the lists after %s',
+  { tags: 'slow' },
+  async (_, names, states, counts) => {
+    const { listed, orders, totals } = await deploy(names, { states });
+    const rows = await totals();
+    expect(Object.keys(rows)).toHaveLength(2);
+    expect(names.map((name) => rows[name]?.count)).toEqual(counts);
+    for (const name of names) {
+      expect(await listed(name)).toHaveLength(await orders.count({ in: name }));
+      expect(rows[name]?.count).toBe(await orders.count({ in: name }));
+    }
+  },
+);

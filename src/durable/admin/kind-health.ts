@@ -78,7 +78,7 @@ export class KindHealth {
   }
 
   async get(): Promise<StoredTrouble> {
-    const [trouble, oldVersions] = await Promise.all([this.#trouble.get(), this.#old()]);
+    const [trouble, oldVersions] = await Promise.all([this.#trouble.get(), this.countOld()]);
     return { ...trouble, oldVersions };
   }
 
@@ -110,7 +110,8 @@ export class KindHealth {
     });
   }
 
-  async #old(): Promise<number | null> {
+  /** The number of records with an earlier machine version; null while it is unknown. */
+  async countOld(): Promise<number | null> {
     const now = this.#clock.now();
     if (this.#kind.version === 1 || now < this.#noneOldUntil) return 0;
     const counted = this.#versions.get();

@@ -37,12 +37,13 @@ import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { openWorkOf } from '../executor/shown-work.ts';
 import { type ListHost, listEntities } from '../query/listing.ts';
 import { listOldestFirst } from '../query/oldest-first.ts';
+import { type MigratedTotals, StateTotals } from '../query/state-totals.ts';
 import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
 import { AT_ONCE } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
-import type { HistoryRow, KindTotals } from '../store/entity-store.ts';
+import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { KindHealth, LATE_MS } from './kind-health.ts';
@@ -87,7 +88,8 @@ export class StoredKind implements StoredInstances {
    * the kind's logic is not a state machine.
    */
   readonly #machine: MachineRecord | null;
-  readonly #counts: CachedResult<KindTotals>;
+  readonly #states: StateTotals;
+  readonly #counts: CachedResult<MigratedTotals>;
   readonly #health: KindHealth;
   readonly #missingSingletons: MissingSingletons;
   /** Cached counts of stuck entities, by state id. */
@@ -98,8 +100,10 @@ export class StoredKind implements StoredInstances {
     this.#kind = kind;
     this.#inventory = inventory;
     this.#host = host;
-    this.#counts = new CachedResult(host.clock, () => host.store.count(kind.name));
     this.#health = new KindHealth(kind, host.store, host.clock);
+    const mayHaveOlder = async () => (await this.#health.countOld()) !== 0;
+    this.#states = new StateTotals(kind, host, mayHaveOlder);
+    this.#counts = new CachedResult(host.clock, () => this.#states.count());
     this.#missingSingletons = new MissingSingletons(kind, host.store, host.clock);
     // Register the machine now, so that its chart is known even while no entity is in memory.
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
@@ -111,8 +115,8 @@ export class StoredKind implements StoredInstances {
       this.trouble(),
     ]);
     const states: Record<string, StoredState> = {};
-    for (const { state, count, since } of rows) {
-      for (const id of isCut(state) ? [LONG_STATE] : this.#idsIn(state)) {
+    for (const { state, value, count, since } of rows) {
+      for (const id of isCut(state) ? [LONG_STATE] : this.#idsIn(value)) {
         const { count: others = 0, oldest = since } = states[id] ?? {};
         states[id] = { count: others + count, oldest: Math.min(oldest, since), stuck: 0 };
       }
@@ -167,14 +171,12 @@ export class StoredKind implements StoredInstances {
   }
 
   async #countStuck(id: string): Promise<StuckCount> {
-    const { clock, store } = this.#host;
-    const kind = this.#kind.name;
-    const states = (await store.states(kind)).filter((each) => this.#idsIn(each).includes(id));
     const before = this.#stuckBefore(id);
-    if (states.length === 0 || before < 0) return { count: 0, isCut: false };
+    if (before < 0) return { count: 0, isCut: false };
     const isDeclared = this.#machine?.states.get(id)?.stuckRule.declaredMs !== null;
-    const plannedAfter = isDeclared ? null : clock.wallNow() - LATE_MS;
-    return store.stays({ kind, states, before, plannedAfter, maxRows: MAX_COUNTED });
+    const plannedAfter = isDeclared ? null : this.#host.clock.wallNow() - LATE_MS;
+    const isWanted = (value: StateValue) => this.#idsIn(value).includes(id);
+    return this.#states.stuck(isWanted, { before, plannedAfter, maxRows: MAX_COUNTED });
   }
 
   async list(filter: InstanceFilter): Promise<InstanceRows> {
@@ -220,12 +222,12 @@ export class StoredKind implements StoredInstances {
     }
     const { body, due, columns, root: awake } = found;
     const { envelope, record, incompatibility } = this.#read(key, body, awake !== null);
-    const { state, since } = envelope ?? columns;
+    const { state, since, version } = envelope ?? columns;
     const { root = NO_ROOT, delays = [] } = record ?? {};
     const halted = columns.halted ?? incompatibility;
     const isUnreadable =
       columns.halted === null ? incompatibility !== null : columns.status === 'unreadable';
-    const ids = this.#idsIn(state);
+    const ids = this.#idsIn(currentValueOf(this.#kind, state, version) ?? valueIn(state));
     const instance = awake && instanceOf(awake);
     const { offset, isSecret } = this.#inventory;
     const machine = `entity:${name}`;
@@ -310,12 +312,8 @@ export class StoredKind implements StoredInstances {
     }
   }
 
-  /**
-   * Converts a value of the `state` column to the ids of the active state nodes. States that the
-   * kind's migrations rename get their new names.
-   */
-  #idsIn(stored: string): readonly string[] {
-    const value = currentValueOf(this.#kind, stored);
+  /** The ids of the state nodes that are active in a state value. */
+  #idsIn(value: StateValue): readonly string[] {
     const text = positionText(value);
     if (this.#machine === null) return [text];
     const ids = this.#machine.positionAt(value).states.map(({ id }) => id);

@@ -22,6 +22,8 @@ export interface StateSource extends Pick<EntityKind, 'name' | 'version' | 'migr
 export interface Position {
   /** The state as it is stored, before any migration. */
   readonly stored: StateValue;
+  /** The state after the migrations. Null if the current machine lacks it. */
+  readonly value: StateValue | null;
   /** The paths of all active states and their ancestors, after the migrations. */
   readonly paths: readonly string[];
   readonly isFinal: boolean;
@@ -80,13 +82,18 @@ export function positionOf(kind: StateSource, state: string, version: number): P
   const source = kind.machine?.source;
   const stored = valueIn(state);
   if (!source || !isMachine(source)) {
-    return { stored, paths: pathsOf(stored), isFinal: state === 'done' };
+    return { stored, value: stored, paths: pathsOf(stored), isFinal: state === 'done' };
   }
   const stages = stagesOf(kind.migrations, version, kind.version).map(onlyStates);
   const { leaves } = migratedState({ status: 'active', value: stored }, stages);
   try {
-    const { nodes } = chartOf(source).resolve(leaves);
-    return { stored, paths: nodes.map(pathString), isFinal: isDone(coreOf(source).root, nodes) };
+    const { nodes, value } = chartOf(source).resolve(leaves);
+    return {
+      stored,
+      value,
+      paths: nodes.map(pathString),
+      isFinal: isDone(coreOf(source).root, nodes),
+    };
   } catch (error) {
     if (!(error instanceof IncompatibilityError)) throw error;
     // The state no longer exists in the machine. Return its path and those of its ancestors anyway,
@@ -94,32 +101,16 @@ export function positionOf(kind: StateSource, state: string, version: number): P
     const paths = leaves.flatMap(({ path }) =>
       path.map((_, at) => path.slice(0, at + 1).join('.')),
     );
-    return { stored, paths, isFinal: false };
+    return { stored, value: null, paths, isFinal: false };
   }
 }
 
 /**
- * Translates a stored state to the current machine without knowing which machine version stored it.
- * The counts of entities per state need this, because they have no versions. It assumes each
- * version in turn, from newest to oldest, and applies the renames of that version's migrations. The
- * first result that exists in the current machine is returned.
+ * The state of the current machine that a stored state becomes, or null if the machine lacks it. If
+ * the migrations cannot be applied to the name alone (see `traceFault`), it is taken as stored.
  */
-export function currentValueOf(kind: StateSource, state: string): StateValue {
-  const source = kind.machine?.source;
-  const stored = valueIn(state);
-  if (!source || !isMachine(source)) return stored;
-  const older = Object.keys(kind.migrations).map(Number);
-  for (const version of [kind.version, ...older.sort((a, b) => b - a)]) {
-    if (traceFault(kind, version) !== null) break;
-    const stages = stagesOf(kind.migrations, version, kind.version).map(onlyStates);
-    try {
-      const { leaves } = migratedState({ status: 'active', value: stored }, stages);
-      return chartOf(source).resolve(leaves).value;
-    } catch (error) {
-      if (!(error instanceof IncompatibilityError)) throw error;
-    }
-  }
-  return stored;
+export function currentValueOf(kind: StateSource, state: string, version: number) {
+  return positionOf(kind, state, traceFault(kind, version) === null ? version : kind.version).value;
 }
 
 function onlyStates(stage: Stage): Stage {

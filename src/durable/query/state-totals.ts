@@ -1,0 +1,165 @@
+/**
+ * Counts a kind's entities by the state that they have after migration, as lists select them.
+ *
+ * The store's statistics read only the index of states, which has no machine versions. That is
+ * enough unless a migration has reused a state name, so that its meaning depends on the version.
+ * Entities with such an ambiguous name are counted by the searches that lists use.
+ */
+import type { StateValue } from 'xstate';
+import { LISTS } from '../../limits.ts';
+import { isExcused } from '../record/due-times.ts';
+import type { KindTotals, StateTotal } from '../store/entity-store.ts';
+import { type Conditions, type SinceSearch, stateGroupId } from '../store/search.ts';
+import type { StuckCount, StuckQuery } from '../store/statistics.ts';
+import type { ListHost } from './listing.ts';
+import { search } from './search-plan.ts';
+import { currentValueOf, type StateSource, valueIn } from './stored-states.ts';
+
+interface MigratedTotal extends StateTotal {
+  /** The state in the current machine. `state` is the stored name. */
+  readonly value: StateValue;
+}
+
+export interface MigratedTotals extends KindTotals {
+  /** Several totals may have the same `value`. */
+  readonly states: readonly MigratedTotal[];
+}
+
+type StuckRule = Omit<StuckQuery, 'kind' | 'states'>;
+type StateTest = (value: StateValue) => boolean;
+
+export class StateTotals {
+  readonly #kind: StateSource;
+  readonly #host: Pick<ListHost, 'store' | 'clock'>;
+  readonly #mayHaveOlder: () => Promise<boolean>;
+  /** The current machine version, and those with a migration. */
+  readonly #versions: readonly number[];
+
+  /** `mayHaveOlder` resolves to false if no record has an earlier machine version. */
+  constructor(
+    kind: StateSource,
+    host: Pick<ListHost, 'store' | 'clock'>,
+    mayHaveOlder: () => Promise<boolean>,
+  ) {
+    this.#kind = kind;
+    this.#host = host;
+    this.#mayHaveOlder = mayHaveOlder;
+    this.#versions = [kind.version, ...Object.keys(kind.migrations).map(Number)];
+  }
+
+  /** @throws StoreError */
+  async count(): Promise<MigratedTotals> {
+    const { states: stored, halted } = await this.#host.store.count(this.#kind.name);
+    const names = stored.map(({ state }) => state);
+    const states: MigratedTotal[] = [];
+    for (const total of stored) {
+      const value = await this.#onlyValueOf(total.state);
+      if (value === null) states.push(...(await this.#countByVersion(total.state, names)));
+      else states.push({ ...total, value });
+    }
+    return { states, halted };
+  }
+
+  /** Counts the stuck entities whose migrated state passes the test. @throws StoreError */
+  async stuck(isWanted: StateTest, rule: StuckRule): Promise<StuckCount> {
+    const { store } = this.#host;
+    const kind = this.#kind.name;
+    const names = await store.states(kind);
+    const states: string[] = [];
+    const counts: StuckCount[] = [];
+    for (const state of names) {
+      const value = await this.#onlyValueOf(state);
+      if (value === null) counts.push(await this.#stuckByVersion(state, names, isWanted, rule));
+      else if (isWanted(value)) states.push(state);
+    }
+    if (states.length > 0) counts.push(await store.stays({ ...rule, kind, states }));
+    return {
+      count: counts.reduce((sum, { count }) => sum + count, 0),
+      isCut: counts.some(({ isCut }) => isCut),
+    };
+  }
+
+  /** The current state that a stored name means. Null if that depends on the record's version. */
+  async #onlyValueOf(state: string): Promise<StateValue | null> {
+    const among = (versions: readonly number[]) => {
+      const values = versions.flatMap((each) => currentValueOf(this.#kind, state, each) ?? []);
+      const isAmbiguous = new Set(values.map((value) => JSON.stringify(value))).size > 1;
+      return isAmbiguous ? null : (values[0] ?? valueIn(state));
+    };
+    const value = among(this.#versions);
+    if (value !== null || (await this.#mayHaveOlder())) return value;
+    // A migration often stays declared after its last record. It must not slow down every count.
+    return among(this.#versions.filter((version) => version >= this.#kind.version));
+  }
+
+  #valueOf(state: string, version: number): StateValue {
+    return currentValueOf(this.#kind, state, version) ?? valueIn(state);
+  }
+
+  async #countByVersion(state: string, names: readonly string[]): Promise<MigratedTotal[]> {
+    const { totals } = await search(this.#host, this.#conditions(state, names, []), '', null);
+    const counts = new Map<number, number>();
+    for (const { state: found, version, count } of totals) {
+      if (found === state) counts.set(version, (counts.get(version) ?? 0) + count);
+    }
+    const states: MigratedTotal[] = [];
+    for (const [version, count] of counts) {
+      const others = [...counts.keys()].filter((other) => other !== version);
+      const [oldest] = await this.#oldest(this.#conditions(state, names, others), null, 1);
+      if (oldest) {
+        states.push({ state, count, since: oldest.since, value: this.#valueOf(state, version) });
+      }
+    }
+    return states;
+  }
+
+  /** Applies the rule of `Statistics.stays`, which cannot select by version. */
+  async #stuckByVersion(
+    state: string,
+    names: readonly string[],
+    isWanted: StateTest,
+    { before, plannedAfter, maxRows }: StuckRule,
+  ): Promise<StuckCount> {
+    const others = this.#versions.filter((version) => !isWanted(this.#valueOf(state, version)));
+    if (others.length === this.#versions.length) return { count: 0, isCut: false };
+    const conditions = {
+      ...this.#conditions(state, names, others),
+      status: 'active',
+      before: Math.ceil(before),
+    } as const;
+    // A version without a migration cannot be skipped by name, and its state counts as stored.
+    const takesUnknown = isWanted(valueIn(state));
+    let count = 0;
+    let after: SinceSearch['after'] = null;
+    for (let seen = 0; seen < maxRows; seen += LISTS.maxPageItems) {
+      const rows = await this.#oldest(conditions, after, LISTS.maxPageItems);
+      for (const { state: found, version, due } of rows) {
+        if (found !== state || !(takesUnknown || this.#versions.includes(version))) continue;
+        const isPlanned = plannedAfter !== null && due !== null && due > plannedAfter;
+        if (!isPlanned && !isExcused(due, before)) count += 1;
+      }
+      after = rows[LISTS.maxPageItems - 1] ?? null;
+      if (after === null) break;
+    }
+    return { count, isCut: after !== null };
+  }
+
+  /** Selects the stored name `state` among all `names`, except in the `skipped` versions. */
+  #conditions(state: string, names: readonly string[], skipped: readonly number[]): Conditions {
+    return {
+      kind: this.#kind.name,
+      skippedStates: names.filter((name) => name !== state),
+      skippedSorts: skipped.flatMap((version) =>
+        [false, true].map((isOld) => stateGroupId({ state, version, isOld })),
+      ),
+      fields: [],
+      status: null,
+      before: null,
+    };
+  }
+
+  async #oldest(conditions: Conditions, after: SinceSearch['after'], limit: number) {
+    const search = { ...conditions, order: 'since', text: '', after, limit } as const;
+    return (await this.#host.store.find(search)).rows ?? [];
+  }
+}

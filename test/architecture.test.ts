@@ -122,6 +122,14 @@ describe('a planted violation is found:', () => {
       'Random',
     ],
     ['printing', 'src/inspect/a.ts', 'console.log(1);', 'Logger'],
+    [
+      'the entity service in a command',
+      'src/cli/a.ts',
+      "import { serviceOf as of } from '../durable/entities.ts';",
+      'public API',
+    ],
+    ['the router in a command', 'src/cli/page/a.ts', 'const { router } = service;', 'public API'],
+    ['the router by way of the actors', 'src/cli/a.ts', 'actors.entities?.send();', 'public API'],
     ['a default export', 'src/api/a.ts', 'export default 1;', 'by name'],
     ['an enum', 'src/api/a.ts', 'export const enum Colour { Red }', 'union'],
     ['any', 'src/api/a.ts', 'export const a: Record<string, any> = {};', 'unknown'],
@@ -223,6 +231,7 @@ describe('what is meant to be allowed is not reported:', () => {
     ['private fields in their home', 'src/xstate/a.ts', 'const a = actor._parent;'],
     ['a method that XState calls', 'src/actors/a.ts', 'class C { _send(event: object) { } }'],
     ['a parameter without use', 'src/api/a.ts', 'const a = (_id: string, b: string) => b;'],
+    ['the router below the commands', 'src/durable/a.ts', 'serviceOf(cluster).router.stop();'],
     ['a method called any', 'src/api/a.ts', 'const a = AbortSignal.any([]); const b = v.enum(x);'],
   ];
 

@@ -1,6 +1,5 @@
 /** `drop-feed`: ends a feed that its kind no longer declares. */
 import { InventoryReader } from '../api/inventory/reader.ts';
-import { dropFeed as drop } from '../durable/feed/drop-feed.ts';
 import { preview } from '../errors.ts';
 import type { Command } from './call.ts';
 import { confirm } from './confirm.ts';
@@ -12,16 +11,14 @@ export const dropFeed: Command = {
   takes: ['KIND', 'FEED'],
   run: async (call) => {
     const { guest, target: kind, second: feed, options, printer } = call;
-    const service = await entitiesOf(guest, kind);
+    const handle = await entitiesOf(guest, kind);
     const { machines } = await new InventoryReader(guest).counts(options);
     const { trouble } = machines.find(({ machine }) => machine === `entity:${kind}`) ?? {};
     const waiting = trouble?.feeds.find(({ name }) => name === feed)?.waiting ?? 0;
     const lost =
       waiting > 0 ? `at least ${counted(waiting, 'waiting step')}` : 'all steps that wait for it';
     await confirm(call, [`the feed ${preview(feed)} of ${kind} will end, and lose ${lost}`]);
-    const steps = await drop(feed, (portion) =>
-      service.router.query(kind, 'dropFeed', portion, options),
-    );
+    const steps = await handle.dropFeed(feed, options);
     printer.say([`the feed has ended; ${counted(steps, 'step')} removed`], { kind, feed, steps });
     if (steps > 0) return;
     call.warn(

@@ -1,6 +1,5 @@
 /** The dead letters that stores keep: `ls dead-letters`, `resend` and `discard`. */
 import { InventoryReader } from '../api/inventory/reader.ts';
-import { deadLetterCalls } from '../durable/dead-letters.ts';
 import type { EntityDeadLetter } from '../durable/query/dead-letter-queries.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits.ts';
@@ -18,7 +17,7 @@ import { entitiesOf, entityIn } from './targets.ts';
 /** `text`: a kind, or one entity. */
 async function lettersOf({ guest, options }: Call, text: string) {
   const { kind, key } = text.includes('/') ? entityIn(text) : { kind: text, key: undefined };
-  const calls = deadLetterCalls(await entitiesOf(guest, kind), kind);
+  const calls = await entitiesOf(guest, kind);
   async function* pages(): AsyncGenerator<readonly EntityDeadLetter[]> {
     for (let after: string | undefined; ; ) {
       const page = await calls.deadLetters({ key, after, limit: DURABLE.maxLetters }, options);

@@ -1,5 +1,4 @@
 /** Acts on all entities that the filters select: counts them, asks, and tells what came of it. */
-import { type Entities, entities as entitiesOf } from '../durable/entities.ts';
 import { EntityError } from '../errors/durable.ts';
 import { explainedText, textOf } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
@@ -10,6 +9,7 @@ import { NoEffectError, NotFoundError, UsageError } from './failures.ts';
 import { counted, ProgressLine } from './progress.ts';
 import { type Hide, hiding } from './secrets.ts';
 import { type Listing, MAX_SELECTED, type Page, pagesOf } from './selection.ts';
+import { type Handle, handleOf } from './targets.ts';
 import { TroubleError } from './troubles.ts';
 import { readerFor } from './where.ts';
 
@@ -30,7 +30,7 @@ export interface Action {
   /** Leaves out the halted entities that the filters select. */
   readonly sparesHalted?: boolean;
   /** Resolves to whether it had an effect. */
-  on(handle: Entities, key: string, kind: string): Promise<boolean>;
+  on(handle: Handle, key: string): Promise<boolean>;
 }
 
 class SomeFailedError extends ClusterError {
@@ -67,9 +67,9 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
-  const actOn = async (handle: Entities, kind: string, key: string) => {
+  const actOn = async (handle: Handle, kind: string, key: string) => {
     try {
-      tally.add(await action.on(handle, key, kind));
+      tally.add(await action.on(handle, key));
     } catch (error) {
       // Each further entity would say the same.
       if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
@@ -81,7 +81,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     // The answer may take minutes. So each page is read again, just before its entities get their
     // turn, and only those are taken that were counted and still match.
     for (const kind of kinds) {
-      const handle = entitiesOf(guest, { name: kind });
+      const handle = handleOf(guest, kind);
       await handle.started;
       for await (const { rows } of pagesAgain({ ...listing, kind }, action)) {
         const keys = rows.map(({ key }) => key).filter((key) => selected.delete(`${kind}/${key}`));

@@ -1,7 +1,6 @@
 /** `ask` and `send`. */
 
 import type { EntityAskOptions } from '../actors/refs/entity-ref.ts';
-import { serviceOf } from '../durable/entities.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Call, Command } from './call.ts';
@@ -68,9 +67,9 @@ function sendToMany(call: Call, options: EntityAskOptions): Promise<void> {
       options.once === undefined
         ? 'but only for those that lack the event: it had no --once'
         : 'with the same --once',
-    on: async (_handle, key, kind) => {
+    on: async (handle, key) => {
       try {
-        await serviceOf(call.guest).router.deliver(kind, key, event, options);
+        await handle.deliver(key, event, options);
         return true;
       } catch (error) {
         if (isDropped(error)) return false;

@@ -1,4 +1,5 @@
 /** Finds what a command is for: an actor by its name or number, or an entity by kind and key. */
+import type { AnyActorLogic } from 'xstate';
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { isActorName } from '../actors/names/entry.ts';
@@ -9,14 +10,19 @@ import { type Numbered, readNumbered } from '../api/inventory/ids.ts';
 import { NotKnownError } from '../api/inventory/not-known.ts';
 import { InventoryReader } from '../api/inventory/reader.ts';
 import { silentIn } from '../api/inventory/totals.ts';
-import { entities, serviceOf } from '../durable/entities.ts';
+import { announcedKinds, type EntitiesOf, entities } from '../durable/entities.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
-import { checkEntityOptions } from '../durable/options.ts';
+import type { Kind } from '../durable/kind.ts';
 import { shortened } from '../errors/short-text.ts';
 import { NodeId } from '../membership/node-id.ts';
 import type { BaseCall } from './call.ts';
 import { NotFoundError } from './failures.ts';
 import { findNode } from './nodes.ts';
+
+/** Commands do not have the definition of a kind, so any event and any index is allowed. */
+type UntypedKind = Kind<string, AnyActorLogic, unknown, Readonly<Record<string, unknown>>>;
+
+export type Handle = Omit<EntitiesOf<UntypedKind>, 'feed'>;
 
 export interface Target {
   readonly ref: Ref | EntityRef;
@@ -51,9 +57,7 @@ async function findActor(guest: LocalCluster, text: string, options: AskOptions)
   const named = isActorName(text) ? guest.actors.whereis(text) : undefined;
   const numbered = readNumbered(text);
   if (named || !numbered) return named;
-  const service = serviceOf(guest);
-  await service.started();
-  const isEntity = service.kinds.some((kind) => text.startsWith(`${kind}/`));
+  const isEntity = (await announcedKinds(guest)).some((kind) => text.startsWith(`${kind}/`));
   return isEntity ? undefined : findNumbered(guest, numbered, options);
 }
 
@@ -97,12 +101,11 @@ export function entityIn(text: string): { readonly kind: string; readonly key: s
 
 export async function findEntity(guest: LocalCluster, text: string) {
   const { kind, key } = entityIn(text);
-  const service = await entitiesOf(guest, kind);
+  const handle = await entitiesOf(guest, kind);
   return {
-    ref: service.refTo(kind, key),
-    deliver: (event: unknown, options: EntityAskOptions) =>
-      service.router.deliver(kind, key, event, options),
-    handle: entities(guest, { name: kind }),
+    ref: entities(guest, { name: kind }).get(key),
+    deliver: (event: unknown, options: EntityAskOptions) => handle.deliver(key, event, options),
+    handle,
   };
 }
 
@@ -113,12 +116,15 @@ export function operatorOf({ around: { env } }: BaseCall): string {
 }
 
 /** @throws InvalidEntityOptionError for a name that no kind can have */
-export async function entitiesOf(guest: LocalCluster, name: string) {
-  checkEntityOptions({ name }, true);
-  const service = serviceOf(guest);
-  await service.started();
-  const { kinds } = service;
-  if (kinds.includes(name)) return service;
+export function handleOf(guest: LocalCluster, name: string): Handle {
+  return entities<UntypedKind>(guest, { name });
+}
+
+/** Like `handleOf`, for a kind that some node serves. @throws NotFoundError */
+export async function entitiesOf(guest: LocalCluster, name: string): Promise<Handle> {
+  const handle = handleOf(guest, name);
+  const kinds = await announcedKinds(guest);
+  if (kinds.includes(name)) return handle;
   const hint = kinds.length > 0 ? `They serve ${kinds.join(', ')}.` : 'They serve no entities.';
   throw new NotFoundError(`no node serves entities of the kind ${name}`, hint);
 }

@@ -2,7 +2,6 @@
 import type { StateValue } from 'xstate';
 import type { InstancePage } from '../api/inventory/merged-pages.ts';
 import { type InstanceQuery, InventoryReader } from '../api/inventory/reader.ts';
-import { serviceOf } from '../durable/entities.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Chart } from '../inventory/chart.ts';
@@ -13,6 +12,7 @@ import type { Call } from './call.ts';
 import { UsageError } from './failures.ts';
 import type { Reader } from './reader.ts';
 import { type Hide, hiding } from './secrets.ts';
+import { handleOf } from './targets.ts';
 
 type Where = Readonly<Record<string, unknown>>;
 
@@ -73,20 +73,14 @@ class IndexReader extends InventoryReader {
   override async list(query: InstanceQuery): Promise<InstancePage> {
     const { machine, state, olderThanMs, isHalted } = query;
     const [place, after]: [number, string] = JSON.parse(query.after ?? '[0,""]');
-    const service = serviceOf(this.#call.guest);
-    await service.started();
+    const handle = handleOf(this.#call.guest, this.#kind);
+    await handle.started;
     const filter = {
-      where: this.#searches[place],
-      olderThanMs,
-      status: isHalted ? 'halted' : undefined,
+      where: this.#searches[place] ?? {},
+      ...(olderThanMs !== undefined && { olderThanMs }),
+      ...(isHalted && { status: 'halted' as const }),
     };
-    const page = { ...filter, after, limit: MAX_ROWS };
-    const { items, next } = await service.router.query(
-      this.#kind,
-      'list',
-      page,
-      this.#call.options,
-    );
+    const items = await handle.list({ ...filter, after, limit: MAX_ROWS }, this.#call.options);
     const isWanted = await this.#testFor(machine, state);
     const rows = items.flatMap((item) => {
       const { value: stored, status, halted: error } = fieldsOf(item);
@@ -97,7 +91,8 @@ class IndexReader extends InventoryReader {
       const [key, since] = [item.key, item.since.getTime()];
       return { machine, key, since, halted, state: positionText(value), due: null, node: null };
     });
-    if (next !== null) return { rows, next: JSON.stringify([place, next]) };
+    const last = items[MAX_ROWS - 1];
+    if (last) return { rows, next: JSON.stringify([place, last.key]) };
     return {
       rows,
       next: place + 1 < this.#searches.length ? JSON.stringify([place + 1, '']) : null,

@@ -225,6 +225,14 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
       : [input: InputFrom<TKind['machine']>, options?: CreateOptions]
   ): Promise<Entity<TKind>>;
   /**
+   * Sends an event like `send`, and resolves once the entity has stored it. Unlike `ask`, it adds
+   * no `replyTo` and waits for no reply. Unlike `send` and `post`, it rejects if the entity refuses
+   * the event.
+   *
+   * @throws EntityError, with the reason `no_transition` or `finished` for a dropped event
+   */
+  deliver(key: string, event: EventOf<TKind>, options?: EntityAskOptions): Promise<void>;
+  /**
    * Lists a page of stored entities, ordered by a `sort` of the kind. Only the last page is shorter
    * than `limit`. The result reflects every event that has been answered, and no entity is loaded.
    *
@@ -269,11 +277,11 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
   ): Feed;
   /**
    * Deletes a feed that the kind no longer declares, and resolves to the number of waiting
-   * transitions that were removed.
+   * transitions that were removed. It deletes in batches, and `timeoutMs` applies to each batch.
    *
    * @throws InvalidEntityOptionError, EntityError
    */
-  dropFeed(name: string): Promise<number>;
+  dropFeed(name: string, options?: AskOptions): Promise<number>;
 }
 
 const services = new WeakMap<Actors, EntityService>();
@@ -342,6 +350,8 @@ export function entities(
     get,
     create: (key: string, input?: unknown, options?: CreateOptions) =>
       createEntity(service, name, key, input, options).then(() => get(key)),
+    deliver: async (key: string, event: unknown, options?: EntityAskOptions) =>
+      service.router.deliver(name, checkKey(key), event, options),
     ...deadLetterCalls(service, name),
     list: (query: object = {}, options?: AskOptions) =>
       wholePage(query, (part) => service.router.query(name, 'list', part, options)),
@@ -353,8 +363,11 @@ export function entities(
       if (kind) return service.feed(kind, feed, handler, options, serving.ifServed);
       throw new InvalidEntityOptionError('feed() needs entities(cluster, kind), with `feeds`');
     },
-    dropFeed: (feed: string) =>
-      dropFeed(feed, (part) => service.router.query(name, 'dropFeed', part)),
+    dropFeed: (feed: string, options?: AskOptions) =>
+      dropFeed(feed, (part) =>
+        // Only an object counts as options, since `names.map(dropFeed)` passes an index.
+        service.router.query(name, 'dropFeed', part, typeof options === 'object' ? options : {}),
+      ),
     ...adminCalls(service.router, name),
     stop: given.machine === undefined ? async () => service.stop(name) : service.stopOf(name),
   };
@@ -379,6 +392,13 @@ function serve(
   const { machine, store } = given;
   if (machine === undefined || store === undefined) return service.started();
   return service.serve(entityKindOf({ ...given, machine }), store);
+}
+
+/** The names of the kinds that connected nodes serve, once they have announced them. */
+export async function announcedKinds(cluster: EntityCluster): Promise<readonly string[]> {
+  const service = serviceOf(cluster);
+  await service.started();
+  return service.kinds;
 }
 
 /**

@@ -10,6 +10,8 @@ interface Habit {
   readonly advice: string;
   /** The parts of the tree that may. */
   readonly allowedIn?: readonly string[];
+  /** The only part of the tree that may not. */
+  readonly forbiddenIn?: string;
 }
 
 const CLOCK = 'take it from the Clock that is passed in (ports.ts), so that a virtual clock works';
@@ -40,6 +42,12 @@ const HABITS: readonly Habit[] = [
     pattern: /(?<!const )\bparts: (?:Omit<)?(?:Base|View|Handshake|Dial|Node)Parts\b/g,
     advice: 'pick the parts that the class uses, so that its type shows what it depends on',
   },
+  {
+    pattern:
+      /\b(?:serviceOf|EntityService|(?:Entity)?[Rr]outer|[Ll]iveKind\w*)\b|\bactors\??\.entities\b/g,
+    advice: 'a command calls the public API: use the object that `entities()` returns',
+    forbiddenIn: 'cli',
+  },
   { pattern: /\bexport\s+default\b/g, advice: 'export it by name' },
   { pattern: /(?<![.\w$])enum\s+[\w$]+\s*\{/g, advice: 'use a union of string literals' },
   {
@@ -65,8 +73,8 @@ export function habitProblems(path: string, text: string): readonly Finding[] {
   const add = (index: number, what: string, advice: string) =>
     found.push({ line: lineOf(text, index), text: `\`${what}\`: ${advice}` });
 
-  for (const { pattern, advice, allowedIn } of HABITS) {
-    if (allowedIn?.includes(part)) continue;
+  for (const { pattern, advice, allowedIn, forbiddenIn = part } of HABITS) {
+    if (allowedIn?.includes(part) || forbiddenIn !== part) continue;
     for (const match of bare.matchAll(pattern)) add(match.index, match[0].trim(), advice);
   }
   if (!ADAPTERS.includes(part)) {

@@ -169,7 +169,7 @@ export class Router implements EntityRouter {
       if (this.#sends === 0) this.#sent?.resolve();
     };
     this.#sends += 1;
-    this.deliver(kind, key, event, { once }).then(ended, (error) => {
+    this.#send(kind, key, event, { once }).then(ended, (error) => {
       this.#host.dead(`${kind}/${key}`, event, error);
       ended();
     });
@@ -197,8 +197,14 @@ export class Router implements EntityRouter {
     kind: string,
     key: string,
     event: unknown,
-    options: EntityAskOptions = {},
+    options?: EntityAskOptions,
   ): Promise<void> {
+    checkAskOptions(options, 'once', 'by');
+    checkMayWait();
+    await this.#send(kind, key, event, options ?? {});
+  }
+
+  async #send(kind: string, key: string, event: unknown, options: EntityAskOptions): Promise<void> {
     const trace = this.#host.counters.probe?.trace();
     const request = this.#eventRequest(
       kind,

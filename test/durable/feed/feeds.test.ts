@@ -312,6 +312,8 @@ describe('a feed', () => {
     await sell('a'.repeat(1_000));
     await sim.advance(120_000);
     expect(told()).toEqual(['tills undeclared']);
+    const cancelled = tills().dropFeed('sales', { signal: AbortSignal.abort() });
+    await expect(cancelled).rejects.toMatchObject({ reason: 'cancelled', delivered: 'no' });
     // `a` is awake at the drop, and `b` sleeps.
     await sell('a');
     expect(await drop('sales')).toBe(1_005);

@@ -21,7 +21,13 @@ export interface WalkOptions {
   readonly keepsUnchanged?: boolean;
   /** Visits the keys of maps, too, each with `undefined` as its own key. */
   readonly visitsMapKeys?: boolean;
+  /** Copies the fields whose keys are symbols, too, without visiting them. */
+  readonly keepsSymbolKeys?: boolean;
+  /** Saves the search for cycles. The walk then follows a cycle until `maxDepth` cuts it. */
+  readonly followsCycles?: boolean;
 }
+
+const PLAIN_FIELD = { enumerable: true, writable: true, configurable: true };
 
 /** One traversal. After `visit` or `cut` has thrown, the walk must not be used again. */
 export class Walk {
@@ -39,7 +45,7 @@ export class Walk {
   limitAt(container: object): WalkLimit | null {
     if (this.valuesLeft <= 0) return 'size';
     if (this.#ancestors.length >= this.#options.maxDepth) return 'depth';
-    return this.#ancestors.includes(container) ? 'cycle' : null;
+    return !this.#options.followsCycles && this.#ancestors.includes(container) ? 'cycle' : null;
   }
 
   /**
@@ -78,13 +84,30 @@ export class Walk {
       });
       return isChanged ? new Map(entries) : contents;
     }
-    const names = Object.keys(contents);
-    const parts = names.map((name) => replace(Reflect.get(contents, name), name));
+    const copy = this.#options.keepsSymbolKeys
+      ? replacedInCopy(contents, replace)
+      : replacedFields(contents, replace);
     if (!isChanged) return contents;
-    const copy = Object.fromEntries(names.map((name, at) => [name, parts[at]]));
     // A dictionary without a prototype must not gain entries such as `constructor`.
     return Object.getPrototypeOf(contents) === null ? Object.setPrototypeOf(copy, null) : copy;
   }
+}
+
+function replacedFields(fields: object, replace: Visit): object {
+  const copy: Record<string, unknown> = {};
+  for (const name of Object.keys(fields)) {
+    const value = replace(Reflect.get(fields, name), name);
+    // An assignment to an inherited name could set the prototype, or fail if that is frozen.
+    if (name in copy) Object.defineProperty(copy, name, { ...PLAIN_FIELD, value });
+    else copy[name] = value;
+  }
+  return copy;
+}
+
+function replacedInCopy(fields: object, replace: Visit): object {
+  const copy: Record<string, unknown> = { ...fields };
+  for (const name of Object.keys(copy)) copy[name] = replace(copy[name], name);
+  return copy;
 }
 
 export function isCollection(

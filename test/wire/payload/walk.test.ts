@@ -42,3 +42,18 @@ test('a copy gains no inherited fields', () => {
   expect(Object(doubled(dictionary)).constructor).toBeUndefined();
   expect(Object(doubled(JSON.parse('{"__proto__":{"isAdmin":true}}'))).isAdmin).toBeUndefined();
 });
+
+test('only `keepsSymbolKeys` copies the fields with symbols as keys', () => {
+  const mark = Symbol('mark');
+  const value = { a: 1, [mark]: 1 };
+  expect(doubled(value)).toEqual({ a: 2 });
+  expect(doubled(value, { keepsSymbolKeys: true })).toEqual({ a: 2, [mark]: 1 });
+  const parsed = JSON.parse('{"__proto__":{"isAdmin":true}}');
+  expect(Object(doubled(parsed, { keepsSymbolKeys: true })).isAdmin).toBeUndefined();
+});
+
+test('`followsCycles` leaves a cycle to the limit on depth', () => {
+  const cycle: unknown[] = [1];
+  cycle.push(cycle);
+  expect(doubled(cycle, { maxDepth: 2, followsCycles: true })).toEqual([2, [2, 'depth']]);
+});

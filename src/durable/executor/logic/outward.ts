@@ -7,17 +7,30 @@ import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { NotStorableError } from '../../../errors/durable.ts';
 import { FIXED } from '../../../limits.ts';
 import type { Foreign } from '../../../wire/payload/foreign.ts';
+import { Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**
  * Copies a value that leaves the entity. The root actor has no address outside the entity, so it is
- * replaced with `self`, the entity's reference.
+ * replaced with `self`, the entity's reference. Only arrays and object literals are searched.
  *
- * @throws NotStorableError if the value contains a child actor of the entity
+ * @throws NotStorableError if the value contains a child actor of the entity, or is nested too
+ *   deeply, as a cycle is
  */
 export function outward<T>(value: T, root: AnyActorRef, self: object): T {
-  const path: (string | number)[] = [];
-  const inside = (item: unknown, step: string | number): unknown => {
+  const path: unknown[] = [];
+  const cut = () => {
+    throw refusal(path, 'is nested too deeply');
+  };
+  const walk = new Walk({
+    // The value itself is the first container, and has no step in `path`.
+    maxDepth: FIXED.maxDecodeDepth + 1,
+    maxValues: Number.POSITIVE_INFINITY,
+    cut,
+    keepsSymbolKeys: true,
+    followsCycles: true,
+  });
+  const inside = (item: unknown, step: unknown): unknown => {
     if (typeof item !== 'object') return item;
     path.push(step);
     const converted = convert(item);
@@ -31,17 +44,15 @@ export function outward<T>(value: T, root: AnyActorRef, self: object): T {
       if (part.system !== root.system) return part;
       throw refusal(path, 'is a child of the entity, which has no address outside');
     }
-    if (path.length > FIXED.maxDecodeDepth) throw refusal(path, 'is nested too deeply');
-    if (Array.isArray(part)) return part.map(inside);
-    if (Object.getPrototypeOf(part) !== Object.prototype) return part;
-    const copy: Record<string, unknown> = { ...part };
-    for (const key of Object.keys(copy)) copy[key] = inside(copy[key], key);
-    return copy;
+    if (Array.isArray(part) || Object.getPrototypeOf(part) === Object.prototype) {
+      return walk.into(part, inside);
+    }
+    return walk.limitAt(part) === null ? part : cut();
   };
   return convert(value) as T;
 }
 
-function refusal(path: readonly (string | number)[], reason: string): NotStorableError {
+function refusal(path: readonly unknown[], reason: string): NotStorableError {
   const steps = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
   return new NotStorableError(steps.join('').replace(/^\./, ''), reason);
 }

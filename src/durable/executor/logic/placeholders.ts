@@ -7,6 +7,7 @@ import {
   type StateValue,
 } from 'xstate';
 import { NotDurableError } from '../../../errors/machines.ts';
+import { Walk, type WalkOptions } from '../../../wire/payload/walk.ts';
 import { type ActorId, isActorId, rename } from '../../../xstate/actors.ts';
 import { machineAt } from '../../../xstate/machines.ts';
 import type { ActorPath } from '../../record/entity-record.ts';
@@ -138,33 +139,37 @@ export function keptStateOf(actor: object): EndedState | undefined {
 type ActorAt = (placeholder: ActorPlaceholder) => unknown;
 
 /**
- * Replaces each `ActorPlaceholder` in the value with its actor. A value without placeholders is
- * returned as it is.
+ * Depth and size are not limited, since a placeholder beyond a limit would reach the machine. The
+ * decoder has already bounded a stored value, so only a migration's result can contain a cycle.
+ */
+const WHOLE_VALUE: WalkOptions = {
+  maxDepth: Number.POSITIVE_INFINITY,
+  maxValues: Number.POSITIVE_INFINITY,
+  cut: () => {
+    throw new RangeError('A value contains itself, so it cannot be stored. Remove the cycle.');
+  },
+  keepsUnchanged: true,
+  visitsMapKeys: true,
+};
+
+/**
+ * Replaces each `ActorPlaceholder` in the value with its actor. Sets and maps are always copied.
+ * Arrays and objects are copied only if one of their parts is replaced.
  *
  * An `Error` in the value was stored without those of its fields that could not be encoded. `warn`
  * is called if the machine later reads such a missing field.
  */
 export function withActors<T>(value: T, actorAt: ActorAt, warn?: Warn): T {
-  return replaced(value, actorAt, warn) as T;
-}
-
-function replaced(value: unknown, actorAt: ActorAt, warn: Warn | undefined): unknown {
-  if (typeof value !== 'object' || value === null) return value;
-  if (value instanceof ActorPlaceholder) return actorAt(value);
-  if (warn && value instanceof Error) watchLeftOut(value, warn);
-  const inside = (part: unknown) => replaced(part, actorAt, warn);
-  if (Array.isArray(value)) {
-    const next = value.map(inside);
-    return value.every((part, at) => part === next[at]) ? value : next;
-  }
-  if (value instanceof Set) return new Set([...value].map(inside));
-  if (value instanceof Map) {
-    return new Map([...value].map(([key, part]) => [inside(key), inside(part)]));
-  }
-  // Objects without a prototype count as plain, since `Object.groupBy` creates them.
-  if ((Object.getPrototypeOf(value) ?? Object.prototype) !== Object.prototype) return value;
-  const entries = Object.entries(value);
-  const parts = entries.map(([, part]) => inside(part));
-  if (entries.every(([, part], at) => part === parts[at])) return value;
-  return Object.fromEntries(entries.map(([key], at) => [key, parts[at]]));
+  const walk = new Walk(WHOLE_VALUE);
+  const replaced = (part: unknown): unknown => {
+    if (typeof part !== 'object' || part === null) return part;
+    if (part instanceof ActorPlaceholder) return actorAt(part);
+    if (warn && part instanceof Error) watchLeftOut(part, warn);
+    if (part instanceof Set) return walk.into(part, replaced, new Set(part));
+    if (part instanceof Map) return walk.into(part, replaced, new Map(part));
+    // Objects without a prototype count as plain, since `Object.groupBy` creates them.
+    const isPlain = (Object.getPrototypeOf(part) ?? Object.prototype) === Object.prototype;
+    return isPlain || Array.isArray(part) ? walk.into(part, replaced) : part;
+  };
+  return replaced(value) as T;
 }

@@ -5,6 +5,7 @@
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import { fieldsOf } from '../../../fields.ts';
+import { Walk, type WalkOptions } from '../../../wire/payload/walk.ts';
 import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**
@@ -49,17 +50,27 @@ function definedFields(value: object): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));
 }
 
-/** Counts how often the value contains each object. */
+/** Visits the direct parts of one container. `objectsIn` never nests it, so nothing is cut. */
+const ONE_LEVEL: WalkOptions = {
+  maxDepth: 1,
+  maxValues: Number.POSITIVE_INFINITY,
+  cut: (container) => container,
+  keepsUnchanged: true,
+  visitsMapKeys: true,
+};
+
+/** Counts how often the value contains each object, at any depth. */
 function objectsIn(value: unknown): ReadonlyMap<object, number> {
   const all = new Map<object, number>();
-  const add = (part: unknown) =>
-    typeof part === 'object' && part !== null && all.set(part, (all.get(part) ?? 0) + 1);
-  add(value);
+  const count = (part: unknown): unknown => {
+    if (typeof part === 'object' && part !== null) all.set(part, (all.get(part) ?? 0) + 1);
+    return part;
+  };
+  count(value);
+  const walk = new Walk(ONE_LEVEL);
   // Iterating a Map also visits keys added meanwhile, each only once, so cycles terminate.
   for (const each of all.keys()) {
-    if (isReference(each) || ArrayBuffer.isView(each)) continue;
-    for (const part of each instanceof Set || each instanceof Map ? each : Object.values(each))
-      add(part);
+    if (!isReference(each) && !ArrayBuffer.isView(each)) walk.into(each, count);
   }
   return all;
 }

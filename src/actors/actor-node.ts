@@ -1,4 +1,4 @@
-/** The actors of one life of this node, and its associations with peers. */
+/** The actors of one run of this node, and its associations with peers. */
 import type { Delivered } from '../errors/actors.ts';
 import type { DeadLetter } from '../inspect/dead-letter.ts';
 import type { Inventory } from '../inventory/inventory.ts';
@@ -43,7 +43,7 @@ import type { Inspect } from './running/launch.ts';
 import { SpawnRequests } from './running/spawn-requests.ts';
 import { type ActorServices, SpawnService } from './running/spawn-service.ts';
 
-/** The parts that outlive this life of the node. */
+/** The parts that outlive this run of the node. */
 export interface ActorNodeOwner extends RefHost {
   readonly behaviors: Behaviors;
   readonly directoryWatch: DirectoryWatch;
@@ -55,7 +55,7 @@ export interface ActorNodeOwner extends RefHost {
   readonly inspect: Inspect | null;
 }
 
-/** The parts given to a life of the node. */
+/** The parts given to a run of the node. */
 class GivenParts {
   readonly host: DataPlaneHost;
   readonly owner: ActorNodeOwner;
@@ -185,7 +185,7 @@ export class ActorNode
   opened(session: Session): void {
     const { peerId, peerUid, outbox } = session;
     const present = this.#inbound.get(peerId);
-    // A returning peer has ended its earlier life.
+    // A returning peer has ended its earlier run.
     if (present?.isGone) present.cutFormer();
     else if (present?.association.uid === peerUid) return present.move(session);
     // Only a guest knows nodes without a link.
@@ -204,7 +204,7 @@ export class ActorNode
 
   gone({ peerId, peerUid }: Pick<Session, 'peerId' | 'peerUid'>): void {
     const inbound = this.#inbound.get(peerId);
-    // The session may belong to an earlier life of the peer.
+    // The session may belong to an earlier run of the peer.
     if (inbound?.association.uid === peerUid) inbound.gone();
   }
 
@@ -221,9 +221,9 @@ export class ActorNode
     this.guest.closed(association);
   }
 
-  /** That life of the node is over. */
+  /** That run of the node is over. */
   forget(association: Association): void {
-    // A later life may have its place already.
+    // A later run of the peer may already have replaced this association.
     if (this.#associations.get(association.nodeId) !== association) return;
     this.#associations.delete(association.nodeId);
     this.service.tell('lost', association);
@@ -235,7 +235,7 @@ export class ActorNode
   introduced(nodeId: NodeId, uid: string): Association | null {
     const known = this.#associations.get(nodeId);
     if (known?.uid === uid) return known;
-    // This guest has met a later life itself.
+    // This guest has met a later run itself.
     if (known && this.isLinked(known)) return null;
     if (known) this.forget(known);
     const association = new Association(nodeId, uid, this.#unlinkedOutbox(nodeId), this);

@@ -70,7 +70,7 @@ export interface StoreMembership {
   hasKinds(): Promise<boolean>;
 }
 
-/** One life of this node, with its actors. */
+/** One run of this node, with its actors. */
 export interface NodeRun extends DataPlaneHost {
   readonly node: ActorNode;
 }
@@ -85,7 +85,7 @@ export class Actors implements ActorNodeOwner {
   isDefault = false;
   /** Set by `chartmesh/durable`. */
   entities: EntityRouter | null = null;
-  /** Set by the cluster object: what this node runs, through all of its lives. */
+  /** Set by the cluster object: the machines and actors of this node, across all of its runs. */
   inventory: Inventory | null = null;
   /** Set by the cluster object. */
   news: NewsSource | null = null;
@@ -97,8 +97,8 @@ export class Actors implements ActorNodeOwner {
   servesKinds: () => boolean = () => false;
   /** Called after each change of `listed.standing`. */
   readonly membershipChanges = new Listeners<void>();
-  /** Called with each new life of this node. */
-  readonly lives = new Listeners<NodeRun>();
+  /** Called with each new run of this node. */
+  readonly runStarts = new Listeners<NodeRun>();
   /** Awaited before the node says goodbye. */
   readonly beforeLeaving = new Set<() => Promise<void>>();
   /** Awaited as well when the node is drained from outside, so its program has prepared nothing. */
@@ -106,35 +106,38 @@ export class Actors implements ActorNodeOwner {
   /** The node behind these actors. */
   manager: NodeManager | null = null;
   readonly serving = new Set<Serving>();
-  /** The current life, or the last. After the last life, an ask still reports why it failed. */
-  #life: NodeRun | null = null;
-  /** The inspector of that life, for the option `inspect` of `createActor`. */
+  /**
+   * The current run, or else the last one. It is kept so that a late ask still reports why it
+   * failed.
+   */
+  #run: NodeRun | null = null;
+  /** The inspector of that run, for the option `inspect` of `createActor`. */
   inspect: Inspect | null = null;
 
   constructor(behaviors: Behaviors = createBehaviors()) {
     this.behaviors = behaviors;
   }
 
-  /** `inspect` sees the charts of this life; null without an inspector. */
+  /** `inspect` sees the charts of this run; null without an inspector. */
   begin(host: DataPlaneHost, inspect: Inspect | null = null): DataPlane {
     this.inspect = inspect;
     const node = new ActorNode(host, this);
-    this.#life = { ...host, node };
-    this.lives.notify(this.#life);
+    this.#run = { ...host, node };
+    this.runStarts.notify(this.#run);
     return node;
   }
 
-  /** The current life of this node, or the last. @throws ClusterNotStartedError */
+  /** The current run of this node, or the last. @throws ClusterNotStartedError */
   get node(): ActorNode {
-    return this.#currentLife().node;
+    return this.#currentRun().node;
   }
 
-  /** The current life. Null while the node does not run. */
+  /** The current run. Null while the node is stopped. */
   get openLife(): NodeRun | null {
-    return this.#life?.node.isOver ? null : this.#life;
+    return this.#run?.node.isOver ? null : this.#run;
   }
 
-  /** The current life. @throws ClusterNotStartedError */
+  /** The current run. @throws ClusterNotStartedError */
   running(): ActorNode {
     if (this.node.isOver) throw new ClusterNotStartedError();
     return this.node;
@@ -142,7 +145,7 @@ export class Actors implements ActorNodeOwner {
 
   /** Names and groups. Undefined before the first start. */
   get directory(): Directory | undefined {
-    return this.#life?.node.directory;
+    return this.#run?.node.directory;
   }
 
   associationTo(nodeId: NodeId, uid: string): Association {
@@ -153,7 +156,7 @@ export class Actors implements ActorNodeOwner {
 
   snapshots(nodeId: NodeId, uid: string, number: number): Observable<unknown> {
     // Throws before the first start.
-    this.#currentLife();
+    this.#currentRun();
     return stream((sink) =>
       this.node.stateSubscriptions.subscribe(this.associationTo(nodeId, uid), number, sink),
     );
@@ -161,11 +164,11 @@ export class Actors implements ActorNodeOwner {
 
   /** Connected nodes that were reported as busy. */
   get busyNodes(): ReadonlySet<NodeId> {
-    return this.#life?.node.pressure.busy ?? new Set();
+    return this.#run?.node.pressure.busy ?? new Set();
   }
 
   isBusy(nodeId: NodeId): boolean {
-    return this.#life?.node.association(nodeId)?.outbox?.isBusy ?? false;
+    return this.#run?.node.association(nodeId)?.outbox?.isBusy ?? false;
   }
 
   /**
@@ -194,7 +197,7 @@ export class Actors implements ActorNodeOwner {
   /** @throws ActorLimitError, TypeError, ClusterNotStartedError */
   expose<TActor extends AnyActorRef>(actor: TActor): Ref<Parameters<TActor['send']>[0]> {
     const { loopback, exposedActors } = this.running();
-    if (this.#life?.links) void linked(this.#life.links);
+    if (this.#run?.links) void linked(this.#run.links);
     return new Ref(this, loopback.nodeId, loopback.uid, exposedActors.expose(actor));
   }
 
@@ -204,25 +207,25 @@ export class Actors implements ActorNodeOwner {
     { on = 'local', input, id, ...options }: SpawnOptions = {},
   ): Promise<Ref<unknown extends TBehavior ? unknown : MessageOf<TBehavior>>> {
     const { placements, spawnRequests } = this.running();
-    const life = this.#currentLife();
-    const { links } = life;
+    const run = this.#currentRun();
+    const { links } = run;
     // A guest links only to the node that it draws.
-    const drawn = links && on === 'any' ? drawNodes(life, links, placements) : null;
+    const drawn = links && on === 'any' ? drawNodes(run, links, placements) : null;
     // Otherwise it chooses by the counts of all nodes, or has an actor that each may write to.
     if (links && on === 'local') await linked(links);
     else if (links && !drawn && !isNodeId(on)) await linked(links, links.reachable());
     let refusal = new SpawnError(String(on), name, 'node_down');
     // A guest that leaves the choice to others means the nodes of the cluster.
-    const nodes = life.isGuest && on !== 'local' ? life.nodes().slice(1) : life.nodes();
+    const nodes = run.isGuest && on !== 'local' ? run.nodes().slice(1) : run.nodes();
     for (const nodeId of drawn?.ids ?? placements.candidates(on, nodes)) {
       // Without a link the request would wait until its time limit.
       if (drawn && !(await drawn.reach(nodeId))) continue;
       // The link to a drawn node is new, and with it the facts of the node.
-      const chosen = (drawn ? life.nodes() : nodes).find((info) => info.id === nodeId);
+      const chosen = (drawn ? run.nodes() : nodes).find((info) => info.id === nodeId);
       // Counted before the answer: many actors may be started at the same time.
       placements.starting(chosen);
       try {
-        const association = life.node.association(nodeId);
+        const association = run.node.association(nodeId);
         if (!association) throw new SpawnError(nodeId, name, 'node_down');
         return await spawnRequests.spawn(association, { name, input, id }, options);
       } catch (error) {
@@ -234,8 +237,8 @@ export class Actors implements ActorNodeOwner {
     throw refusal;
   }
 
-  #currentLife(): NodeRun {
-    if (!this.#life) throw new ClusterNotStartedError();
-    return this.#life;
+  #currentRun(): NodeRun {
+    if (!this.#run) throw new ClusterNotStartedError();
+    return this.#run;
   }
 }

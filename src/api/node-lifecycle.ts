@@ -1,4 +1,4 @@
-/** Starts and stops the node of a Cluster object. Each start is a new life of the node. */
+/** Starts and stops the node of a Cluster object. Each start is a new run of the node. */
 
 import { StoreError } from '../errors/stores.ts';
 import {

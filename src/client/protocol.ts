@@ -37,7 +37,7 @@ export interface Failure {
 /** An entity as one caller sees it. */
 export interface Visible {
   readonly status: 'active' | 'done';
-  /** Tells the entity from earlier ones with its key. Revisions of two lives have no order. */
+  /** Identifies the entity's generation. Revisions of two generations have no order. */
   readonly life: string;
   readonly revision: number;
   readonly value: StateValue;

@@ -2,7 +2,7 @@
 import type { NodeId } from '../membership/node-id.ts';
 
 export type DeadLetterReason =
-  /** The life of the node in the reference is over or unknown. Nothing was sent. */
+  /** The run of the node in the reference is over or unknown. Nothing was sent. */
   | 'node_down'
   /**
    * The message still waited when the node was lost, or never arrived over a replaced link. In the

@@ -22,7 +22,7 @@ export type SessionCause =
   | 'left'
   /** A user called `disconnect`, here or on the peer. */
   | 'hangup'
-  /** A newer session with the same life of the peer replaced the session. */
+  /** A newer session with the same run of the peer replaced the session. */
   | 'replaced'
   /** The chart of the peer did not take the session in time, or closed it. */
   | 'released'

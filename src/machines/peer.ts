@@ -22,7 +22,7 @@ export type PeerEvent =
   /** A peer known by hearsay has not dialled. Dial, unless the chart awaits its next try. */
   | { readonly type: 'introduced' }
   | { readonly type: 'dial.failed'; readonly failure: ConnectReason }
-  /** An authenticated session with a life of the peer exists. It replaces the current session. */
+  /** An authenticated session with a run of the peer exists. It replaces the current session. */
   | { readonly type: 'session'; readonly session: number }
   | { readonly type: 'session.closed'; readonly session: number }
   /** The first heartbeat over the current session. */
@@ -200,7 +200,7 @@ export const peerMachine = setup({
       exit: cancel('healthy'),
       on: {
         healthy: { actions: 'forgetFailures' },
-        // The same life over a better link. No event tells of this.
+        // The same run has moved to a better link. No event reports this.
         session: { actions: ['closeHeld', 'adopt'] },
         hangup: down('disconnected', 'connection_closed'),
         leave: down('disconnected.left', 'graceful_shutdown'),

@@ -1,7 +1,7 @@
-/** Decides whether an acceptor admits a proven peer. A name belongs to its latest life. */
+/** Decides whether an acceptor admits a proven peer. A name belongs to its latest run. */
 import type { Seed } from './address.ts';
 import type { NodeId } from './node-id.ts';
-import type { NodeLife, ViewEntry } from './view.ts';
+import type { RunIdentity, ViewEntry } from './view.ts';
 
 export type Refusal = 'stale' | 'leaving' | 'wrongPeer' | 'nameConflict' | 'busy';
 
@@ -15,21 +15,21 @@ export type AdmissionVerdict =
     }
   | {
       readonly kind: 'challenge';
-      /** The status of the refusal if the old session shows life. Else the peer replaces it. */
+      /** The status of the refusal if the old session still responds. Else the peer replaces it. */
       readonly ifAlive: 'duplicate' | 'nameConflict';
     };
 
 export interface AdmissionInput {
-  readonly self: Pick<NodeLife, 'id'>;
+  readonly self: Pick<RunIdentity, 'id'>;
   readonly leaving: boolean;
   /** Whether this node may know one more node. */
   readonly hasRoom: boolean;
   /** The wanted node: a full id, `name@` for any node of this name, or '' for any node. */
   readonly expectedPeer: string;
-  readonly peer: NodeLife;
+  readonly peer: RunIdentity;
   /** The entry of the view for the id of the peer. */
   readonly known: ViewEntry | undefined;
-  /** The life of the open session with the id of the peer, if there is one. */
+  /** The run of the open session with the id of the peer, if there is one. */
   readonly sessionUid: string | null;
 }
 
@@ -60,19 +60,19 @@ export function isIntroduction(expectedPeer: string): boolean {
   return expectedPeer === '' || expectedPeer.endsWith('@');
 }
 
-/** No session has the name. Only a later or a finished life of the peer prevents its admission. */
-function admitNew(peer: NodeLife, known: ViewEntry | undefined): AdmissionVerdict {
+/** No session has the name. Only a later or a finished run of the peer prevents its admission. */
+function admitNew(peer: RunIdentity, known: ViewEntry | undefined): AdmissionVerdict {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
   // The view wrongly says `down`. The greeting tells the peer which incarnation to exceed.
-  const isSameLife = known.uid === peer.uid;
-  return isSameLife && known.state !== 'left'
+  const isSameRun = known.uid === peer.uid;
+  return isSameRun && known.state !== 'left'
     ? { kind: 'accept' }
     : refuse('stale', known.incarnation);
 }
 
 /** A session has the name, and keeps it while its peer is alive. */
 function admitBeside(
-  peer: NodeLife,
+  peer: RunIdentity,
   sessionUid: string,
   known: ViewEntry | undefined,
 ): AdmissionVerdict {

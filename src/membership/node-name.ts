@@ -24,13 +24,16 @@ export function similarNodeName(text: string): string | null {
   return plain === '' ? null : name.slice(0, FIXED.maxNodeNameLength);
 }
 
-/** Digits of the life behind the name of a guest: many guests of one name may share a host. */
-const LIFE_DIGITS = 8;
+/**
+ * Digits of the uid that are appended to a guest's name, since many guests of one name may share a
+ * host.
+ */
+const UID_DIGITS = 8;
 
 /** The name in the id of a guest, from its configured name and its uid. */
 export function guestName(name: string, uid: string): string {
-  const room = FIXED.maxNodeNameLength - LIFE_DIGITS - 1;
-  return `${name.slice(0, room)}-${uid.slice(0, LIFE_DIGITS)}`;
+  const room = FIXED.maxNodeNameLength - UID_DIGITS - 1;
+  return `${name.slice(0, room)}-${uid.slice(0, UID_DIGITS)}`;
 }
 
 /** A guest has no port, and an id needs one. */
@@ -43,5 +46,5 @@ export function isGuestId(id: string): boolean {
 
 /** The name in the certificate of a node. All guests of one configured name can share one. */
 export function certifiedName(name: string, isGuest: boolean): string {
-  return isGuest ? name.slice(0, -LIFE_DIGITS - 1) : name;
+  return isGuest ? name.slice(0, -UID_DIGITS - 1) : name;
 }

@@ -6,13 +6,13 @@ import type { NodeId } from './node-id.ts';
 export type NodeState = 'alive' | 'down' | 'left';
 
 /** One start of a node. The incarnation grows when a peer knows a higher one. */
-export interface NodeLife {
+export interface RunIdentity {
   readonly id: NodeId;
   readonly uid: string;
   readonly incarnation: number;
 }
 
-export interface ViewEntry extends NodeLife {
+export interface ViewEntry extends RunIdentity {
   readonly state: NodeState;
   /** The monotonic time at which the entry became a tombstone; 0 while alive. */
   readonly since: number;
@@ -118,10 +118,10 @@ export class View {
     return this.#digest;
   }
 
-  /** The digest of this view together with the given life. */
-  digestWith(life: NodeLife): string {
-    if (this.holds(life)) return this.digest;
-    return textOf(this.#print ^ printOf(this.#entries.get(life.id)) ^ printOf(life));
+  /** The digest of this view together with the given run. */
+  digestWith(run: RunIdentity): string {
+    if (this.holds(run)) return this.digest;
+    return textOf(this.#print ^ printOf(this.#entries.get(run.id)) ^ printOf(run));
   }
 
   /** Removes and returns tombstones older than their retention, except the ones to keep. */
@@ -149,19 +149,19 @@ function byId(a: Pick<ViewEntry, 'id'>, b: Pick<ViewEntry, 'id'>): number {
 const NO_PRINT = 0n;
 
 /** Remembered, since an entry is removed by the same print, mostly much later. */
-const prints = new WeakMap<NodeLife, bigint>();
+const prints = new WeakMap<RunIdentity, bigint>();
 
 /**
  * 64 bits of the hash of a live entry, and 0 for a tombstone. Exclusive or adds and removes prints
  * in any order, so a change costs one hash in a view of any size.
  */
-function printOf(life: (NodeLife & { readonly state?: NodeState }) | undefined): bigint {
-  if (life === undefined || (life.state ?? 'alive') !== 'alive') return NO_PRINT;
-  const known = prints.get(life);
+function printOf(run: (RunIdentity & { readonly state?: NodeState }) | undefined): bigint {
+  if (run === undefined || (run.state ?? 'alive') !== 'alive') return NO_PRINT;
+  const known = prints.get(run);
   if (known !== undefined) return known;
-  const text = JSON.stringify([life.id, life.uid, life.incarnation]);
+  const text = JSON.stringify([run.id, run.uid, run.incarnation]);
   const print = BigInt(`0x${hash('sha256', text, 'hex').slice(0, DIGEST_DIGITS)}`);
-  prints.set(life, print);
+  prints.set(run, print);
   return print;
 }
 

@@ -1,8 +1,8 @@
-/** Creates the parts of one life of the node, and connects them. */
+/** Creates the parts of one run of the node, and connects them. */
 import { Reporter } from '../inspect/reporter.ts';
 import { isStoreAddress } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
-import type { NodeLife } from '../membership/view.ts';
+import type { RunIdentity } from '../membership/view.ts';
 import type { Ports } from '../ports.ts';
 import type { ControlMessage } from '../wire/messages.ts';
 import type { BaseParts } from './charts/base-parts.ts';
@@ -40,7 +40,7 @@ export type CoreOwner = DamperOwner & Pick<BaseParts, 'changed' | 'event' | 'war
 
 export interface CoreInput {
   readonly config: NodeConfig;
-  readonly self: NodeLife;
+  readonly self: RunIdentity;
   /** The address on which the node listens. */
   readonly boundHost: string;
   readonly secrets: SecretRing;

@@ -95,11 +95,11 @@ export class Stream {
     this.#wanted = wanted;
     this.#isPoll = isPoll;
     const longestMs = limits.streamMs * (1 - live.random.float() * WEB.jitterShare);
-    const lifeMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
-    this.#endWithin(lifeMs);
+    const maxDurationMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
+    this.#endWithin(maxDurationMs);
     this.#planPing();
     // A watch waits in silence for a node that serves its entity. The stream must live to tell it.
-    const firstMs = Math.min(limits.askMs, lifeMs / 2);
+    const firstMs = Math.min(limits.askMs, maxDurationMs / 2);
     this.#firstTimer = live.clock.setTimeout(() => {
       for (const each of wanted) {
         if (this.#waiting.get(each) !== null) continue;

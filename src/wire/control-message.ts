@@ -53,9 +53,9 @@ export type ControlMessage =
   | { readonly type: 'bye' }
   /** The receiver did not answer at its advertised address. */
   | { readonly type: 'unreachable'; readonly address: string; readonly failure: string }
-  /** Asks when the receiver last heard this life of a node, before silence counts as a death. */
+  /** Asks when the receiver last heard this run of a node, before silence counts as a death. */
   | { readonly type: 'contactAsked'; readonly id: string; readonly uid: string }
-  /** The answer to `contactAsked`; `ageMs` is -1 without a session with this life. */
+  /** The answer to `contactAsked`; `ageMs` is -1 without a session with this run. */
   | {
       readonly type: 'contact';
       readonly id: string;
@@ -64,7 +64,7 @@ export type ControlMessage =
     }
   /** The receiver answers at this address, instead of the address in its id. */
   | { readonly type: 'answersAt'; readonly address: string }
-  /** A node is to be dialled at this address. The latest revision of a life counts. */
+  /** A node is to be dialled at this address. The latest revision of a run counts. */
   | {
       readonly type: 'moved';
       readonly id: string;

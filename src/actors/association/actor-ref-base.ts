@@ -80,16 +80,16 @@ export abstract class ActorRefBase {
   }
 }
 
-/** Digits of the uid in a log: enough to tell two lives of a node apart. */
-const LIFE_LENGTH = 8;
+/** Digits of the uid in a log: enough to distinguish two runs of a node. */
+const SHOWN_UID_DIGITS = 8;
 
-/** A text for one life of a node, the same on every node. */
-export function lifeText({
+/** Names one run of a node in logs. Every node computes the same text. */
+export function runText({
   nodeId,
   uid,
 }: {
   readonly nodeId: string;
   readonly uid: string;
 }): string {
-  return `${nodeId}/${uid.slice(0, LIFE_LENGTH)}`;
+  return `${nodeId}/${uid.slice(0, SHOWN_UID_DIGITS)}`;
 }

@@ -6,7 +6,7 @@ export function isActorNumber(number: unknown): number is number {
   return Number.isSafeInteger(number) && typeof number === 'number' && number > 0;
 }
 
-/** The actors of this life of the node. Each number is used once. */
+/** The actors of this run of the node. Each number is used once. */
 export class ActorTable extends Map<number, LocalActor> {
   /** Numbers of XState actors. Messages may contain these actors, which arrive as references. */
   readonly numbers = new WeakMap<object, number>();

@@ -1,5 +1,5 @@
 /**
- * Messages to and from one life of a node: a peer, or this node itself. Outgoing messages are
+ * Messages to and from one run of a node: a peer, or this node itself. Outgoing messages are
  * checked, counted and put into the outbox. Incoming messages go to their actors by number.
  */
 import { AskError, type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
@@ -77,7 +77,7 @@ export class Association implements DataSink {
     return this.outbox === null;
   }
 
-  /** The same life of the node continues over another link. Waiting messages go there. */
+  /** The same run of the node continues over another link. Waiting messages go there. */
   move(to: Outbox): void {
     this.outbox?.handOver(to);
     this.outbox = to;
@@ -301,7 +301,7 @@ export class Association implements DataSink {
     return Math.min(earliest, this.incomingAsks.expire(now));
   }
 
-  /** That life of the node is over. Pending asks fail, and no further message passes. */
+  /** That run of the node is over. Pending asks fail, and no further message passes. */
   close(): void {
     if (this.outbox === null) return;
     this.outbox = null;

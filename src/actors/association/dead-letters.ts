@@ -8,7 +8,7 @@ import {
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Counters } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
-import { lifeText } from './actor-ref-base.ts';
+import { runText } from './actor-ref-base.ts';
 
 interface PeerRun {
   readonly nodeId: NodeId;
@@ -39,7 +39,7 @@ export class DeadLetters {
   ): void {
     // Messages between services are useless to a node that is gone.
     if (number === SERVICE) return;
-    const target = `${lifeText(to)}/${number}`;
+    const target = `${runText(to)}/${number}`;
     this.#dead({ target, from: this.#self.nodeId, reason }, message, error);
   }
 
@@ -51,7 +51,7 @@ export class DeadLetters {
     message: unknown,
     error?: unknown,
   ): void {
-    this.#dead({ target: `${lifeText(this.#self)}/${number}`, from, reason }, message, error);
+    this.#dead({ target: `${runText(this.#self)}/${number}`, from, reason }, message, error);
   }
 
   /** An event for an entity, from this node: no caller waits for the error. */
@@ -67,12 +67,12 @@ export class DeadLetters {
 
   /** Messages that waited for a node when the node was lost. */
   lost(to: PeerRun, count: number): void {
-    this.#lost(lifeText(to), this.#self.nodeId, count);
+    this.#lost(runText(to), this.#self.nodeId, count);
   }
 
   /** Messages that were lost with a replaced link. */
   missing(from: NodeId, count: number): void {
-    this.#lost(lifeText(this.#self), from, count);
+    this.#lost(runText(this.#self), from, count);
   }
 
   #lost(target: string, from: NodeId, count: number): void {

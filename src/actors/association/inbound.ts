@@ -1,4 +1,4 @@
-/** Reads the messages of one life of a peer in order, even while its session is replaced. */
+/** Reads the messages of one run of a peer in order, even while its session is replaced. */
 import { FIXED, type Limits } from '../../limits.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes } from '../../ports.ts';
@@ -22,7 +22,7 @@ interface Source {
 
 export class Inbound implements DataReceiver {
   readonly association: Association;
-  /** The peer has gone. Its life ends when the previous links have been read to their ends. */
+  /** The peer has gone. Its run ends when the previous links have been read to their ends. */
   isGone = false;
   /** The session whose messages are read at once: the oldest with a link that has not ended. */
   #first: InboundSession;
@@ -52,7 +52,7 @@ export class Inbound implements DataReceiver {
     session.receiver = this;
   }
 
-  /** The same life of the peer continues over another link. */
+  /** The same run of the peer continues over another link. */
   move(to: InboundSession): void {
     this.#later.push({ session: to, held: [] });
     to.receiver = this;
@@ -72,7 +72,7 @@ export class Inbound implements DataReceiver {
     return null;
   }
 
-  /** The peer's life is over. Its goodbye may have overtaken messages on previous links. */
+  /** The peer's run is over. Its goodbye may have overtaken messages on previous links. */
   gone(): void {
     this.isGone = true;
     this.#endIfRead();

@@ -1,4 +1,4 @@
-/** Answers the asks of one life of a node, and keeps the open asks. */
+/** Answers the asks of one run of a node, and keeps the open asks. */
 import { type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { FIXED, type Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';

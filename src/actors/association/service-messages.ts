@@ -89,10 +89,10 @@ export interface ServiceSends {
 
   /** From a guest: the node shall tell it of all nodes from now on. */
   news(): void;
-  /** To a guest: the lives of all nodes. It forgets all others. */
-  nodes(...lives: string[]): void;
-  /** To a guest: a message as from the node of that life, about its names or endpoints. */
-  about(life: string, message: readonly unknown[]): void;
+  /** To a guest: the runs of all nodes. It forgets all others. */
+  nodes(...runKeys: string[]): void;
+  /** To a guest: a message as from the node of that run, about its names or endpoints. */
+  about(runKey: string, message: readonly unknown[]): void;
   /** As the ask of the same name, within `about`. */
   station(endpoint: number, kind: string, offset: number, lastPiece: Uint8Array): void;
   'station.gone'(endpoint: number): void;

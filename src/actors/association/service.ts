@@ -34,7 +34,7 @@ type Fields = readonly unknown[];
 type SendHandler = (fields: Fields, from: Association) => void;
 type AskHandler = (fields: Fields, replyTo: ReplyTo, from: Association) => void;
 
-/** One life of this node, for the parts of its service. Each part picks the members it uses. */
+/** One run of this node, for the parts of its service. Each part picks the members it uses. */
 export interface PartHost extends AssociationHost {
   readonly self: { readonly id: NodeId; readonly uid: string };
   readonly ports: Pick<Ports, 'clock' | 'random' | 'counters'>;
@@ -48,9 +48,9 @@ export interface PartHost extends AssociationHost {
 export interface ServicePart {
   readonly sends?: SendHandlers;
   readonly asks?: AskHandlers;
-  /** A life of a node can be reached. Also called for this node itself. */
+  /** A run of a node can be reached. Also called for this node itself. */
   met?(association: Association): void;
-  /** That life of the node is gone. */
+  /** That run of the node is gone. */
   lost?(association: Association): void;
   /** On a guest: the link to the node is gone, and may come back. Default: `lost`, then `met`. */
   unlinked?(association: Association): void;
@@ -106,7 +106,7 @@ export class Service implements LocalActor {
     return null;
   }
 
-  /** Tells all parts about a change in a life of a node. */
+  /** Tells all parts about a change in a run of a node. */
   tell(event: 'met' | 'lost' | 'resync', association: Association): void {
     for (const part of this.#parts) part[event]?.(association);
   }

@@ -1,4 +1,4 @@
-/** Tells a life of a peer about local endpoints. A message leaves when the last is confirmed. */
+/** Tells a run of a peer about local endpoints. A message leaves when the last is confirmed. */
 import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';

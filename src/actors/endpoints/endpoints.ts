@@ -1,7 +1,7 @@
 /**
  * Endpoints: where the layers above actors get their messages on a node. Each endpoint has a
  * notice, which all connected nodes know. An endpoint is no actor. No reference leads to an
- * endpoint, which ends with its handler, or with this life of the node.
+ * endpoint, which ends with its handler, or with this run of the node.
  */
 import type { Timer } from '../../ports.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
@@ -44,11 +44,11 @@ export interface EndpointHandler {
   withdrawn(endpoint: Endpoint): void;
   /** Messages from and to the node may be lost, with a link that another link has replaced. */
   resync?(association: Association): void;
-  /** A life of a node is over. `withdrawn` was called for its endpoints before. */
+  /** A run of a node is over. `withdrawn` was called for its endpoints before. */
   nodeLost(association: Association): void;
   /** Whether something waits for an answer of the node. */
   isWaiting?(association: Association): boolean;
-  /** This life of this node is over. */
+  /** This run of this node is over. */
   stopped(): void;
 }
 

@@ -31,8 +31,14 @@ interface Listening {
   readonly waiting: Set<() => void>;
 }
 
-/** Names the life of a node in messages to guests. */
-export function lifeOf({ nodeId, uid }: { readonly nodeId: NodeId; readonly uid: string }): string {
+/** The key that identifies a run of a node in messages to guests. */
+export function runKeyOf({
+  nodeId,
+  uid,
+}: {
+  readonly nodeId: NodeId;
+  readonly uid: string;
+}): string {
   return `${nodeId} ${uid}`;
 }
 
@@ -40,7 +46,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   readonly #guests = new Map<Association, Listening>();
   /** This node and its connected nodes. */
   readonly #nodes = new Map<string, Association>();
-  /** Of names and groups in this turn, by life. */
+  /** The changes of names and groups in this tick, by the key of the run that owns them. */
   readonly #changes = new Map<string, Change[]>();
   readonly #pieceBytes = pieceBytes(this.node.limits.maxMessageBytes);
   readonly #plan = oncePerTurn(this.node.ports.clock, () => this.#tellChanges());
@@ -61,17 +67,17 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     super(node);
     node.directory.onChange = (owner, entry, isThere) => {
       if (this.#guests.size === 0 || entry.kind === 'local') return;
-      const life = lifeOf(owner);
-      const changes = this.#changes.get(life) ?? [];
+      const runKey = runKeyOf(owner);
+      const changes = this.#changes.get(runKey) ?? [];
       changes.push({ entry, isThere });
-      this.#changes.set(life, changes);
+      this.#changes.set(runKey, changes);
       this.#plan();
     };
     node.endpoints.onChange = (endpoint, isThere) => {
-      const life = lifeOf(endpoint.association);
-      if (this.#guests.size === 0 || !this.#nodes.has(life)) return;
-      if (!isThere) return this.#tellAll(['about', life, ['station.gone', endpoint.number]]);
-      for (const message of this.#pieces(endpoint)) this.#tellAll(['about', life, message]);
+      const runKey = runKeyOf(endpoint.association);
+      if (this.#guests.size === 0 || !this.#nodes.has(runKey)) return;
+      if (!isThere) return this.#tellAll(['about', runKey, ['station.gone', endpoint.number]]);
+      for (const message of this.#pieces(endpoint)) this.#tellAll(['about', runKey, message]);
     };
     node.endpoints.whenTold = (guest, done) => {
       const listening = this.#guests.get(guest);
@@ -84,15 +90,15 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
 
   met(association: Association): void {
     if (association.isGuest) return;
-    this.#nodes.set(lifeOf(association), association);
+    this.#nodes.set(runKeyOf(association), association);
     this.#tellAll(this.#list);
   }
 
   lost(association: Association): void {
     if (association.isGuest) return void this.#guests.delete(association);
-    const life = lifeOf(association);
-    if (this.#nodes.get(life) !== association) return;
-    this.#nodes.delete(life);
+    const runKey = runKeyOf(association);
+    if (this.#nodes.get(runKey) !== association) return;
+    this.#nodes.delete(runKey);
     this.#tellAll(this.#list);
   }
 
@@ -117,10 +123,10 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   #tellChanges(): void {
     const changes = [...this.#changes];
     this.#changes.clear();
-    for (const [life, list] of changes) {
+    for (const [runKey, list] of changes) {
       // The names of a lost node go with it.
-      if (!this.#nodes.has(life)) continue;
-      for (const message of this.#chunks(list)) this.#tellAll(['about', life, message]);
+      if (!this.#nodes.has(runKey)) continue;
+      for (const message of this.#chunks(list)) this.#tellAll(['about', runKey, message]);
     }
   }
 
@@ -154,7 +160,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   *#report(): Iterable<ServiceSend> {
     const { directory, endpoints } = this.node;
     yield this.#list;
-    for (const [life, association] of this.#nodes) {
+    for (const [runKey, association] of this.#nodes) {
       const entries = [...directory.entriesOf(association)].filter(({ kind }) => kind !== 'local');
       const chunks = this.#chunks(entries.map((entry) => ({ entry, isThere: true })));
       const known = [...endpoints.of(association)];
@@ -165,7 +171,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
         ['station.only', ...known.map(({ number }) => number)],
         ...known.flatMap((endpoint) => this.#pieces(endpoint)),
       ];
-      for (const message of messages) yield ['about', life, message];
+      for (const message of messages) yield ['about', runKey, message];
     }
   }
 

@@ -11,7 +11,7 @@ import {
 } from '../association/service.ts';
 import type { ServiceSend } from '../association/service-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
-import { lifeOf } from './guest-news.ts';
+import { runKeyOf } from './guest-news.ts';
 
 /** The messages that the home may send in the place of another node. */
 const NEWS: ReadonlySet<unknown> = new Set<ServiceSend[0]>([
@@ -29,7 +29,7 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
   isLinked(association: Association): boolean;
   /** The nodes with a link. */
   linked(): Iterable<Association>;
-  /** The association with a life of a node; null while there is a link to another life. */
+  /** The association with a run of a node; null while there is a link to another run. */
   introduced(nodeId: NodeId, uid: string): Association | null;
   forget(association: Association): void;
   /** Gives up the messages and asks that wait for the node. */
@@ -41,18 +41,18 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
 export class GuestSide extends NodePart<GuestHost> implements ServicePart, GuestPlane {
   /** The node with the news for this guest. */
   #home: Association | null = null;
-  /** By life: the nodes of which the home has told. */
+  /** The nodes that the guest's home node has announced, by the key of their run. */
   readonly #told = new Map<string, Association>();
 
   readonly sends = {
-    nodes: (lives, from) => {
+    nodes: (runKeys, from) => {
       if (from !== this.#home) return;
-      const present = new Set(lives.slice(0, this.node.limits.maxNodes));
-      for (const life of [...this.#told.keys()]) if (!present.has(life)) this.#end(life);
-      for (const life of present) if (typeof life === 'string') this.#begin(life);
+      const present = new Set(runKeys.slice(0, this.node.limits.maxNodes));
+      for (const runKey of [...this.#told.keys()]) if (!present.has(runKey)) this.#end(runKey);
+      for (const runKey of present) if (typeof runKey === 'string') this.#begin(runKey);
     },
-    about: ([life, message], from) => {
-      const association = typeof life === 'string' ? this.#told.get(life) : undefined;
+    about: ([runKey, message], from) => {
+      const association = typeof runKey === 'string' ? this.#told.get(runKey) : undefined;
       const [name]: readonly unknown[] = Array.isArray(message) ? message : [];
       if (from === this.#home && association && NEWS.has(name))
         this.node.service.receive(message, association);
@@ -77,7 +77,7 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
 
   /** There is no link to the node any more. */
   closed(association: Association): void {
-    if (this.#told.get(lifeOf(association)) !== association) this.node.forget(association);
+    if (this.#told.get(runKeyOf(association)) !== association) this.node.forget(association);
     // The link and the home may have told changes of the node in another order.
     if (association !== this.#home) return this.askAgain();
     const [next] = this.node.linked();
@@ -101,20 +101,20 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
   }
 
   alone(): void {
-    for (const life of [...this.#told.keys()]) this.#end(life);
+    for (const runKey of [...this.#told.keys()]) this.#end(runKey);
   }
 
-  #begin(life: string): void {
-    if (this.#told.has(life)) return;
-    const [text, uid = ''] = life.split(' ');
+  #begin(runKey: string): void {
+    if (this.#told.has(runKey)) return;
+    const [text, uid = ''] = runKey.split(' ');
     const id = NodeId.tryParse(text);
     const association = id && UID.test(uid) ? this.node.introduced(id, uid) : null;
-    if (association) this.#told.set(life, association);
+    if (association) this.#told.set(runKey, association);
   }
 
-  #end(life: string): void {
-    const association = this.#told.get(life);
-    this.#told.delete(life);
+  #end(runKey: string): void {
+    const association = this.#told.get(runKey);
+    this.#told.delete(runKey);
     // This guest may still reach a node that its home has lost.
     if (association && !this.node.isLinked(association)) this.node.forget(association);
   }

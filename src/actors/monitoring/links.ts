@@ -26,7 +26,7 @@ export interface LinkHost extends Pick<PartHost, 'table' | 'retryQueue'> {
   readonly incomingMonitors: IncomingMonitors;
   /** A reference to an actor of this node. */
   refTo(number: number): Ref;
-  /** The association with the node of an actor. Undefined when that life of the node is gone. */
+  /** The association with the node of an actor. Undefined when that run of the node is gone. */
   openAssociation(other: Ref): Association | undefined;
 }
 

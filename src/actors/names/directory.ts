@@ -1,5 +1,5 @@
 /**
- * The names and groups of actors, as known in one life of this node. Each node keeps the entries of
+ * The names and groups of actors, as known in one run of this node. Each node keeps the entries of
  * its own actors and tells them to every peer: all entries when two nodes meet, then each change.
  * The entries of a node are removed with its last session.
  */

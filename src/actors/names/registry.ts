@@ -3,7 +3,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 import { keyOf, type NameEntry } from './entry.ts';
 
-/** A life of a node, with the entries of its actors. The entries end with this life. */
+/** A run of a node, with the entries of its actors. The entries end with this run. */
 export interface Owner {
   readonly nodeId: NodeId;
   readonly uid: string;

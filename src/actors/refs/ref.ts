@@ -1,7 +1,7 @@
 import type { Observable } from 'rxjs';
 import { NodeId } from '../../membership/node-id.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
-import { ActorRefBase, lifeText } from '../association/actor-ref-base.ts';
+import { ActorRefBase, runText } from '../association/actor-ref-base.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { ReplyTo } from '../association/reply-to.ts';
@@ -77,7 +77,7 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
 
   /** A string that identifies the actor, the same on every node. */
   override get id(): string {
-    return `${lifeText(this)}/${this.number}`;
+    return `${runText(this)}/${this.number}`;
   }
 
   /**

@@ -17,7 +17,7 @@ export interface Spawned {
   readonly id: string | undefined;
 }
 
-/** The requests to a life of a node, which may come back after it was taken for lost. */
+/** The requests to a run of a node, which may come back after it was taken for lost. */
 interface NodeRequests {
   readonly uid: string;
   /** Tokens of requests without an answer. */
@@ -31,7 +31,7 @@ interface SpawnRequestsHost extends Pick<PartHost, 'retryQueue'> {
 }
 
 export class SpawnRequests extends NodePart<SpawnRequestsHost> implements ServicePart {
-  /** By node, for its last life. */
+  /** The requests to the latest run of each node. */
   readonly #byNode = new Map<NodeId, NodeRequests>();
   #lastToken = 0;
 

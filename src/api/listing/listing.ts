@@ -1,5 +1,5 @@
 /**
- * Finds the other nodes through a store, during one life of this node.
+ * Finds the other nodes through a store, during one run of this node.
  *
  * Each second a node renews its entry, and then reads all entries: of two nodes that start at the
  * same moment, at least one sees the other. A guest only reads, and only while it has no link. An

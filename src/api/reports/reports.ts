@@ -63,7 +63,7 @@ export class Reports implements CoreOwner {
     this.inspector = new InspectorBridge(prefix, this.failureOf('inspect'));
   }
 
-  /** Begins a life of the node: announcements wait until `release`. The inspector sees `chart`. */
+  /** Begins a run of the node: announcements wait until `release`. The inspector sees `chart`. */
   begin(chart: AnyActorRef, { logger, inspect, limits, secretNames }: ReportConfig): void {
     const { clock, print } = this.#ports;
     const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
@@ -86,7 +86,7 @@ export class Reports implements CoreOwner {
     this.#drain();
   }
 
-  /** The life of the node is over: waiting and later announcements are dropped. */
+  /** The run of the node is over: waiting and later announcements are dropped. */
   mute(): void {
     this.#defaultLog?.stop();
     this.#isMuted = true;

@@ -84,7 +84,7 @@ export class EntityService {
     });
     actors.entities = this.router;
     actors.servesKinds = () => this.#served.size > 0;
-    actors.lives.add((nodeRun) => {
+    actors.runStarts.add((nodeRun) => {
       this.#begin(nodeRun);
       this.#flushWarnings();
     });

@@ -1,4 +1,4 @@
-/** Creates the lifecycle chart with its effects: one actor for the life of a Cluster object. */
+/** Creates the lifecycle chart with its effects: one actor for all runs of a Cluster object. */
 import { type ActionArgs, type ActorRefFrom, createActor, fromCallback } from 'xstate';
 import { clusterMachine, type LifecycleEvent, type StartOptions } from '../../machines/cluster.ts';
 import { lasting } from '../../machines/lasting.ts';

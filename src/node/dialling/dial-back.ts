@@ -28,11 +28,11 @@ interface Check {
   delays: number;
 }
 
-/** The host from which a life of a peer has connected last. */
+/** The host from which a run of a peer has connected last. */
 interface Origin {
   readonly uid: string;
   readonly host: string;
-  /** Whether the address of this life was checked. */
+  /** Whether the address of this run was checked. */
   isTried: boolean;
 }
 

@@ -141,7 +141,7 @@ export class Dialling {
       const detail = 'this node does not dial now';
       return this.later(() => done({ ok: false, failure: 'unreachable', detail, peer: null }));
     }
-    const expectedUid = request.expectedUid ?? this.#knownLifeOf(request);
+    const expectedUid = request.expectedUid ?? this.#knownUidOf(request);
     return dial(admission, { ...request, expectedUid }, (result) => {
       if (result.ok && isStoreAddress(request.endpoint.host)) this.#warnOfFallback(request);
       // The dialler of a listed node knows whether that node lives, and tells the failure itself.
@@ -175,10 +175,10 @@ export class Dialling {
   }
 
   /**
-   * Nodes with a store have the same ids in all applications, so only the known life of a node is
-   * dialled again. Its next life finds this node in the store.
+   * Nodes with a store have the same ids in all applications, so only the known run of a node is
+   * dialled again. Its next run finds this node in the store.
    */
-  #knownLifeOf({ expectedPeer, purpose }: DialRequest): string | undefined {
+  #knownUidOf({ expectedPeer, purpose }: DialRequest): string | undefined {
     const { config, members } = this.#parts;
     if (config.store === null || purpose !== 'join' || isIntroduction(expectedPeer)) return;
     return members.view.get(expectedPeer as NodeId)?.uid;

@@ -4,7 +4,7 @@ import { FIXED } from '../../limits.ts';
 import { formatAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import type { NodeLife } from '../../membership/view.ts';
+import type { RunIdentity } from '../../membership/view.ts';
 import type { Link, LinkError } from '../../ports.ts';
 import { AcceptorHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
@@ -49,7 +49,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   readonly #timer: HandshakeTimer;
   #handshake: AcceptorHandshake | null = null;
   #phase: 'hello' | 'prove' | 'arbiter' | 'answering' | 'confirm' | 'over' = 'hello';
-  #peer: NodeLife | null = null;
+  #peer: RunIdentity | null = null;
   #psk: Uint8Array | null = null;
   #greeting = { expectedPeer: '', guest: false, probe: false, renew: false };
   #session: Session | null = null;
@@ -174,7 +174,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#host.challenge(peer, (isAlive) => {
       if (!this.#isUnderWay()) return;
       if (sessionLifecycle.isLeaving) return this.#answer('leaving');
-      // A dial of this node may have met the same life meanwhile: no conflict, but a spare link.
+      // A dial of this node may have met the same run meanwhile: no conflict, but a spare link.
       const isHere = sessions.with(peer.id)?.peerUid === peer.uid;
       if (isAlive) this.#answer(isHere ? 'duplicate' : admission.ifAlive);
       else this.#accept(peer);
@@ -189,7 +189,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#answer('busy');
   }
 
-  #accept(peer: NodeLife): void {
+  #accept(peer: RunIdentity): void {
     const { config, exchange, secrets } = this.#host.parts;
     // The handshake may have waited for another one, or for a sign of life.
     if (!secrets.acceptsKey(this.#psk)) return this.#answer('busy');
@@ -224,10 +224,10 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     else this.#channel.writeTogether(open);
   }
 
-  #confirmed(session: Session, { id, uid, incarnation }: NodeLife): void {
+  #confirmed(session: Session, { id, uid, incarnation }: RunIdentity): void {
     const { exchange, sessionLifecycle, sessions } = this.#host.parts;
     const present = sessions.with(id);
-    // This life has hung up and connected again. Data on this link is older than the new session.
+    // This run has hung up and connected again. Data on this link is older than the new session.
     const isOutdated = present?.peerUid === uid && present.number > session.number;
     if (this.#greeting.renew && isOutdated) return session.cut();
     // The user has disconnected this node during the renewal.

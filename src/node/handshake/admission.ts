@@ -3,7 +3,7 @@ import { FIXED } from '../../limits.ts';
 import { type AdmissionVerdict, admit } from '../../membership/admission.ts';
 import { challengeTimeoutMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import type { NodeLife } from '../../membership/view.ts';
+import type { RunIdentity } from '../../membership/view.ts';
 import type { KeyPair, Link } from '../../ports.ts';
 import { type HandshakeConfig, nonceOf } from '../../wire/handshake/handshake.ts';
 import { FEATURES } from '../../wire/handshake/terms.ts';
@@ -39,14 +39,14 @@ type AdmissionParts = Pick<
 
 export interface NewSession
   extends Omit<SessionInput, 'number' | 'peerId' | 'peerUid' | 'secretId'> {
-  readonly peer: NodeLife;
+  readonly peer: RunIdentity;
   /** Called once for an accepted session: after its first record, or with false at an early end. */
   readonly confirmed?: (isOpen: boolean) => void;
 }
 
 /** An unfinished handshake begun by a peer. */
 export interface OpenAcceptance {
-  /** Whether this life was admitted and has sent nothing since, so it may not know that yet. */
+  /** Whether this run was admitted and has sent nothing since, so it may not know that yet. */
   awaits(uid: string): boolean;
   /** Whether a guest was admitted and has not confirmed yet. */
   readonly awaitsGuest: boolean;
@@ -123,7 +123,7 @@ export class Admission {
     if (dial) dial.hasMetItself = true;
   }
 
-  admit(peer: NodeLife, { expectedPeer, guest, renew }: Wish): AdmissionVerdict {
+  admit(peer: RunIdentity, { expectedPeer, guest, renew }: Wish): AdmissionVerdict {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
     if (renew && !sessionLifecycle.isLeaving) {
@@ -156,12 +156,12 @@ export class Admission {
 
   /**
    * Looks for a sign of life over the session with the name of the peer. A dead session of another
-   * life is cut, and its end reported, before `done`.
+   * run is cut, and its end reported, before `done`.
    */
-  challenge(peer: NodeLife, done: (isAlive: boolean) => void): void {
+  challenge(peer: RunIdentity, done: (isAlive: boolean) => void): void {
     const { sessionLifecycle, sessions } = this.parts;
     const asked = sessions.with(peer.id);
-    this.askForLife(peer.id, (isAlive) => {
+    this.checkLiveness(peer.id, (isAlive) => {
       const isHeld = asked !== undefined && sessions.with(peer.id) === asked;
       if (!isAlive && isHeld && asked.peerUid !== peer.uid) sessionLifecycle.cut(asked, 'silent');
       done(isAlive);
@@ -169,7 +169,7 @@ export class Admission {
   }
 
   /** Looks for a sign of life over the session with the node. No session counts as no sign. */
-  askForLife(peer: NodeId, done: (isAlive: boolean) => void): void {
+  checkLiveness(peer: NodeId, done: (isAlive: boolean) => void): void {
     const { clock, config, pings, sessions } = this.parts;
     const asked = sessions.with(peer);
     if (!asked) return done(false);

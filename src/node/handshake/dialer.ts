@@ -5,7 +5,7 @@ import { formatAddress, isStoreAddress } from '../../membership/address.ts';
 import { isExpected, isIntroduction } from '../../membership/admission.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { lagMs } from '../../membership/pace.ts';
-import type { NodeLife } from '../../membership/view.ts';
+import type { RunIdentity } from '../../membership/view.ts';
 import type { Link, LinkError, SocketAddress, Timer } from '../../ports.ts';
 import { DialerHandshake, refused, STATUS } from '../../wire/handshake/handshake.ts';
 import { Channel, type ChannelOwner } from '../session/channel.ts';
@@ -17,14 +17,14 @@ import { greetingProblem, proofProblem, SECRET_REPLACED, vouchProblem } from './
 
 /**
  * `join` ends with a session. `probe` only proves which node answers. `renew` replaces a session
- * with the same life, for example after a change of secrets, and users notice nothing.
+ * with the same run, for example after a change of secrets, and users notice nothing.
  */
 export type DialPurpose = 'join' | 'probe' | 'renew';
 
 export interface DialRequest {
   readonly endpoint: SocketAddress;
   readonly expectedPeer: string;
-  /** The only life that may answer. By now another application may have the id and the address. */
+  /** The only run that may answer. By now another application may have the id and the address. */
   readonly expectedUid?: string | undefined;
   /** The name dialled by the user or a seed, e.g. `localhost:4369`. */
   readonly dialled: string;
@@ -66,7 +66,7 @@ const REFUSALS: ReadonlyMap<number, ConnectReason> = new Map([
   [STATUS.wrongPeer, 'wrong_peer'],
 ]);
 
-/** Dials once, and again if the peer knows a later life of this node. Returns an abort function. */
+/** Dials once, and again if the peer knows a later run of this node. Returns an abort function. */
 export function dial(
   host: Admission,
   request: DialRequest,
@@ -92,7 +92,7 @@ class DialAttempt implements Contender, ChannelOwner {
   #abortConnect: (() => void) | null = null;
   #channel: Channel | null = null;
   #handshake: DialerHandshake | null = null;
-  #peer: NodeLife | null = null;
+  #peer: RunIdentity | null = null;
   #nonce = '';
   #hasSecret = false;
   #phase: 'connecting' | 'challenge' | 'arbiter' | 'accept' | 'over' = 'connecting';
@@ -240,7 +240,7 @@ class DialAttempt implements Contender, ChannelOwner {
     const isOther = held && held.peerUid !== peer.uid;
     if (this.#request.purpose !== 'join' || !isOther) return this.#prove();
     // A live session keeps its name, whichever side dials.
-    this.#host.askForLife(peer.id, (isAlive) => {
+    this.#host.checkLiveness(peer.id, (isAlive) => {
       if (!this.#isUnderWay()) return;
       if (isAlive) this.#fail('name_conflict', `another process answers as ${peer.id}`);
       else this.#prove();

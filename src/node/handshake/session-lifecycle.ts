@@ -25,14 +25,14 @@ export interface SessionLifecycleParts
 const LAST_WORDS_SHARE = 0.6;
 
 export class SessionLifecycle extends Part<SessionLifecycleParts> {
-  /** The latest `maxNodes` lives after a hang-up. They are not dialled until a side connects. */
+  /** The latest `maxNodes` runs after a hang-up. They are not dialled until a side connects. */
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
   readonly #retiring = new Set<Session>();
   #goodbyeHeard: ((session: Session) => void) | null = null;
   isLeaving = false;
 
-  /** Without `uid`: whether any life of the node was hung up on. */
+  /** Without `uid`: whether any run of the node was hung up on. */
   isHungUp(id: NodeId, uid = this.#hungUp.get(id)): boolean {
     return uid !== undefined && this.#hungUp.get(id) === uid;
   }
@@ -46,9 +46,9 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const { sessions, members, peers, pings, event, opened } = this.parts;
     const { peerId, peerUid } = session;
     const former = sessions.with(peerId);
-    // An answer over the new link shows that the node is alive, whichever life was asked.
+    // An answer over the new link shows that the node is alive, whichever run was asked.
     if (former) pings.move(former, session);
-    // The peer has a new life. Its earlier life has ended, and the chart hears of the end first.
+    // The peer has a new run. Its earlier run has ended, and the chart hears of the end first.
     if (former && former.peerUid !== peerUid) this.cut(former, 'silent');
     const replaced = sessions.with(peerId);
     this.#hungUp.delete(peerId);
@@ -72,7 +72,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   }
 
   /**
-   * The same life has a new link. The side that dialled knows this first. If it closed the old
+   * The same run has a new link. The side that dialled knows this first. If it closed the old
    * link now, the peer could see the end before the new link, and report a loss.
    */
   #replace(replaced: Session, session: Session): void {
@@ -106,7 +106,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     else session.close();
   }
 
-  /** Ends a session. This life of the peer is not dialled again, nor `down` in the view. */
+  /** Ends a session. This run of the peer is not dialled again, nor `down` in the view. */
   hangUp(session: Session): void {
     this.#hungUp.set(session.peerId, session.peerUid);
     const [oldest] = this.#hungUp.keys();

@@ -9,9 +9,9 @@ import type { Session } from './session.ts';
 /** Carries users' messages over the sessions of a node. The charts know nothing of them. */
 export interface DataPlane {
   readonly foreign: Foreign;
-  /** Sets the receiver of the peer's new session, which may replace a session of the same life. */
+  /** Sets the receiver of the peer's new session, which may replace a session of the same run. */
   opened(session: Session): void;
-  /** The life of the peer is over for this node. */
+  /** The run of the peer is over for this node. */
   gone(session: Session): void;
   /** Called when the node stops. */
   stop(): void;

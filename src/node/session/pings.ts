@@ -43,7 +43,7 @@ export class Pings {
     this.#settle(nonce, this.#clock.now() - pending.sentAt);
   }
 
-  /** Repeats the pings over the new link, also to a new life of the peer. */
+  /** Repeats the pings over the new link, also to a new run of the peer. */
   move(from: Session, to: Session): void {
     for (const [nonce, pending] of this.#pending) {
       if (pending.session !== from) continue;

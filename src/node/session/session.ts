@@ -1,5 +1,5 @@
 /**
- * An authenticated link to one life of one peer. A plain object, owned by no actor.
+ * An authenticated link to one run of one peer. A plain object, owned by no actor.
  *
  * All control messages of a turn travel in one signed record. The acceptor publishes its session
  * after the first record of the dialer. Until then the session reports only this record.
@@ -64,7 +64,7 @@ export interface SessionInput {
   readonly isIntroduction: boolean;
   /** The peer is a guest of the cluster. */
   readonly isGuest?: boolean | undefined;
-  /** The dialer holds a session with this life, and wants only a new link. */
+  /** The dialer holds a session with this run, and wants only a new link. */
   readonly isRenewal?: boolean | undefined;
   readonly keys: SessionKeys;
   /** Identifies the secret of the proof without revealing it. Null without a secret. */

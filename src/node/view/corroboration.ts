@@ -47,7 +47,7 @@ export class Corroboration extends Part<Parts> {
     return this.#inquiries.has(id);
   }
 
-  /** Ends the inquiry. Returns the peers that have heard this life since the question. */
+  /** Ends the inquiry. Returns the peers that have heard this run since the question. */
   conclude(id: NodeId, uid: string): readonly NodeId[] {
     const inquiry = this.#inquiries.get(id);
     this.#inquiries.delete(id);

@@ -1,5 +1,5 @@
 /**
- * Where nodes answer that do not answer at the address in their id. An id stays for the whole life
+ * Where nodes answer that do not answer at the address in their id. An id stays for the whole run
  * of its node, but the address of a machine may change, or was unknown at the start. The node
  * itself tells its new address, and all nodes pass it on.
  */
@@ -77,11 +77,11 @@ export class DialAddresses extends Part<Parts> {
     if (!id || id === members.self.id || !isForOthers(news.address)) return null;
     const known = this.#moved.get(id);
     if (known?.uid === news.uid && known.revision >= news.revision) return null;
-    // News about an unknown life may be older than the life that this node knows.
-    const life = members.view.get(id);
-    if (life && life.uid !== news.uid) return null;
+    // News about an unknown run may be older than the run that this node knows.
+    const run = members.view.get(id);
+    if (run && run.uid !== news.uid) return null;
     this.#keep({ ...news, id });
-    return life && life.state !== 'left' && !sessions.with(id) ? id : null;
+    return run && run.state !== 'left' && !sessions.with(id) ? id : null;
   }
 
   /** Tells a new peer all news, since the peer may have missed them. */
@@ -94,7 +94,7 @@ export class DialAddresses extends Part<Parts> {
     this.#untold.delete(id);
   }
 
-  /** The news about the present life of the node. */
+  /** The news about the present run of the node. */
   #current(id: NodeId): Moved | undefined {
     const news = this.#moved.get(id);
     return news && news.uid === this.parts.members.view.get(id)?.uid ? news : undefined;

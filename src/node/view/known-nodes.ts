@@ -1,7 +1,7 @@
 import { withPort } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestInfo, NodeInfo } from '../../membership/node-info.ts';
-import type { NodeLife } from '../../membership/view.ts';
+import type { RunIdentity } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
@@ -20,7 +20,7 @@ export class KnownNodes extends Part<Parts> {
   /** Remembered, since every change lists all nodes, and parsing an id is slow. */
   readonly #details = new Map<NodeId, Omit<NodeInfo, 'id' | 'status'>>();
 
-  get self(): NodeLife {
+  get self(): RunIdentity {
     return this.parts.members.self;
   }
 
@@ -34,7 +34,7 @@ export class KnownNodes extends Part<Parts> {
   }
 
   /** The peer has told its vitals and its incarnation. */
-  heard(session: Session, told: Vitals & Pick<NodeLife, 'incarnation'>): void {
+  heard(session: Session, told: Vitals & Pick<RunIdentity, 'incarnation'>): void {
     const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
     const { incarnation, processCount, uptimeMs } = told;

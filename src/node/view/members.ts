@@ -4,7 +4,7 @@
  */
 import { answersTo, type GossipView, toViewEntry, wholeView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import { type NodeLife, View, type ViewEntry } from '../../membership/view.ts';
+import { type RunIdentity, View, type ViewEntry } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
@@ -41,7 +41,7 @@ export class Members extends Part<Parts> {
   readonly #owner: MembersOwner;
   /** Others only read it. */
   readonly view = new View(this.parts.config.limits.maxNodes);
-  #self: NodeLife;
+  #self: RunIdentity;
   /** Nodes alive only by hearsay, or heard only by their peers after a lost link; since when. */
   readonly #unmet = new Map<NodeId, number>();
   /** Nodes never met, whose names may be invented, with the time at which their dials end. */
@@ -49,14 +49,14 @@ export class Members extends Part<Parts> {
   #evictions = 0;
   #evictingSince = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: Parts, self: NodeLife, owner: MembersOwner) {
+  constructor(parts: Parts, self: RunIdentity, owner: MembersOwner) {
     super(parts);
     this.#owner = owner;
     this.#self = self;
     this.#putSelf();
   }
 
-  get self(): NodeLife {
+  get self(): RunIdentity {
     return this.#self;
   }
 
@@ -77,14 +77,14 @@ export class Members extends Part<Parts> {
   /** Raises the own incarnation above a higher one that a peer knows. */
   outlive(incarnation: number): void {
     if (incarnation < this.#self.incarnation) return;
-    // A liar must not use up the numbers of later lives.
+    // A liar must not use up the numbers of later runs.
     if (incarnation > this.#date() + MAX_OUTLIVED_MS) return;
     this.#self = { ...this.#self, incarnation: incarnation + 1 };
     this.#putSelf();
     this.parts.changed();
   }
 
-  /** Answers the claim that this life has ended. */
+  /** Answers the claim that this run has ended. */
   #refute(incarnation: number): void {
     this.outlive(incarnation);
     this.#owner.refuted();
@@ -99,7 +99,7 @@ export class Members extends Part<Parts> {
 
   /** Stores a proven session, the best evidence about a node. */
   proven(id: NodeId, uid: string, incarnation: number): void {
-    // A new link to the same life does not change whether the node was met.
+    // A new link to the same run does not change whether the node was met.
     const isHeld = this.parts.sessions.with(id)?.peerUid === uid;
     if (!isHeld && !this.#unmet.has(id)) this.unmet(id);
     this.#strangers.delete(id);
@@ -265,7 +265,7 @@ export class Members extends Part<Parts> {
     this.makeRoomFor(id, false);
   }
 
-  /** Handles a claim about this node. Refutes a wrong `down`, and reports another life. */
+  /** Handles a claim about this node. Refutes a wrong `down`, and reports another run. */
   #answerFor(entry: ViewEntry): void {
     const { uid, incarnation } = this.#self;
     if (entry.incarnation < incarnation) return;
@@ -275,8 +275,8 @@ export class Members extends Part<Parts> {
     else if (entry.incarnation > incarnation) this.outlive(entry.incarnation);
   }
 
-  /** A peer has heard that this node, to which it is connected, is dead or has another life. */
-  accused({ uid, incarnation }: Pick<NodeLife, 'uid' | 'incarnation'>): void {
+  /** A peer has heard that this node, to which it is connected, is dead or has another run. */
+  accused({ uid, incarnation }: Pick<RunIdentity, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);
     else this.parts.reporter.nameConflict(this.#self.id, 'gossip');

@@ -127,7 +127,7 @@ class MeshCarrier implements Carrier {
   readonly #inside: ActorInternals;
   #answered: OnAnswer = () => {};
   #lost: OnLost = () => {};
-  /** The endpoint in the current life of the node; null until the first use. */
+  /** The endpoint in the current run of the node; null until the first use. */
   #endpoint: MeshEndpoint | null = null;
   #isClosed = false;
 

@@ -57,13 +57,13 @@ export class SimulatedMachine implements SimulatedNode {
   readonly #setup: MachineSetup;
   readonly #host: MachineHost;
   #address: string;
-  #lives = 0;
+  #runCount = 0;
   #startError: unknown = null;
   /** The node was told to stop, and first has to thaw, or to hand over its entities. */
   #isLeaving = false;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;
-  #life: SimulatedRun | null = null;
+  #run: SimulatedRun | null = null;
   #wallOffsetMs = 0;
   /** Number of starts and stops. A late failure of an earlier start must not set `startError`. */
   #attempt = 0;
@@ -90,7 +90,7 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   get lives(): number {
-    return this.#lives;
+    return this.#runCount;
   }
 
   get startError(): unknown {
@@ -113,11 +113,11 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   get status(): SimulatedNode['status'] {
-    return this.#life?.cluster?.getStatus() ?? 'off';
+    return this.#run?.cluster?.getStatus() ?? 'off';
   }
 
   get isFrozen(): boolean {
-    return this.#life?.clock.frozen ?? false;
+    return this.#run?.clock.frozen ?? false;
   }
 
   /** Whether other nodes wait for this node: it runs or starts, or its start has failed. */
@@ -127,19 +127,19 @@ export class SimulatedMachine implements SimulatedNode {
   }
 
   get cluster(): LocalCluster {
-    return this.#life?.cluster ?? this.#throwNoProcess();
+    return this.#run?.cluster ?? this.#throwNoProcess();
   }
 
   get clock(): NodeClock {
-    return this.#life?.clock ?? this.#throwNoProcess();
+    return this.#run?.clock ?? this.#throwNoProcess();
   }
 
   get random(): SeededRandom {
-    return this.#life?.random ?? this.#throwNoProcess();
+    return this.#run?.random ?? this.#throwNoProcess();
   }
 
   get timerCount(): number {
-    return this.#life?.clock.pending ?? 0;
+    return this.#run?.clock.pending ?? 0;
   }
 
   get linkCount(): number {
@@ -173,44 +173,44 @@ export class SimulatedMachine implements SimulatedNode {
     this.#pendingStart = null;
     this.#startError = null;
     this.#attempt += 1;
-    const life = this.#life;
-    if (!life) return;
+    const run = this.#run;
+    if (!run) return;
     // Like a signal, which a frozen process handles after the thaw.
-    if (!life.clock.frozen) this.#stopNode(life);
+    if (!run.clock.frozen) this.#stopNode(run);
     else if (!this.#isLeaving) {
       this.#isLeaving = true;
-      life.clock.deliver(() => this.#stopAfterThaw(life));
+      run.clock.deliver(() => this.#stopAfterThaw(run));
     }
   }
 
   kill(power: boolean): void {
-    const life = this.#life;
-    if (!life) return;
+    const run = this.#run;
+    if (!run) return;
     this.#pendingStart = null;
     this.#isLeaving = false;
-    this.#wallOffsetMs = life.clock.wallOffsetMs;
-    life.clock.stop();
-    this.#life = null;
+    this.#wallOffsetMs = run.clock.wallOffsetMs;
+    run.clock.stop();
+    this.#run = null;
     this.#startError = null;
-    if (power) this.#host.network.kill(life.network);
+    if (power) this.#host.network.kill(run.network);
     else this.#host.network.vanish(this.#address);
     this.#host.connectivityChanged();
   }
 
   freeze(): void {
-    this.#life?.clock.freeze();
+    this.#run?.clock.freeze();
     this.#host.connectivityChanged();
   }
 
   thaw(): void {
-    this.#life?.clock.thaw();
+    this.#run?.clock.thaw();
     this.#startIfPending();
     this.#host.connectivityChanged();
   }
 
   /** The offset applies to all later processes too. */
   jumpWall(byMs: number): void {
-    if (this.#life) this.#life.clock.jumpWall(byMs);
+    if (this.#run) this.#run.clock.jumpWall(byMs);
     else this.#wallOffsetMs += byMs;
   }
 
@@ -226,27 +226,27 @@ export class SimulatedMachine implements SimulatedNode {
     this.#startAddress = this.#address;
     const config = this.configFor(options);
     this.#config = config;
-    const life = this.#life ?? this.#createLife(options);
-    const { wallOffsetMs = life.clock.wallOffsetMs } = options;
-    life.clock.jumpWall(wallOffsetMs - life.clock.wallOffsetMs);
+    const run = this.#run ?? this.#createRun(options);
+    const { wallOffsetMs = run.clock.wallOffsetMs } = options;
+    run.clock.jumpWall(wallOffsetMs - run.clock.wallOffsetMs);
     this.#startError = null;
     this.#attempt += 1;
     const attempt = this.#attempt;
     this.cluster.start(config).catch((error: unknown) => {
-      if (this.#life === life && this.#attempt === attempt) this.#startError = error;
+      if (this.#run === run && this.#attempt === attempt) this.#startError = error;
     });
   }
 
-  #createLife(options: StartOptions): SimulatedRun {
-    this.#lives += 1;
+  #createRun(options: StartOptions): SimulatedRun {
+    this.#runCount += 1;
     const clock = this.#host.clock.node(options.wallOffsetMs ?? this.#wallOffsetMs, this.name);
-    const source = this.#host.random.fork(`${this.name}, life ${this.#lives}`);
+    const source = this.#host.random.fork(`${this.name}, life ${this.#runCount}`);
     const network = this.#host.network.host(this.#address, clock);
-    const life: SimulatedRun = { cluster: null, clock, random: source.fork('user'), network };
-    this.#life = life;
+    const run: SimulatedRun = { cluster: null, clock, random: source.fork('user'), network };
+    this.#run = run;
     try {
-      this.#createCluster(life, source);
-      return life;
+      this.#createCluster(run, source);
+      return run;
     } catch (error) {
       // Like a program with an error before the start of its node.
       this.kill(true);
@@ -254,15 +254,15 @@ export class SimulatedMachine implements SimulatedNode {
     }
   }
 
-  #createCluster(life: SimulatedRun, source: SeededRandom): void {
-    const defaults = this.#ports(life, source);
+  #createCluster(run: SimulatedRun, source: SeededRandom): void {
+    const defaults = this.#ports(run, source);
     const cluster = new LocalCluster({ ...defaults, ...this.#host.replacements(this, defaults) });
-    life.cluster = cluster;
+    run.cluster = cluster;
     cluster.onStatusChange((status) => {
       this.#isLeaving = false;
       this.#host.connectivityChanged();
       if (status === 'stopped' && this.#pendingStart)
-        life.clock.deliver(() => this.#startIfPending());
+        run.clock.deliver(() => this.#startIfPending());
     });
     this.#host.processCreated(this);
   }
@@ -272,8 +272,8 @@ export class SimulatedMachine implements SimulatedNode {
     this.#isLeaving = this.status === 'running';
   }
 
-  #stopAfterThaw(life: SimulatedRun): void {
-    this.#stopNode(life);
+  #stopAfterThaw(run: SimulatedRun): void {
+    this.#stopNode(run);
     // A stopped node reports no further change of status, so the waiting start begins here.
     this.#startIfPending();
   }

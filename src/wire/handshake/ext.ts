@@ -8,7 +8,7 @@ import { FieldError, type FieldReader, type FieldWriter } from './handshake-fiel
 export const EXT_TAG = {
   /** The dialer only asks which node answers. The acceptor publishes nothing. */
   probe: 1,
-  /** The new session replaces the session between the same two lives. */
+  /** The new session replaces the session between the same two runs. */
   renew: 2,
   /** The dialer is a guest: it talks to nodes, and is no member of the cluster. */
   guest: 3,

@@ -5,7 +5,7 @@ import { FieldError, FieldReader, FieldWriter } from './handshake-fields.ts';
 
 export interface Identity {
   readonly id: string;
-  /** The life of the node, as 32 hex digits. */
+  /** The uid of the node's run, as 32 hex digits. */
   readonly uid: string;
   readonly incarnation: number;
 }

@@ -82,14 +82,14 @@ export const STATUS = {
   ok: 0,
   /** Both nodes dialled at once, and the second link continues. */
   lostSimultaneous: 1,
-  /** A live session with this life exists. */
+  /** A live session with this run exists. */
   duplicate: 2,
-  /** The acceptor knows a later life of the dialer. The dialer must exceed `knownIncarnation`. */
+  /** The acceptor knows a later run of the dialer. The dialer must exceed `knownIncarnation`. */
   stale: 3,
   version: 5,
   leaving: 6,
   busy: 7,
-  /** Another life has the name. */
+  /** Another run has the name. */
   nameConflict: 8,
   /** The dialer expected another node. */
   wrongPeer: 9,

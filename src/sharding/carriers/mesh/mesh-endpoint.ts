@@ -17,7 +17,7 @@ import { ServiceDirectory } from './service-directory.ts';
 /** Room in a message for everything beside the data: headers, type and numbers. */
 const BESIDE_DATA_BYTES = 16_384;
 
-/** The endpoint of a mesh transport during one life of its node. */
+/** The endpoint of a mesh transport during one run of its node. */
 export class MeshEndpoint implements EndpointHandler {
   readonly kind: string;
   readonly outgoing: OutgoingRequests;
@@ -31,7 +31,7 @@ export class MeshEndpoint implements EndpointHandler {
   readonly #othersKnown: Promise<void>;
   #announced: Promise<void> | null = null;
 
-  /** `ended` is called when the life of the node is over. */
+  /** `ended` is called when the run of the node is over. */
   constructor(name: string, node: ActorNode, answered: OnAnswer, ended: () => void) {
     const { clock } = node.ports;
     const { maxMessageBytes } = node.limits;

@@ -132,7 +132,9 @@ export class ActorNode
   /** Why a guest may not do something here. */
   readonly refusalOf = guestRights(this.host);
   readonly #statePublisher = new StatePublisher(this);
-  readonly #resync = createResync(this, (association) => this.service.tell('resync', association));
+  readonly #resync = createResync(this, (association) =>
+    this.service.notifyParts('resync', association),
+  );
   readonly service: Service = new Service(
     [
       this.#resync,
@@ -211,7 +213,7 @@ export class ActorNode
   #meet(association: Association): void {
     this.#associations.set(association.nodeId, association);
     this.pressure.watch(association);
-    this.service.tell('met', association);
+    this.service.notifyParts('met', association);
   }
 
   #lost(association: Association): void {
@@ -226,7 +228,7 @@ export class ActorNode
     // A later run of the peer may already have replaced this association.
     if (this.#associations.get(association.nodeId) !== association) return;
     this.#associations.delete(association.nodeId);
-    this.service.tell('lost', association);
+    this.service.notifyParts('lost', association);
     this.#end(association);
   }
 

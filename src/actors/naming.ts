@@ -80,7 +80,7 @@ export class Naming {
     return ask(name, association, request, options);
   }
 
-  /** Asks the node of the actor, which tells all peers before its answer. */
+  /** Asks the node of the actor, which notifies all peers before its answer. */
   async #change(name: string, ref: Ref, request: ServiceAsk, options?: AskOptions) {
     this.#actors.running();
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);

@@ -94,7 +94,7 @@ export class Calls {
         const present = sessions.with(id);
         present?.send({ type: 'bye' });
         if (present) sessionLifecycle.hangUp(present);
-        else peers.tell(id, { type: 'hangup' });
+        else peers.send(id, { type: 'hangup' });
         resolve(true);
       });
     });

@@ -40,7 +40,7 @@ export interface Connection {
   watches(watcher: Watcher): boolean;
   /** Ends the present request, of which no frame counts any more, and begins another. */
   restart(): void;
-  /** Begins another request, at the latest when the present one has told its first states. */
+  /** Begins another request, at the latest when the present one has delivered its first states. */
   refresh(): void;
 }
 
@@ -55,7 +55,7 @@ export function connectionTo(server: Server): Connection {
   let failures = 0;
   let pollUntil = 0;
   let aheadMs = 0;
-  /** Requests in a row that have neither told all first states nor ended by themselves. */
+  /** Requests in a row that have neither delivered all first states nor ended by themselves. */
   let unfinished = 0;
   let isRefreshDue = false;
   /** Lets the handler end this client's last stream, which a proxy may have kept open. */
@@ -128,14 +128,14 @@ export function connectionTo(server: Server): Connection {
     let poll = true;
     let quietMs = 0;
     /** The entities without a first state in this request. */
-    let untold: Set<Watcher> | undefined;
+    let awaited: Set<Watcher> | undefined;
     try {
       if (!page?.isHidden() && clock.wallNow() >= pollUntil) {
         poll = page !== undefined && !(await page.takeSlot(signal));
       }
       if (!poll) renew(CLIENT.helloMs);
       const asked = [...watchers.keys()];
-      untold = new Set(asked);
+      awaited = new Set(asked);
       unfinished += 1;
       isRefreshDue = false;
       for (const watcher of asked) watcher.begin();
@@ -146,11 +146,11 @@ export function connectionTo(server: Server): Connection {
         signal.throwIfAborted();
         if (!frame) {
           // A proxy sends each buffer that is full, and holds the rest of the first states back.
-          renew(!poll && untold.size > 0 ? CLIENT.helloMs : quietMs || CLIENT.attemptMs);
+          renew(!poll && awaited.size > 0 ? CLIENT.helloMs : quietMs || CLIENT.attemptMs);
           continue;
         }
         if (frame.type === 'bye') {
-          for (const watcher of untold) watcher.doubt();
+          for (const watcher of awaited) watcher.doubt();
           if (!poll) return CLIENT.gatherMs;
           return page?.isHidden() ? CLIENT.hiddenPollMs : CLIENT.pollMs;
         }
@@ -164,8 +164,8 @@ export function connectionTo(server: Server): Connection {
         } else if (frame.type === 'state') {
           for (const watcher of asked) {
             if (watcher.kind !== frame.kind || watcher.key !== frame.key) continue;
-            if (untold.delete(watcher)) askLast(watcher);
-            if (untold.size === 0) unfinished = 0;
+            if (awaited.delete(watcher)) askLast(watcher);
+            if (awaited.size === 0) unfinished = 0;
             watcher.take(frame.state);
           }
           if (isRefreshDue) refresh();
@@ -179,7 +179,7 @@ export function connectionTo(server: Server): Connection {
       }
       throw new Error('The stream was cut off');
     } catch (error) {
-      const isHeldBack = !poll && untold?.size && signal.aborted && !outer.aborted;
+      const isHeldBack = !poll && awaited?.size && signal.aborted && !outer.aborted;
       if (!isHeldBack) throw error;
       pollUntil = clock.wallNow() + CLIENT.pollInsteadMs;
       for (const watcher of [...watchers.keys()]) watcher.doubt();

@@ -121,12 +121,12 @@ export function entityOf(
     } else {
       // The next request would leave out an entity whose last subscriber has left.
       const waiting = readable.subscribe();
-      const told = new Promise<void>((resolve) => {
+      const received = new Promise<void>((resolve) => {
         heard = resolve;
       });
       hasBegun = false;
       connection.refresh();
-      await Promise.race([told, aborted(signal)]);
+      await Promise.race([received, aborted(signal)]);
       waiting.unsubscribe();
     }
   }

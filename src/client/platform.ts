@@ -20,7 +20,7 @@ export const realRandom: Random = {
 export interface Page {
   isHidden(): boolean;
   isOffline(): boolean;
-  /** Until the signal aborts, tells when the page is hidden or shown, or has a network again. */
+  /** Until the signal aborts, reports when the page is hidden or shown, or has a network again. */
   onChange(changed: () => void, signal: AbortSignal): void;
   /** Holds one of the streams of this browser until the signal aborts. False if none is free. */
   takeSlot(signal: AbortSignal): Promise<boolean>;

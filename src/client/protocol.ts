@@ -1,4 +1,4 @@
-/** What a client and a handler of `chartmesh/web` tell each other, as JSON in three POSTs. */
+/** What a client and a handler of `chartmesh/web` send each other, as JSON in three POSTs. */
 import type { StateValue } from 'xstate';
 
 /** Why the handler refused or failed a request. Later releases may add reasons. */
@@ -77,7 +77,7 @@ export interface Outcome {
 
 /**
  * A `data:` line in the response of `/watch`. The first state of each entity is read after the
- * request has come, so no process tells an older state than the client has got before.
+ * request has come, so no process sends an older state than the client has got before.
  */
 export type Frame =
   | {

@@ -63,7 +63,7 @@ export function isIntroduction(expectedPeer: string): boolean {
 /** No session has the name. Only a later or a finished run of the peer prevents its admission. */
 function admitNew(peer: RunIdentity, known: ViewEntry | undefined): AdmissionVerdict {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
-  // The view wrongly says `down`. The greeting tells the peer which incarnation to exceed.
+  // The view wrongly says `down`. The greeting names the incarnation that the peer must exceed.
   const isSameRun = known.uid === peer.uid;
   return isSameRun && known.state !== 'left'
     ? { kind: 'accept' }

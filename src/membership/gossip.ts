@@ -1,5 +1,5 @@
 /**
- * The messages in which nodes tell each other about nodes.
+ * The messages in which nodes inform each other about nodes.
  *
  * A view travels in chunks. Each covers a range of ids, so a chunk alone shows missing entries.
  */

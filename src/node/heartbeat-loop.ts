@@ -171,7 +171,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     liveness.verdict = verdict;
     if (verdict === 'fresh' && before !== 'fresh') {
       corroboration.conclude(peerId, peerUid);
-      peers.tell(peerId, { type: 'silence.fresh' });
+      peers.send(peerId, { type: 'silence.fresh' });
     }
     if (verdict !== 'fresh' && before === 'fresh') this.#suspect(session);
     if (verdict === 'doubtful' && before !== 'doubtful') this.#doubt(session);
@@ -181,7 +181,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
   #suspect(session: Session): void {
     const { config, peers, pings, sessions } = this.parts;
     pings.send(session, config.silenceLimitMs, () => {});
-    peers.tell(session.peerId, { type: 'silence.suspect' });
+    peers.send(session.peerId, { type: 'silence.suspect' });
     // Guests go without a word, which says nothing about this node.
     if (session.isGuest) return;
     const open = sessions.ofNodes.filter(({ isOpen }) => isOpen);

@@ -89,7 +89,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
 }
 
 function heard(parts: Parts, session: Session, heartbeat: Of<'heartbeat'>): void {
-  // A heartbeat also tells about the link, so it counts even before the `hello` of the peer.
+  // A heartbeat also shows that the link works, so it counts even before the `hello` of the peer.
   const { clock, exchange, nodes } = parts;
   session.liveness.beat(clock.now(), heartbeat.heardAgeMs);
   if (!session.hasGreeted || session.isGuest) return;

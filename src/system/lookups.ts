@@ -13,7 +13,7 @@ export interface LookupParts {
   readonly clock: Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>;
   /** Holds a thread until the call of `done`, and cannot be cancelled. */
   readonly lookUp: (host: string, done: (result: Resolved) => void) => void;
-  /** Needs no thread. Tells whether a lookup of the name would get an answer soon. */
+  /** Needs no thread. Reports whether a lookup of the name would get an answer soon. */
   readonly isAnswered: (host: string, done: (isAnswered: boolean) => void) => void;
 }
 

@@ -117,9 +117,9 @@ export class TlsLink implements Link, TlsEnd {
     const isOwnEnd = this.#state === 'ended' || this.#state === 'destroyed';
     if (isOwnEnd) this.#error = null;
     else if (!this.#stream) this.#error ??= closedTooEarly();
-    const tellEnd = () => this.#handlers?.closed(this.#error);
-    if (this.#reader) this.#reader.whenDelivered(tellEnd);
-    else tellEnd();
+    const reportClosed = () => this.#handlers?.closed(this.#error);
+    if (this.#reader) this.#reader.whenDelivered(reportClosed);
+    else reportClosed();
   }
 
   write(bytes: Bytes): boolean {

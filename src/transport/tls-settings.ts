@@ -82,9 +82,9 @@ export function serverOptions(settings: TlsSettings): TlsOptions {
 
 export function clientOptions(settings: TlsSettings) {
   const common = {
-    // The link decides, and tells the peer the reason of a refusal.
+    // The link decides, and sends the reason of a refusal to the peer.
     rejectUnauthorized: false,
-    // Only the handshake above TLS tells which node the certificate must name.
+    // Only the handshake above TLS reveals which node the certificate must name.
     checkServerIdentity: () => undefined,
   };
   return settings.kind === 'certificates'

@@ -38,10 +38,10 @@ const REASONS: Readonly<Partial<Record<EntityErrorReason, Reason>>> = {
 };
 
 /**
- * The reason alone would leave the operator guessing, and nothing else tells the cause. A store
+ * The reason alone would leave the operator guessing, and nothing else reports the cause. A store
  * that is away is not among them, since the node warns of it.
  */
-const UNTOLD: readonly EntityErrorReason[] = ['invalid', 'not_served', 'stopped'];
+const UNEXPLAINED: readonly EntityErrorReason[] = ['invalid', 'not_served', 'stopped'];
 
 /** Ends a request with this failure. */
 export class Refusal extends Error {
@@ -65,7 +65,9 @@ export function reasonOf(error: unknown): Reason | undefined {
 }
 
 export function isForLog(error: unknown): boolean {
-  return !(error instanceof EntityError && REASONS[error.reason]) || UNTOLD.includes(error.reason);
+  return (
+    !(error instanceof EntityError && REASONS[error.reason]) || UNEXPLAINED.includes(error.reason)
+  );
 }
 
 /** `delivered` holds for an error that does not say it. */

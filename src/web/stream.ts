@@ -47,7 +47,7 @@ export class Stream {
   readonly #memory: Memory;
   readonly #ended: () => void;
   /**
-   * Makes the newest state of each entity that has one to tell. Null keeps the place of a first
+   * Makes the newest state of each entity that has one to send. Null keeps the place of a first
    * state, so that a slow reader gets those in the order of its request.
    */
   readonly #waiting = new Map<Wanted, (() => Shown) | null>();
@@ -98,12 +98,13 @@ export class Stream {
     const maxDurationMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
     this.#endWithin(maxDurationMs);
     this.#planPing();
-    // A watch waits in silence for a node that serves its entity. The stream must live to tell it.
+    // A watch waits in silence for a node that serves its entity. The stream must stay open long
+    // enough to report that.
     const firstMs = Math.min(limits.askMs, maxDurationMs / 2);
     this.#firstTimer = live.clock.setTimeout(() => {
       for (const each of wanted) {
         if (this.#waiting.get(each) !== null) continue;
-        this.#tell(each, () => UNAVAILABLE);
+        this.#queueState(each, () => UNAVAILABLE);
         void each.views?.explain(each.key);
       }
     }, firstMs);
@@ -127,7 +128,7 @@ export class Stream {
 
   #follow(wanted: Wanted): void {
     const { views, key } = wanted;
-    if (!views) return this.#tell(wanted, () => MISSING);
+    if (!views) return this.#queueState(wanted, () => MISSING);
     if (this.#isOver) return;
     // Watchers share the state of an entity, but each poll reads a copy of its own.
     const id = this.#isPoll ? wanted : wanted.id;
@@ -140,13 +141,13 @@ export class Stream {
     const next = (seen: Seen | null) => {
       if (this.#isOver) return;
       if (this.#memory.fits(id, bytesOf(seen))) {
-        return this.#tell(wanted, () => views.stateFor(this.#caller, key, seen));
+        return this.#queueState(wanted, () => views.stateFor(this.#caller, key, seen));
       }
       unfollow();
       // A caller without the right to read must not learn that the entity exists.
-      this.#tellUnwatched(wanted, views.stateFor(this.#caller, key, seen) === MISSING);
+      this.#queueUnwatched(wanted, views.stateFor(this.#caller, key, seen) === MISSING);
     };
-    const error = (cause: unknown) => this.#tell(wanted, () => views.failed(cause));
+    const error = (cause: unknown) => this.#queueState(wanted, () => views.failed(cause));
     const { live } = views.exposure;
     this.#memory.hold(id);
     this.#unfollows.set(wanted, unfollow);
@@ -155,11 +156,11 @@ export class Stream {
   }
 
   /** A method of its own, since a closure beside the state would keep that state in memory. */
-  #tellUnwatched(wanted: Wanted, isMissing: boolean): void {
-    this.#tell(wanted, () => (isMissing ? MISSING : UNAVAILABLE));
+  #queueUnwatched(wanted: Wanted, isMissing: boolean): void {
+    this.#queueState(wanted, () => (isMissing ? MISSING : UNAVAILABLE));
   }
 
-  #tell(wanted: Wanted, state: () => Shown): void {
+  #queueState(wanted: Wanted, state: () => Shown): void {
     if (this.#isOver) return;
     this.#waiting.set(wanted, state);
     this.#flush();
@@ -207,8 +208,8 @@ export class Stream {
       }
       this.#hasUnavailable ||= state === UNAVAILABLE;
       // An earlier end would cut off the same slow entities in each stream of the page.
-      const hasToldAll = this.#sent.size === this.#wanted.length;
-      if (this.#hasUnavailable && hasToldAll) this.#endWithin(WEB.unavailableMs);
+      const hasSentAll = this.#sent.size === this.#wanted.length;
+      if (this.#hasUnavailable && hasSentAll) this.#endWithin(WEB.unavailableMs);
       return jsonWith({ type: 'state', kind, key }, state);
     }
     if (this.#isOver) return BYE;

@@ -94,7 +94,7 @@ export class Views {
     return UNAVAILABLE;
   }
 
-  /** A watch without a state tells no cause. One read at a time finds it for the log. */
+  /** A watch without a state reports no cause. One read at a time finds it for the log. */
   async explain(key: string): Promise<void> {
     if (this.#isExplaining) return;
     this.#isExplaining = true;

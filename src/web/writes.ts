@@ -52,7 +52,8 @@ export async function ask(write: Write): Promise<string> {
     } catch (error) {
       const reason = reasonOf(error);
       const isOwn = error instanceof Refusal || reason === 'unavailable';
-      // Any other failure, such as that of a halted entity, would tell a stranger of the entity.
+      // Any other failure, such as that of a halted entity, would reveal the entity to an
+      // unauthorised caller.
       if (typeof decision === 'string' && !isOwn) throw new Refusal(decision);
       if (isUnanswered(error) && !exposure.answers.has(type)) views.failed(unanswered(type, error));
       const isChanged = error instanceof EntityError && error.reason === 'unexpected';

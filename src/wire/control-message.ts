@@ -1,4 +1,4 @@
-/** The control messages, in which nodes tell each other about the cluster. */
+/** The control messages, in which nodes inform each other about the cluster. */
 
 export interface WireEntry {
   readonly id: string;

@@ -50,10 +50,10 @@ function fieldsOf(message: ControlMessage): readonly unknown[] {
   switch (message.type) {
     case 'hello': {
       const { incarnation, knownIncarnation, uptimeMs, processCount, services } = message;
-      const told = message.entries.map(toFields);
+      const entryFields = message.entries.map(toFields);
       const known = fromHex(message.digest);
       const up = wholeMs(uptimeMs);
-      return [incarnation, knownIncarnation, up, processCount, known, told, services];
+      return [incarnation, knownIncarnation, up, processCount, known, entryFields, services];
     }
     case 'heartbeat':
       return [
@@ -112,8 +112,9 @@ const READ: ReadonlyMap<number, Read> = new Map<number, Read>([
 ]);
 
 function readHello(fields: readonly unknown[]): ControlMessage | null {
-  const [incarnation, knownIncarnation, uptimeMs, processCount, digest, told, services] = fields;
-  const entries = toEntries(told);
+  const [incarnation, knownIncarnation, uptimeMs, processCount, digest, entryFields, services] =
+    fields;
+  const entries = toEntries(entryFields);
   if (!isCount(incarnation) || !isCount(knownIncarnation) || !isFrom(uptimeMs, 0)) return null;
   if (!isCount(processCount) || !isRaw(digest, DIGEST_BYTES) || !entries || !areTexts(services))
     return null;
@@ -144,8 +145,8 @@ function readHeartbeat(fields: readonly unknown[]): ControlMessage | null {
   };
 }
 
-function readView([after, upTo, pull, told]: readonly unknown[]): ControlMessage | null {
-  const entries = toEntries(told);
+function readView([after, upTo, pull, entryFields]: readonly unknown[]): ControlMessage | null {
+  const entries = toEntries(entryFields);
   const isRange = isId(after) && (upTo === null || isId(upTo));
   if (!isRange || typeof pull !== 'boolean' || !entries) return null;
   return { type: 'view', after, upTo, pull, entries };

@@ -55,7 +55,7 @@ function loop(phase = 0) {
         },
         sweep: (now) => sweeps.push(now - zero),
       },
-      peers: { tell: (_, { type }) => note(type.replace('silence.', '')) },
+      peers: { send: (_, { type }) => note(type.replace('silence.', '')) },
       corroboration: { inquire: () => note('doubtful'), conclude: () => [] },
       sessionLifecycle: { lose: end('silent'), cut: end('stalled') },
       members: { begins: () => false },

@@ -139,7 +139,7 @@ export class Association implements DataSink {
   }
 
   /** Sends a message to the service of the peer. Throws as `send` does. */
-  tellService(message: ServiceSend): void {
+  sendToService(message: ServiceSend): void {
     this.send(SERVICE, message, false);
   }
 
@@ -175,7 +175,7 @@ export class Association implements DataSink {
       const pending: PendingAsk = { deadline, target, resolve, reject, detach: null };
       const ask = this.pending.add(pending);
       try {
-        if (trace !== undefined) this.tellService(['trace', ask, trace]);
+        if (trace !== undefined) this.sendToService(['trace', ask, trace]);
         const writer = openMessage(outbox, this.nodeId);
         writer.number(DATA.ask);
         writer.number(target);

@@ -20,16 +20,16 @@ type LetterHead = Pick<DeadLetter, 'target' | 'from' | 'reason'>;
 export class DeadLetters {
   readonly #self: PeerRun;
   readonly #counters: Counters;
-  readonly #tell: (letter: DeadLetter) => void;
-  #isTelling = false;
+  readonly #emit: (letter: DeadLetter) => void;
+  #isEmitting = false;
 
-  constructor(self: PeerRun, counters: Counters, tell: (letter: DeadLetter) => void) {
+  constructor(self: PeerRun, counters: Counters, emit: (letter: DeadLetter) => void) {
     this.#self = self;
     this.#counters = counters;
-    this.#tell = tell;
+    this.#emit = emit;
   }
 
-  /** A message from this node to an actor elsewhere. `error` tells why it cannot be sent. */
+  /** A message from this node to an actor elsewhere. `error` says why it cannot be sent. */
   unsent(
     to: PeerRun,
     number: number,
@@ -94,12 +94,12 @@ export class DeadLetters {
    * subscriber could send each dead letter to a lost actor, and never come to an end.
    */
   #report(letter: DeadLetter): void {
-    if (this.#isTelling) return;
-    this.#isTelling = true;
+    if (this.#isEmitting) return;
+    this.#isEmitting = true;
     try {
-      this.#tell(letter);
+      this.#emit(letter);
     } finally {
-      this.#isTelling = false;
+      this.#isEmitting = false;
     }
   }
 }

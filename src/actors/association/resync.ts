@@ -1,5 +1,5 @@
 /**
- * Repeats names, monitors and observed states, which nodes tell only once and a replaced link may
+ * Repeats names, monitors and observed states, which nodes send only once and a replaced link may
  * have lost. The node with the loss asks the peer to repeat, and repeats its own part, too.
  */
 import type { Association } from './association.ts';
@@ -35,7 +35,7 @@ export function createResync(
         continue;
       }
       waiting.delete(association);
-      if (isAsked) retryQueue.tellService(association, ['resync']);
+      if (isAsked) retryQueue.sendToService(association, ['resync']);
       repeat(association);
     }
   };

@@ -18,7 +18,7 @@ interface QueuedMessage {
   readonly fallback: unknown;
 }
 
-/** Told of messages that will not be sent: the node is gone, or this node stops. */
+/** Called for messages that will not be sent: the node is gone, or this node stops. */
 type OnDropped = (association: Association, count: number) => void;
 
 export class RetryQueue {
@@ -37,7 +37,7 @@ export class RetryQueue {
   }
 
   /** Sends to the service of the node. Never throws. */
-  tellService(
+  sendToService(
     association: Association,
     message: ServiceSend,
     fallback: ServiceSend = message,

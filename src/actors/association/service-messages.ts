@@ -1,11 +1,11 @@
 /**
- * Messages to the service of a node, actor 0, with which nodes tell and ask each other about
+ * Messages to the service of a node, actor 0, with which nodes notify and ask each other about
  * actors.
  *
  * Each method here is a message, which travels as `[name, ...parameters]`. Names, order and types
  * can never change; new parameters go to the end. To follow a message, search for its name: the
- * sender calls `tellService(['watch', ...])` or `askService(['spawn', ...])`, and the handler is a
- * property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
+ * sender calls `sendToService(['watch', ...])` or `askService(['spawn', ...])`, and the handler is
+ * a property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
  * fails an unknown ask with the reason `failed`.
  *
  * A `token` is a number from the sender of the first message. Both nodes then use the token.
@@ -87,7 +87,7 @@ export interface ServiceSends {
 
   // ---- guests: `GuestSide` on the guest, `GuestNews` on a node ----------------------------------
 
-  /** From a guest: the node shall tell it of all nodes from now on. */
+  /** From a guest: subscribes it to the news about all nodes. */
   news(): void;
   /** To a guest: the runs of all nodes. It forgets all others. */
   nodes(...runKeys: string[]): void;

@@ -106,8 +106,8 @@ export class Service implements LocalActor {
     return null;
   }
 
-  /** Tells all parts about a change in a run of a node. */
-  tell(event: 'met' | 'lost' | 'resync', association: Association): void {
+  /** Notifies all parts of a change in a run of a node. */
+  notifyParts(event: 'met' | 'lost' | 'resync', association: Association): void {
     for (const part of this.#parts) part[event]?.(association);
   }
 

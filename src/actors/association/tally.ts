@@ -11,7 +11,7 @@ export class Tally {
   received = 0;
   /** The association has continued over another link. */
   #hasMoved = false;
-  #isTold = false;
+  #hasSentCount = false;
 
   /** The count began with the present link, so no message is missing. */
   get isNew(): boolean {
@@ -21,7 +21,7 @@ export class Tally {
   /** Another link takes over. */
   move(to: Outbox): void {
     this.#hasMoved = true;
-    this.#tell(to);
+    this.#sendCount(to);
   }
 
   /** Takes the count of the peer, and returns how many of its messages were lost. */
@@ -36,12 +36,12 @@ export class Tally {
    * peer has continued its old count. The peer begins anew when it gets a count.
    */
   answer(outbox: Outbox): void {
-    if (this.isNew && !this.#isTold) this.#tell(outbox);
+    if (this.isNew && !this.#hasSentCount) this.#sendCount(outbox);
   }
 
-  /** Tells the peer how many messages this node has sent. */
-  #tell(outbox: Outbox): void {
-    this.#isTold = true;
+  /** Reports to the peer how many messages this node has sent. */
+  #sendCount(outbox: Outbox): void {
+    this.#hasSentCount = true;
     const writer = outbox.open(true);
     if (writer === null) return;
     writeTally(writer, this.sent);

@@ -1,4 +1,4 @@
-/** Tells a run of a peer about local endpoints. A message leaves when the last is confirmed. */
+/** Announces local endpoints to one run of a peer. A message leaves when the last is confirmed. */
 import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
@@ -107,7 +107,7 @@ export class Announcements extends NodePart<Host> {
     if (announcement === undefined) return ['station.gone', number];
     const bytes = pieceBytes(this.node.limits.maxMessageBytes);
     const { at, last } = sendAhead(announcement.notice, bytes, (from, piece) =>
-      this.#association.tellService(['station.piece', from, piece]),
+      this.#association.sendToService(['station.piece', from, piece]),
     );
     return ['station', number, announcement.kind, at, last];
   }

@@ -54,7 +54,9 @@ export interface EndpointHandler {
 
 export interface LocalEndpoint {
   readonly number: number;
-  /** Tells a new notice to all nodes. The handler should join the changes of a turn in one call. */
+  /**
+   * Announces a new notice to all nodes. The handler should join the changes of a turn in one call.
+   */
   announce(notice: Uint8Array): void;
   /**
    * Withdraws the endpoint. Until all nodes know, the handler still gets messages and refuses them.
@@ -79,8 +81,8 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   #isStopped = false;
   /** Hears of each endpoint of any node that is new, has changed or is gone. */
   onChange: (endpoint: Endpoint, isThere: boolean) => void = () => {};
-  /** Calls back once a guest was told of all endpoints. Returns a function to cancel that. */
-  whenTold: (guest: Association, done: () => void) => () => void = (_, done) => {
+  /** Calls back once all endpoints were sent to a guest. Returns a function to cancel that. */
+  whenSynced: (guest: Association, done: () => void) => () => void = (_, done) => {
     done();
     return () => {};
   };
@@ -112,7 +114,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       replyTo.send(true);
     },
     'station.all': (_, replyTo, from) => {
-      if (from.isGuest) return replyTo.hold(this.whenTold(from, () => replyTo.send(true)));
+      if (from.isGuest) return replyTo.hold(this.whenSynced(from, () => replyTo.send(true)));
       const announcements = this.#announcements.get(from);
       if (announcements === undefined) return replyTo.send(true);
       // An asker is forgotten when it gives up: it might ask again and again, and never confirm.
@@ -127,7 +129,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     if (!isOwn && !association.isGuest && !this.node.isGuest) this.announceTo(association);
   }
 
-  /** Tells a node of the endpoints here, from now on. */
+  /** Announces the local endpoints to a node, from now on. */
   announceTo(association: Association): void {
     const announcements = new Announcements(association, this.node, this.#announced);
     this.#announcements.set(association, announcements);
@@ -181,12 +183,12 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       announce: (notice) => {
         if (this.#isStopped || !this.#handlers.has(number)) return;
         this.#announced.set(number, { kind, notice });
-        this.#tellChange(number);
+        this.#announceChange(number);
         this.#announce({ association: own, number, kind, notice });
       },
       close: async () => {
         this.#handlers.delete(number);
-        if (this.#announced.delete(number)) this.#tellChange(number);
+        if (this.#announced.delete(number)) this.#announceChange(number);
         this.#withdraw(own, number);
         await this.whenKnown();
         this.#end(number);
@@ -242,7 +244,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     return Boolean(notice);
   }
 
-  #tellChange(number: number): void {
+  #announceChange(number: number): void {
     for (const announcements of this.#announcements.values()) announcements.changed(number);
   }
 

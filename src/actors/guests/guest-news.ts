@@ -49,7 +49,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   /** The changes of names and groups in this tick, by the key of the run that owns them. */
   readonly #changes = new Map<string, Change[]>();
   readonly #pieceBytes = pieceBytes(this.node.limits.maxMessageBytes);
-  readonly #plan = oncePerTurn(this.node.ports.clock, () => this.#tellChanges());
+  readonly #plan = oncePerTurn(this.node.ports.clock, () => this.#broadcastChanges());
   readonly #pause = pauseBefore(() => this.#look(), this.node.ports.clock, LOOK_MS);
 
   readonly sends = {
@@ -76,10 +76,10 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     node.endpoints.onChange = (endpoint, isThere) => {
       const runKey = runKeyOf(endpoint.association);
       if (this.#guests.size === 0 || !this.#nodes.has(runKey)) return;
-      if (!isThere) return this.#tellAll(['about', runKey, ['station.gone', endpoint.number]]);
-      for (const message of this.#pieces(endpoint)) this.#tellAll(['about', runKey, message]);
+      if (!isThere) return this.#broadcast(['about', runKey, ['station.gone', endpoint.number]]);
+      for (const message of this.#pieces(endpoint)) this.#broadcast(['about', runKey, message]);
     };
-    node.endpoints.whenTold = (guest, done) => {
+    node.endpoints.whenSynced = (guest, done) => {
       const listening = this.#guests.get(guest);
       listening?.waiting.add(done);
       if (listening) this.#look();
@@ -91,7 +91,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
   met(association: Association): void {
     if (association.isGuest) return;
     this.#nodes.set(runKeyOf(association), association);
-    this.#tellAll(this.#list);
+    this.#broadcast(this.#list);
   }
 
   lost(association: Association): void {
@@ -99,7 +99,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     const runKey = runKeyOf(association);
     if (this.#nodes.get(runKey) !== association) return;
     this.#nodes.delete(runKey);
-    this.#tellAll(this.#list);
+    this.#broadcast(this.#list);
   }
 
   /** Messages to the guest may be lost, with a link that another link has replaced. */
@@ -120,22 +120,22 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     return ['nodes', ...this.#nodes.keys()];
   }
 
-  #tellChanges(): void {
+  #broadcastChanges(): void {
     const changes = [...this.#changes];
     this.#changes.clear();
     for (const [runKey, list] of changes) {
       // The names of a lost node go with it.
       if (!this.#nodes.has(runKey)) continue;
-      for (const message of this.#chunks(list)) this.#tellAll(['about', runKey, message]);
+      for (const message of this.#chunks(list)) this.#broadcast(['about', runKey, message]);
     }
   }
 
-  #tellAll(message: ServiceSend): void {
+  #broadcast(message: ServiceSend): void {
     const { retryQueue } = this.node;
     for (const [guest, listening] of this.#guests) {
       listening.isDue ||= retryQueue.count(guest) >= MAX_WAITING;
       if (listening.isDue) this.#pause.plan();
-      else retryQueue.tellService(guest, message);
+      else retryQueue.sendToService(guest, message);
     }
   }
 
@@ -146,12 +146,12 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
       const { waiting } = listening;
       if (retryQueue.count(guest) === 0 && listening.isDue) {
         listening.isDue = false;
-        for (const message of this.#report()) retryQueue.tellService(guest, message);
+        for (const message of this.#report()) retryQueue.sendToService(guest, message);
       }
       if (retryQueue.count(guest) === 0) {
         const done = [...waiting];
         waiting.clear();
-        for (const tell of done) tell();
+        for (const callback of done) callback();
       }
       if (listening.isDue || waiting.size > 0) this.#pause.plan();
     }

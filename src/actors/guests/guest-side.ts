@@ -42,17 +42,17 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
   /** The node with the news for this guest. */
   #home: Association | null = null;
   /** The nodes that the guest's home node has announced, by the key of their run. */
-  readonly #told = new Map<string, Association>();
+  readonly #announced = new Map<string, Association>();
 
   readonly sends = {
     nodes: (runKeys, from) => {
       if (from !== this.#home) return;
       const present = new Set(runKeys.slice(0, this.node.limits.maxNodes));
-      for (const runKey of [...this.#told.keys()]) if (!present.has(runKey)) this.#end(runKey);
+      for (const runKey of [...this.#announced.keys()]) if (!present.has(runKey)) this.#end(runKey);
       for (const runKey of present) if (typeof runKey === 'string') this.#begin(runKey);
     },
     about: ([runKey, message], from) => {
-      const association = typeof runKey === 'string' ? this.#told.get(runKey) : undefined;
+      const association = typeof runKey === 'string' ? this.#announced.get(runKey) : undefined;
       const [name]: readonly unknown[] = Array.isArray(message) ? message : [];
       if (from === this.#home && association && NEWS.has(name))
         this.node.service.receive(message, association);
@@ -72,13 +72,13 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
   }
 
   askAgain(): void {
-    if (this.#home) this.node.retryQueue.tellService(this.#home, ['news']);
+    if (this.#home) this.node.retryQueue.sendToService(this.#home, ['news']);
   }
 
   /** There is no link to the node any more. */
   closed(association: Association): void {
-    if (this.#told.get(runKeyOf(association)) !== association) this.node.forget(association);
-    // The link and the home may have told changes of the node in another order.
+    if (this.#announced.get(runKeyOf(association)) !== association) this.node.forget(association);
+    // The link and the home may have delivered changes of the node in another order.
     if (association !== this.#home) return this.askAgain();
     const [next] = this.node.linked();
     this.#choose(next);
@@ -101,20 +101,20 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
   }
 
   alone(): void {
-    for (const runKey of [...this.#told.keys()]) this.#end(runKey);
+    for (const runKey of [...this.#announced.keys()]) this.#end(runKey);
   }
 
   #begin(runKey: string): void {
-    if (this.#told.has(runKey)) return;
+    if (this.#announced.has(runKey)) return;
     const [text, uid = ''] = runKey.split(' ');
     const id = NodeId.tryParse(text);
     const association = id && UID.test(uid) ? this.node.introduced(id, uid) : null;
-    if (association) this.#told.set(runKey, association);
+    if (association) this.#announced.set(runKey, association);
   }
 
   #end(runKey: string): void {
-    const association = this.#told.get(runKey);
-    this.#told.delete(runKey);
+    const association = this.#announced.get(runKey);
+    this.#announced.delete(runKey);
     // This guest may still reach a node that its home has lost.
     if (association && !this.node.isLinked(association)) this.node.forget(association);
   }

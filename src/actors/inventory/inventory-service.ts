@@ -1,4 +1,4 @@
-/** Tells guests and nodes what this node runs, and its news. */
+/** Reports to guests and nodes what this node runs, and its news. */
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { isStored } from '../../inventory/machine-id.ts';

@@ -21,7 +21,7 @@ interface IncomingMonitor {
 }
 
 /** How actors ended, without their output. */
-type ToldEnds = LRUCache<number, readonly [reason: EndReason | 'no_actor', errorText?: string]>;
+type ReportedEnds = LRUCache<number, readonly [reason: EndReason | 'no_actor', errorText?: string]>;
 
 /** The bytes of a message `down` without an error. */
 const DOWN_BYTES = 16;
@@ -46,8 +46,10 @@ type MonitorMessage =
 export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   readonly #byAssociation = new Map<Association, Map<number, IncomingMonitor>>();
   readonly #byActor = new Map<number, Set<IncomingMonitor>>();
-  /** The last ends that each node was told. A replaced link may have lost these messages. */
-  readonly #toldEnds = new Map<Association, ToldEnds>();
+  /**
+   * The last ends that were reported to each node. A replaced link may have lost these messages.
+   */
+  readonly #reportedEnds = new Map<Association, ReportedEnds>();
   readonly #repetitions = new Map<Association, Repetition>();
 
   readonly sends = {
@@ -86,7 +88,7 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   /** The actor goes on, so this message may be left out when too many messages wait. */
   restarting(number: number, error: unknown): void {
     for (const { association, token } of this.#byActor.get(number) ?? []) {
-      if (!this.#isFull(association)) this.#tell(association, ['restarting', token], error);
+      if (!this.#isFull(association)) this.#send(association, ['restarting', token], error);
     }
   }
 
@@ -95,20 +97,20 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     for (const monitor of this.#byActor.get(number) ?? []) {
       this.#delete(monitor);
       const { association, token } = monitor;
-      const ends = this.#toldEnds.get(association) ?? toldEnds();
-      this.#toldEnds.set(association, ends);
+      const ends = this.#reportedEnds.get(association) ?? reportedEnds();
+      this.#reportedEnds.set(association, ends);
       ends.set(token, reason === 'error' ? [reason, textOf(detail)] : [reason]);
-      this.#tell(association, ['down', token, reason], detail);
+      this.#send(association, ['down', token, reason], detail);
     }
   }
 
   /** Of a detail that cannot be sent, an error arrives as its text, and an output not at all. */
-  #tell(association: Association, message: MonitorMessage, detail: unknown): void {
+  #send(association: Association, message: MonitorMessage, detail: unknown): void {
     const { retryQueue } = this.node;
-    if (detail === undefined) return retryQueue.tellService(association, message);
+    if (detail === undefined) return retryQueue.sendToService(association, message);
     const isOutput = message[2] === 'normal';
     const fallback: ServiceSend = isOutput ? message : [...message, new ThrownText(detail)];
-    retryQueue.tellService(association, [...message, detail], fallback);
+    retryQueue.sendToService(association, [...message, detail], fallback);
   }
 
   #isFull(association: Association): boolean {
@@ -120,13 +122,13 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     for (const monitor of this.#byAssociation.get(association)?.values() ?? [])
       this.#delete(monitor);
     this.#byAssociation.delete(association);
-    this.#toldEnds.delete(association);
+    this.#reportedEnds.delete(association);
     this.#repetitions.delete(association);
   }
 
   stopped(): void {
     this.#byAssociation.clear();
-    this.#toldEnds.clear();
+    this.#reportedEnds.clear();
     this.#repetitions.clear();
     this.#byActor.clear();
   }
@@ -145,12 +147,12 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     if (this.#isFull(association)) return this.node.requestResync(association);
     const { table, limits, retryQueue } = this.node;
     if (!table.get(actor)) {
-      const [reason, errorText] = this.#toldEnds.get(association)?.peek(token) ?? ['no_actor'];
+      const [reason, errorText] = this.#reportedEnds.get(association)?.peek(token) ?? ['no_actor'];
       const error = errorText === undefined ? undefined : new ThrownText(errorText);
-      return this.#tell(association, ['down', token, reason], error);
+      return this.#send(association, ['down', token, reason], error);
     }
     if (ofNode.size >= limits.maxMonitors)
-      return retryQueue.tellService(association, ['down', token, 'full']);
+      return retryQueue.sendToService(association, ['down', token, 'full']);
     this.#byAssociation.set(association, ofNode.set(token, monitor));
     const ofActor = this.#byActor.get(actor) ?? new Set();
     this.#byActor.set(actor, ofActor.add(monitor));
@@ -169,8 +171,8 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   }
 }
 
-/** The last ends told to a node, by token: as many as a replaced link can have held back. */
-function toldEnds(): ToldEnds {
+/** The last ends reported to a node, by token: as many as a replaced link can have held back. */
+function reportedEnds(): ReportedEnds {
   return new LRUCache({
     maxSize: FIXED.maxDataAheadBytes,
     sizeCalculation: ([, errorText = '']) => DOWN_BYTES + errorText.length,

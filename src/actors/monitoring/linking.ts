@@ -32,7 +32,7 @@ export async function link(host: LinkingHost, a: Ref, b: Ref, options?: AskOptio
   if (outcome === 'done') return;
   // The link may exist, or may still be made.
   const back = routeTo(host, a, b);
-  retryQueue.tellService(back.association, ['unlink', ...back.pair]);
+  retryQueue.sendToService(back.association, ['unlink', ...back.pair]);
   throw new ActorLinkError(a.id, b.id, outcome, { cause });
 }
 

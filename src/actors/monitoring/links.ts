@@ -32,7 +32,7 @@ export interface LinkHost extends Pick<PartHost, 'table' | 'retryQueue'> {
 
 interface Link {
   readonly endMonitor: () => void;
-  /** The peer has confirmed the link. Before this, no caller was told of a link. */
+  /** The peer has confirmed the link. Before this, no caller knows that the link exists. */
   isConfirmed: boolean;
   /** Why the link has failed, even if the peer confirms it. */
   fault: ActorLinkReason | null;
@@ -132,7 +132,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     const association = this.node.openAssociation(other);
     const self = this.node.refTo(number);
     if (association)
-      this.node.retryQueue.tellService(association, ['unlinked', other.number, self]);
+      this.node.retryQueue.sendToService(association, ['unlinked', other.number, self]);
   }
 
   #hasQueued(other: Ref): boolean {

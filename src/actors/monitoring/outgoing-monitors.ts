@@ -62,7 +62,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     const { self, limits, retryQueue } = this.node;
     if (association.isClosed) {
       const monitors = new Map([[0, { actor, handler, payer }]]);
-      this.#tellNodeDown(monitors);
+      this.#reportNodeDown(monitors);
       return () => monitors.delete(0);
     }
     // The peer still counts monitors whose `unwatch` waits in the queue.
@@ -71,14 +71,14 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
       throw new ActorLimitError(self.id, 'maxMonitors');
     this.#lastToken += 1;
     const token = this.#lastToken;
-    association.tellService(['watch', token, actor]);
+    association.sendToService(['watch', token, actor]);
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
     this.#monitors.set(association, monitors.set(token, { actor, handler, payer }));
     this.#count(payer, 1);
     return () => {
       if (!monitors.delete(token) || association.isClosed) return;
       this.#count(payer, -1);
-      retryQueue.tellService(association, ['unwatch', token]);
+      retryQueue.sendToService(association, ['unwatch', token]);
     };
   }
 
@@ -89,10 +89,10 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   resync(association: Association): void {
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
     const { retryQueue } = this.node;
-    retryQueue.tellService(association, ['watches.anew', this.#lastToken]);
+    retryQueue.sendToService(association, ['watches.anew', this.#lastToken]);
     for (const [token, { actor }] of monitors)
-      retryQueue.tellService(association, ['watch', token, actor]);
-    retryQueue.tellService(association, ['watches.end', monitors.size]);
+      retryQueue.sendToService(association, ['watch', token, actor]);
+    retryQueue.sendToService(association, ['watches.end', monitors.size]);
   }
 
   needs(association: Association): boolean {
@@ -104,7 +104,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     this.#monitors.delete(association);
     if (!monitors) return;
     for (const { payer } of monitors.values()) this.#count(payer, -1);
-    this.#tellNodeDown(monitors);
+    this.#reportNodeDown(monitors);
   }
 
   /** When this node stops, every monitored actor counts as lost with its node. */
@@ -113,7 +113,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   }
 
   /** Called at the end of the turn: user code must not run while an association is closing. */
-  #tellNodeDown(monitors: ReadonlyMap<number, OutgoingMonitor>): void {
+  #reportNodeDown(monitors: ReadonlyMap<number, OutgoingMonitor>): void {
     if (monitors.size === 0) return;
     this.node.ports.clock.endOfTurn(() => {
       for (const { handler } of monitors.values()) handler.down('node_down');

@@ -1,6 +1,6 @@
 /**
  * The names and groups of actors, as known in one run of this node. Each node keeps the entries of
- * its own actors and tells them to every peer: all entries when two nodes meet, then each change.
+ * its own actors and sends them to every peer: all entries when two nodes meet, then each change.
  * The entries of a node are removed with its last session.
  */
 import { isActorNumber } from '../association/actor-table.ts';
@@ -47,7 +47,9 @@ export class Directory extends Registry implements ServicePart {
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
   readonly #lost: NameLost[] = [];
-  /** Tells of groups once per turn: listeners read whole lists, and thousands may leave at once. */
+  /**
+   * Emits group changes once per tick: listeners read whole lists, and thousands may leave at once.
+   */
   readonly #planGroups: () => void;
 
   constructor(node: DirectoryHost) {
@@ -57,7 +59,7 @@ export class Directory extends Registry implements ServicePart {
     this.#ownEntries = new OwnEntries({ limits, ports, registry: this, self });
     const askAgain = () => this.#askAgain();
     this.#refusalPause = pauseBefore(askAgain, ports.clock, REFUSAL_PAUSE_MS);
-    this.#planGroups = oncePerTurn(ports.clock, () => this.#tellGroups());
+    this.#planGroups = oncePerTurn(ports.clock, () => this.#emitGroupChanges());
   }
 
   readonly sends = {
@@ -121,7 +123,7 @@ export class Directory extends Registry implements ServicePart {
     for (const peer of this.#peers.values()) this.clear(peer);
     this.#peers.clear();
     this.#announce();
-    this.#tellGroups();
+    this.#emitGroupChanges();
   }
 
   #register(kind: 'name' | 'local', name: unknown, number: unknown): EnterAnswer {
@@ -143,7 +145,8 @@ export class Directory extends Registry implements ServicePart {
     if (changeBytes(entry) + MESSAGE_OVERHEAD_BYTES > limits.maxMessageBytes) return ['invalid'];
     if (this.#ownEntries.entries.size >= limits.maxNames) return ['full'];
     this.#ownEntries.put(entry);
-    // Told before the answer: the asking node must find the name when the call resolves.
+    // The entry is sent before the answer: the asking node must find the name when the call
+    // resolves.
     this.#flush();
     return ['done'];
   }
@@ -242,7 +245,7 @@ export class Directory extends Registry implements ServicePart {
     for (const lost of this.#lost.splice(0)) this.#node.directoryWatch.nameLost.notify(lost);
   }
 
-  #tellGroups(): void {
+  #emitGroupChanges(): void {
     const changed = [...this.groups.changed];
     this.groups.changed.clear();
     for (const group of changed) this.#node.directoryWatch.groupChanged(group);

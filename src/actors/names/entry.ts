@@ -3,7 +3,7 @@ import { FIXED } from '../../limits.ts';
 import { chunked } from '../../membership/chunks.ts';
 
 export interface NameEntry {
-  /** `local` is a name of scope 'node', which other nodes are not told. */
+  /** `local` is a name of scope 'node', which is not sent to other nodes. */
   readonly kind: 'name' | 'local' | 'member';
   /** The name of the actor, or of the group. */
   readonly name: string;

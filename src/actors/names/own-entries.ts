@@ -90,7 +90,7 @@ interface Unsent {
 
 /** Tracks and sends the entry changes that one peer has not received yet. */
 export class DirectorySync {
-  readonly #association: Pick<Association, 'tellService'>;
+  readonly #association: Pick<Association, 'sendToService'>;
   readonly #chunkBytes: number;
   /**
    * Unsent additions and removals. An entry that was added and removed before being sent is in
@@ -103,7 +103,7 @@ export class DirectorySync {
   /** Messages sent in the current resync. */
   #pieces = 0;
 
-  constructor(association: Pick<Association, 'tellService'>, maxMessageBytes: number) {
+  constructor(association: Pick<Association, 'sendToService'>, maxMessageBytes: number) {
     this.#association = association;
     this.#chunkBytes = pieceBytes(maxMessageBytes);
   }
@@ -149,7 +149,7 @@ export class DirectorySync {
 
   #send(message: ServiceSend): boolean {
     try {
-      this.#association.tellService(message);
+      this.#association.sendToService(message);
       return true;
     } catch {
       // The peer's send queue is full, or an application message is being encoded right now.

@@ -112,7 +112,7 @@ const NOBODY: readonly Ref[] = Object.freeze([]);
 export class GroupTable {
   readonly #groups = new Map<string, Members>();
   readonly #random: () => number;
-  /** Groups with changes not yet told to the listeners. */
+  /** Groups with changes not yet emitted to the listeners. */
   readonly changed = new Set<string>();
 
   /** `random`: uniform in [0, 1). */

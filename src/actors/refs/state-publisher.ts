@@ -49,8 +49,8 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   /** Actors with a state to send at the end of the turn. */
   readonly #due = new Set<ObservedActor>();
   /** Sends at the end of the turn: of many changes in one turn, only the last is sent. */
-  readonly #planStates = oncePerTurn(this.node.ports.clock, () => this.#tellAll());
-  readonly #retry = pauseBefore(() => this.#tellAll(), this.node.ports.clock, RETRY_MS);
+  readonly #planStates = oncePerTurn(this.node.ports.clock, () => this.#sendToAll());
+  readonly #retry = pauseBefore(() => this.#sendToAll(), this.node.ports.clock, RETRY_MS);
 
   readonly asks = {
     snapshot: ([number], replyTo) => {
@@ -159,19 +159,19 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     observed.unobserve();
   }
 
-  // ---- telling ----------------------------------------------------------------------------------
+  // ---- sending ----------------------------------------------------------------------------------
 
   #plan(observed: ObservedActor): void {
     this.#due.add(observed);
     this.#planStates();
   }
 
-  #tellAll(): void {
+  #sendToAll(): void {
     const observedActors = [...this.#due];
     this.#due.clear();
     for (const observed of observedActors) {
       for (const observer of [...observed.observers]) {
-        if (this.#tell(observer)) continue;
+        if (this.#sendUpdates(observer)) continue;
         this.#due.add(observed);
         this.#retry.plan();
       }
@@ -179,12 +179,12 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   }
 
   /** Returns false when too many messages wait for the node. */
-  #tell(observer: Observer): boolean {
+  #sendUpdates(observer: Observer): boolean {
     const { end } = observer.observed;
     try {
       // The last state does not wait for a confirmation, as no other state follows.
-      if (observer.isDue && (observer.isReady || end)) this.#tellState(observer);
-      if (end) this.#tellEnd(observer, end);
+      if (observer.isDue && (observer.isReady || end)) this.#sendState(observer);
+      if (end) this.#sendEnd(observer, end);
       return true;
     } catch (error) {
       if (!(error instanceof OverloadedError)) throw error;
@@ -192,32 +192,32 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     }
   }
 
-  #tellState(observer: Observer): void {
+  #sendState(observer: Observer): void {
     const present = observer.observed.localActor.snapshot();
     // The actor is being restarted. The restart counts as a change.
     if (present === null) return;
     try {
       const { association, token } = observer;
       this.node.exposedActors.writeState(() =>
-        association.tellService(['observed', token, present.state]),
+        association.sendToService(['observed', token, present.state]),
       );
       observer.isReady = false;
       observer.isDue = false;
     } catch (error) {
       if (error instanceof OverloadedError) throw error;
-      this.#tellEnd(observer, ['not_serializable', withinState(error)]);
+      this.#sendEnd(observer, ['not_serializable', withinState(error)]);
     }
   }
 
   /** Removes the observer, so that the end is sent once. */
-  #tellEnd(observer: Observer, [reason, error]: ObservedEnd): void {
+  #sendEnd(observer: Observer, [reason, error]: ObservedEnd): void {
     const { association, token, observed } = observer;
     if (!observed.observers.has(observer)) return;
     try {
-      association.tellService(['observed.end', token, reason, error]);
+      association.sendToService(['observed.end', token, reason, error]);
     } catch (problem) {
       if (problem instanceof OverloadedError) throw problem;
-      association.tellService(['observed.end', token, reason, new ThrownText(error)]);
+      association.sendToService(['observed.end', token, reason, new ThrownText(error)]);
     }
     this.#drop(observer);
   }

@@ -33,7 +33,7 @@ export class StateSubscriptions implements ServicePart {
   readonly #unrequested = new Set<StateSubscription>();
   readonly #retry: Pause;
 
-  /** `isLeaving` tells whether this node stops. Then a lost node is no error. */
+  /** `isLeaving` returns whether this node stops. Then a lost node is no error. */
   constructor(clock: Clock, isLeaving: () => boolean) {
     this.#isLeaving = isLeaving;
     this.#retryQueue = new RetryQueue(clock);
@@ -51,7 +51,7 @@ export class StateSubscriptions implements ServicePart {
     });
     return () => {
       if (this.#subscriptions.delete(token))
-        this.#retryQueue.tellService(association, ['observe.end', token]);
+        this.#retryQueue.sendToService(association, ['observe.end', token]);
     };
   }
 

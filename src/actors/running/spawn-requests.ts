@@ -60,7 +60,7 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
         throw new SpawnError(nodeId, name, outcome);
       if (outcome !== 'started' || !isActorNumber(detail))
         throw new SpawnError(nodeId, name, 'failed', { cause: detail });
-      retryQueue.tellService(association, ['keep', token]);
+      retryQueue.sendToService(association, ['keep', token]);
       return new Ref(refHost, nodeId, uid, detail);
     } catch (error) {
       if (error instanceof NotSerializableError) {
@@ -71,7 +71,7 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
       if (!(error instanceof AskError)) throw error;
       // The actor may have started, or may still start.
       if (requests?.open.has(token)) requests.dropped.add(token);
-      retryQueue.tellService(association, ['drop', token]);
+      retryQueue.sendToService(association, ['drop', token]);
       const reason = isSpawnReason(error.reason) ? error.reason : 'failed';
       throw new SpawnError(nodeId, name, reason, { cause: error.cause ?? error });
     } finally {
@@ -86,8 +86,8 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
 
   resync(association: Association): void {
     const { open, dropped } = this.#requestsTo(association) ?? { open: [], dropped: [] };
-    for (const token of dropped) this.node.retryQueue.tellService(association, ['drop', token]);
-    this.node.retryQueue.tellService(association, ['keepOthers', this.#lastToken, ...open]);
+    for (const token of dropped) this.node.retryQueue.sendToService(association, ['drop', token]);
+    this.node.retryQueue.sendToService(association, ['keepOthers', this.#lastToken, ...open]);
   }
 
   /** Keeps given-up requests: the peer may not have noticed a loss, and may still start actors. */

@@ -52,7 +52,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
       this.#starting.get(from)?.delete(token);
       // A node that does not read its messages gets no answer, and will repeat its message.
       if (retryQueue.count(from) < limits.maxMonitors)
-        retryQueue.tellService(from, ['dropped', token]);
+        retryQueue.sendToService(from, ['dropped', token]);
     },
     keepOthers: ([last, ...tokens], from) => {
       const open = new Set(tokens);

@@ -54,10 +54,10 @@ export function check(schema: StandardSchema, message: unknown): Checked {
 }
 
 function issuesText(issues: readonly SchemaIssue[]): string {
-  const told = issues.slice(0, MAX_ISSUES).map(({ message, path = [] }) => {
+  const shown = issues.slice(0, MAX_ISSUES).map(({ message, path = [] }) => {
     const steps = path.map((step) => String(typeof step === 'object' ? step.key : step));
     return steps.length === 0 ? message : `${steps.join('.')}: ${message}`;
   });
-  const more = issues.length - told.length;
-  return shortened(told.join('; ') + (more > 0 ? `; and ${more} more` : ''));
+  const more = issues.length - shown.length;
+  return shortened(shown.join('; ') + (more > 0 ? `; and ${more} more` : ''));
 }

@@ -64,7 +64,7 @@ export class Listing implements StoreMembership {
   #hasSettled = false;
   #whyApart: Error | null = null;
   /** Null while the store answers. */
-  #outage: { readonly sinceMs: number; isTold: boolean } | null = null;
+  #outage: { readonly sinceMs: number; isReported: boolean } | null = null;
   /** The opening or the round under way. Never rejects. */
   #work: Promise<unknown> = Promise.resolve();
   #timer: Timer = null;
@@ -233,9 +233,9 @@ export class Listing implements StoreMembership {
     const isPassing = ClusterError.is(error) && error.retryable;
     if (this.#others === null && !isPassing) this.#owner.refused(error);
     const nowMs = this.#clock.now();
-    this.#outage ??= { sinceMs: nowMs, isTold: false };
-    if (this.#outage.isTold || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
-    this.#outage.isTold = true;
+    this.#outage ??= { sinceMs: nowMs, isReported: false };
+    if (this.#outage.isReported || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
+    this.#outage.isReported = true;
     const message =
       `the list of nodes in the ${this.#store.name} store fails: ${textOf(error)}. Connected nodes ` +
       'stay connected, but new nodes may not find each other before the store works again';

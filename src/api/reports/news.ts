@@ -45,7 +45,7 @@ export class News {
   }
 }
 
-/** Events of a type with an equal result are told together. */
+/** Events of a type with an equal result are reported together. */
 function matterOf(event: ClusterEvent): string {
   // During an outage the attempts of many entities would push out all other news.
   if (event.type === 'step.failed') return `${event.entity.split('/', 1)[0]} ${event.step}`;

@@ -1,6 +1,6 @@
 /**
- * Tells entities with running code from those whose steps only wait for permits. The latter can be
- * unloaded while they wait.
+ * Distinguishes entities with running code from those whose steps only wait for permits. The latter
+ * can be unloaded while they wait.
  */
 import type { AnyActorRef } from 'xstate';
 import { PERMITS } from '../../limits.ts';

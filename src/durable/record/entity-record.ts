@@ -147,8 +147,8 @@ export interface StoredAction {
 }
 
 /**
- * A fingerprint that tells an inline action from the other inline actions of its state. It still
- * matches after the application has been bundled or minified differently.
+ * A fingerprint that distinguishes an inline action from the other inline actions of its state. It
+ * still matches after the application has been bundled or minified differently.
  */
 export interface ActionSignature {
   /**

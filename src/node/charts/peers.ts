@@ -54,7 +54,7 @@ export class Peers extends Part<Parts> {
   }
 
   /** While the node closes, its charts have ended before the last messages of peers arrive. */
-  tell(id: NodeId, event: PeerEvent): void {
+  send(id: NodeId, event: PeerEvent): void {
     const actor = this.#actors.get(id);
     if (actor && isActive(actor)) actor.send(event);
   }

@@ -13,7 +13,7 @@ export interface AddressAlarmParts {
 }
 
 export class AddressAlarm extends Part<AddressAlarmParts> {
-  readonly #told = new Set<string>();
+  readonly #reported = new Set<string>();
   /** Whether the node listens on a loopback address, and no proxy is configured before it. */
   readonly #isHidden =
     isLoopback(this.parts.boundHost) && this.parts.config.advertiseHost === undefined;
@@ -41,8 +41,8 @@ export class AddressAlarm extends Part<AddressAlarmParts> {
   }
 
   #warn(kind: string, cause: string): void {
-    if (this.#told.has(kind) || this.parts.config.isGuest) return;
-    this.#told.add(kind);
+    if (this.#reported.has(kind) || this.parts.config.isGuest) return;
+    this.#reported.add(kind);
     const message = `other machines cannot dial this node: ${cause}. ${this.#remedy()}`;
     this.parts.warn([{ code: 'CHARTMESH_ADDRESS', message }]);
   }

@@ -3,7 +3,7 @@
  *
  * A node dials the address once, with a probe which leaves no connection, when the peer has
  * connected or has come from another host than before. Without an answer the node tries the address
- * from which the peer has come, and tells the peer of it. If the peer cannot use that address
+ * from which the peer has come, and reports it to the peer. If the peer cannot use that address
  * either, the operators of both nodes get an event.
  */
 import { type ConnectReason, mostInformative } from '../../errors.ts';
@@ -151,7 +151,10 @@ export class DialBack extends Part<Parts> {
     );
   }
 
-  /** Tells the peer where it answers. If it takes the address, its news arrives before the pong. */
+  /**
+   * Reports to the peer at which address it answers. If it takes the address, its news arrives
+   * before the pong.
+   */
   #propose(check: Check, address: string, failure: ConnectReason): void {
     const { config, dialAddresses, pings } = this.parts;
     const { session } = check;

@@ -61,7 +61,7 @@ export class Dialling {
 
   /**
    * Whether the address certainly belongs to this node. A configured address may be another node's,
-   * and so may the address in the id once this node answers elsewhere. The handshake will tell.
+   * and so may the address in the id once this node answers elsewhere. The handshake decides.
    */
   isOwn(address: SocketAddress): boolean {
     const { config, dialAddresses, members } = this.#parts;
@@ -129,9 +129,9 @@ export class Dialling {
   }
 
   /** Every result comes later, also one that is known at once. */
-  later(tell: () => void): () => void {
+  later(callback: () => void): () => void {
     const { clock } = this.#parts;
-    const timer = clock.setTimeout(tell, 0);
+    const timer = clock.setTimeout(callback, 0);
     return () => clock.clearTimeout(timer);
   }
 
@@ -144,7 +144,7 @@ export class Dialling {
     const expectedUid = request.expectedUid ?? this.#knownUidOf(request);
     return dial(admission, { ...request, expectedUid }, (result) => {
       if (result.ok && isStoreAddress(request.endpoint.host)) this.#warnOfFallback(request);
-      // The dialler of a listed node knows whether that node lives, and tells the failure itself.
+      // The dialler of a listed node knows whether that node lives, and reports the failure itself.
       if (result.ok || request.expectedUid !== undefined) return done(result);
       const isOtherNode = result.failure === 'wrong_peer';
       // A seed with a name may share its address with nodes of different names.

@@ -1,5 +1,5 @@
 /**
- * The links of a guest. One link stays, to the node that tells the guest of all others. Each
+ * The links of a guest. One link stays, to the node that announces all others to the guest. Each
  * further link is made for a message, and closed when nothing uses it.
  */
 import { FIXED } from '../../limits.ts';
@@ -20,7 +20,7 @@ type Parts = Pick<
 export class GuestLinks extends Part<Parts> implements LinkMaker {
   readonly #dials = new Map<NodeId, () => void>();
   readonly #usedAt = new WeakMap<Session, number>();
-  /** Each is told of a dial that has ended. */
+  /** These listeners are called whenever a dial ends. */
   readonly #waiting = new Set<(id: NodeId) => void>();
   /** When the dial of a node failed, or took too long. */
   readonly #missed = new Map<NodeId, number>();

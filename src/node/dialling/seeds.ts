@@ -1,4 +1,4 @@
-/** Dials the seeds for their charts, and tells the charts which nodes are connected. */
+/** Dials the seeds for their charts, and notifies the charts which nodes are connected. */
 import type { ActorRefFrom } from 'xstate';
 import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
@@ -22,7 +22,12 @@ type Parts = Pick<
 >;
 
 /** Failures without a warning of their own. `busy` also stands for a proxy without a node. */
-const UNTOLD: ReadonlySet<ConnectReason> = new Set(['refused', 'timeout', 'unreachable', 'busy']);
+const WITHOUT_OWN_WARNING: ReadonlySet<ConnectReason> = new Set([
+  'refused',
+  'timeout',
+  'unreachable',
+  'busy',
+]);
 
 /** The failure of a round that has met only nodes after a hang-up. */
 const HUNG_UP: ConnectReason = 'already_connected';
@@ -49,11 +54,11 @@ export class Seeds extends Part<Parts> {
   /** `context`: of the chart, at the begin of the round. */
   tryRound(
     { lastFailure, nodes, seed: text }: SeedContext,
-    tell: (event: SeedEvent) => void,
+    sendToChart: (event: SeedEvent) => void,
   ): () => void {
     const report = (event: SeedEvent) => {
       this.#swept = null;
-      tell(event);
+      sendToChart(event);
     };
     const { config, dialling, lifecycle, reporter } = this.parts;
     const seed = this.#seeds.get(text);
@@ -86,7 +91,7 @@ export class Seeds extends Part<Parts> {
   #warnIfAlone(text: string, failure: ConnectReason, met: readonly NodeId[]): void {
     const { clock, warn } = this.parts;
     if (this.#aloneAtMs === null || clock.now() < this.#aloneAtMs) return;
-    if (met.length > 0 || !UNTOLD.has(failure)) return;
+    if (met.length > 0 || !WITHOUT_OWN_WARNING.has(failure)) return;
     this.#aloneAtMs = null;
     const cause =
       failure === 'busy'

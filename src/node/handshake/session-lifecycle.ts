@@ -95,7 +95,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   /** The first heartbeat has arrived over the session, so its peer is up. */
   greeted(session: Session): void {
     this.parts.members.met(session.peerId);
-    this.parts.peers.tell(session.peerId, { type: 'heartbeat' });
+    this.parts.peers.send(session.peerId, { type: 'heartbeat' });
     this.parts.sessions.greeted(session);
   }
 
@@ -144,12 +144,12 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.#remove(session, cause, { type: 'session.closed', session: session.number });
   }
 
-  /** Tells everybody about the end of a session, unless another session has replaced it. */
+  /** Notifies all parts of the end of a session, unless another session has replaced it. */
   #remove(session: Session, cause: SessionCause, verdict: PeerEvent): void {
     const { peers, pings, sessions } = this.parts;
     if (!sessions.remove(session)) return pings.drop(session);
     this.#report(session, cause);
-    peers.tell(session.peerId, verdict);
+    peers.send(session.peerId, verdict);
   }
 
   #report(session: Session, cause: SessionCause): void {
@@ -166,7 +166,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   // ---- the goodbye of this node ----------------------------------------------------------------
 
   /**
-   * Tells every peer about the stop of this node, and admits no peer from here on. Calls `done`
+   * Notifies every peer of the stop of this node, and admits no peer from here on. Calls `done`
    * once all peers have answered or gone, unless the returned function is called before.
    */
   sayGoodbye(done: () => void): () => void {

@@ -58,7 +58,7 @@ export class Outbox {
   /** Called at the end of a turn if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
   #isBusy = false;
-  #isBusyTold = false;
+  #wasReportedBusy = false;
   /** Called when the outbox is empty. */
   #emptied: (() => void)[] = [];
 
@@ -163,7 +163,7 @@ export class Outbox {
     this.#host.written?.();
     this.#leaving.releaseIfLeft();
     this.#weigh();
-    this.#tellIfEmpty();
+    this.#notifyIfEmpty();
   }
 
   /**
@@ -172,10 +172,10 @@ export class Outbox {
    */
   whenEmpty(done: () => void): void {
     this.#emptied.push(done);
-    this.#tellIfEmpty();
+    this.#notifyIfEmpty();
   }
 
-  #tellIfEmpty(): void {
+  #notifyIfEmpty(): void {
     if (this.#emptied.length === 0 || !this.isEmpty) return;
     const emptied = this.#emptied;
     this.#emptied = [];
@@ -190,7 +190,7 @@ export class Outbox {
     this.#emptied = [];
     to.onBusy = this.onBusy;
     to.#isBusy = this.#isBusy;
-    to.#isBusyTold = this.#isBusyTold;
+    to.#wasReportedBusy = this.#wasReportedBusy;
     this.onBusy = null;
     this.#isBusy = false;
     if (!to.isIdle) to.#host.plan();
@@ -200,7 +200,7 @@ export class Outbox {
   abandon(): number {
     this.#cut();
     const letters = this.#waiting.abandon();
-    this.#tellIfEmpty();
+    this.#notifyIfEmpty();
     return letters;
   }
 
@@ -217,16 +217,16 @@ export class Outbox {
 
   #weigh(): void {
     this.#isBusy = this.isBusy;
-    this.#tellBusy();
+    this.#reportBusy();
     if (!this.#isBusy || this.queuedBytes > this.#share(FIXED.calmShare)) return;
     this.#isBusy = false;
-    this.#tellBusy();
+    this.#reportBusy();
   }
 
   /** Called last, since the listener may send at once. */
-  #tellBusy(): void {
-    if (this.#isBusyTold === this.#isBusy) return;
-    this.#isBusyTold = this.#isBusy;
+  #reportBusy(): void {
+    if (this.#wasReportedBusy === this.#isBusy) return;
+    this.#wasReportedBusy = this.#isBusy;
     this.onBusy?.(this.#isBusy);
   }
 

@@ -59,7 +59,7 @@ export class SessionTable {
     if (this.#byPeer.get(session.peerId) !== session) return false;
     this.#byPeer.delete(session.peerId);
     this.#forgetLists();
-    this.#tellWaiting(session.peerId, false);
+    this.#notifyWaiting(session.peerId, false);
     return true;
   }
 
@@ -70,7 +70,7 @@ export class SessionTable {
 
   greeted(session: Session): void {
     session.hasGreeted = true;
-    this.#tellWaiting(session.peerId, true);
+    this.#notifyWaiting(session.peerId, true);
   }
 
   /** Calls `done` once: with true at the first heartbeat, or false if the session ends before. */
@@ -84,7 +84,7 @@ export class SessionTable {
     return () => waiting.delete(done);
   }
 
-  #tellWaiting(peer: NodeId, isGreeted: boolean): void {
+  #notifyWaiting(peer: NodeId, isGreeted: boolean): void {
     const waiting = this.#greeted.get(peer);
     this.#greeted.delete(peer);
     for (const done of waiting ?? []) done(isGreeted);

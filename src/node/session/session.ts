@@ -93,7 +93,7 @@ export class Session {
   beats = 0;
   beatsHeard = 0;
   /** The view sent in `hello`, kept until the peer confirms. Then the peer gets the news since. */
-  toldView: readonly GossipView[] = [];
+  sentView: readonly GossipView[] = [];
   /** The cost of answers to pulls of the peer since `pullsSince`. */
   pullCost = 0;
   pullsSince = Number.NEGATIVE_INFINITY;

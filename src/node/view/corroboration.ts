@@ -1,6 +1,6 @@
 /**
- * Tells a dead node from a broken link. Before silence counts as a death, this node asks some peers
- * for their last contact with the silent node. Only a contact after the question counts.
+ * Distinguishes a dead node from a broken link. Before silence counts as a death, this node asks
+ * some peers for their last contact with the silent node. Only a contact after the question counts.
  */
 import { inquiryMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';

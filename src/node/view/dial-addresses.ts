@@ -1,7 +1,7 @@
 /**
  * Where nodes answer that do not answer at the address in their id. An id stays for the whole run
  * of its node, but the address of a machine may change, or was unknown at the start. The node
- * itself tells its new address, and all nodes pass it on.
+ * itself announces its new address, and all nodes pass it on.
  */
 import {
   formatAddress,
@@ -30,8 +30,8 @@ export class DialAddresses extends Part<Parts> {
   /** The latest news about each node, this node included. The oldest news goes first. */
   readonly #moved = new Map<NodeId, Moved>();
   /** Nodes whose news was not passed on yet. */
-  readonly #untold = new Set<NodeId>();
-  #toldAt = Number.NEGATIVE_INFINITY;
+  readonly #unsent = new Set<NodeId>();
+  #sentAt = Number.NEGATIVE_INFINITY;
 
   /** Where to dial a node: over TCP, and then through the store, as far as `links` allows. */
   of(id: NodeId, knownUid?: string): Addresses {
@@ -67,7 +67,7 @@ export class DialAddresses extends Part<Parts> {
     if (!isForOthers(address)) return;
     const revision = (this.#current(id)?.revision ?? 0) + 1;
     if (!this.isAt(id, address)) this.#keep({ type: 'moved', id, uid, revision, address });
-    this.#tell(session, id);
+    this.#sendAddress(session, id);
   }
 
   /** A node has moved, by its own word or by hearsay. Returns its id if a dial is due there. */
@@ -84,14 +84,14 @@ export class DialAddresses extends Part<Parts> {
     return run && run.state !== 'left' && !sessions.with(id) ? id : null;
   }
 
-  /** Tells a new peer all news, since the peer may have missed them. */
-  tellAll(session: Session): void {
-    for (const id of this.#moved.keys()) this.#tell(session, id);
+  /** Sends all changed addresses to a new peer, since the peer may have missed them. */
+  sendAll(session: Session): void {
+    for (const id of this.#moved.keys()) this.#sendAddress(session, id);
   }
 
   forget(id: NodeId): void {
     this.#moved.delete(id);
-    this.#untold.delete(id);
+    this.#unsent.delete(id);
   }
 
   /** The news about the present run of the node. */
@@ -105,19 +105,20 @@ export class DialAddresses extends Part<Parts> {
     this.#moved.set(news.id, news);
     const [oldest] = this.#moved.keys();
     if (oldest && this.#moved.size > this.parts.config.limits.maxNodes) this.forget(oldest);
-    this.#untold.add(news.id);
+    this.#unsent.add(news.id);
   }
 
   /** Passes on news at most once per half interval, or a hostile member could flood nodes. */
   spread(now: number): void {
     const { config, sessions } = this.parts;
-    if (this.#untold.size === 0 || now < this.#toldAt + config.heartbeatIntervalMs / 2) return;
-    this.#toldAt = now;
-    for (const session of sessions.all) for (const id of this.#untold) this.#tell(session, id);
-    this.#untold.clear();
+    if (this.#unsent.size === 0 || now < this.#sentAt + config.heartbeatIntervalMs / 2) return;
+    this.#sentAt = now;
+    for (const session of sessions.all)
+      for (const id of this.#unsent) this.#sendAddress(session, id);
+    this.#unsent.clear();
   }
 
-  #tell(session: Session, id: NodeId): void {
+  #sendAddress(session: Session, id: NodeId): void {
     const news = this.#current(id);
     if (news && id !== session.peerId) session.send(news);
   }

@@ -39,12 +39,13 @@ export class GossipExchange extends Part<Parts> {
   greet(session: Session, peerIncarnation: number): void {
     const { members, config, dialAddresses, nodes } = this.parts;
     const { peerId: id, peerUid: uid } = session;
-    const tellsAll = session.isIntroduction || members.view.size <= config.limits.maxHelloEntries;
-    const told = tellsAll && !config.isGuest ? members.whole(false) : [];
-    const [first, ...rest] = told;
-    if (session.initiator === 'remote') session.toldView = told;
+    const sendsWholeView =
+      session.isIntroduction || members.view.size <= config.limits.maxHelloEntries;
+    const sent = sendsWholeView && !config.isGuest ? members.whole(false) : [];
+    const [first, ...rest] = sent;
+    if (session.initiator === 'remote') session.sentView = sent;
     // First, since the peer is about to dial the nodes in `hello`.
-    dialAddresses.tellAll(session);
+    dialAddresses.sendAll(session);
     session.send({
       type: 'hello',
       incarnation: members.self.incarnation,
@@ -65,9 +66,9 @@ export class GossipExchange extends Part<Parts> {
    * Otherwise two nodes that join at the same moment would not hear of each other.
    */
   catchUp(session: Session): void {
-    this.parts.dialAddresses.tellAll(session);
-    sendView(session, this.parts.members.newsSince(session.toldView));
-    session.toldView = [];
+    this.parts.dialAddresses.sendAll(session);
+    sendView(session, this.parts.members.newsSince(session.sentView));
+    session.sentView = [];
   }
 
   beat(session: Session): void {

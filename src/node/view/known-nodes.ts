@@ -11,7 +11,7 @@ interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peer
   readonly members: Members;
 }
 
-/** The figures that a node tells about itself in `hello` and in each heartbeat. */
+/** The figures that a node reports about itself in `hello` and in each heartbeat. */
 type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
 /** Answers the queries of users about this node and its peers. */
@@ -33,11 +33,11 @@ export class KnownNodes extends Part<Parts> {
     return { processCount: this.parts.counters.get('processes'), uptimeMs: this.uptimeMs };
   }
 
-  /** The peer has told its vitals and its incarnation. */
-  heard(session: Session, told: Vitals & Pick<RunIdentity, 'incarnation'>): void {
+  /** Stores what the peer has reported: its vitals and its incarnation. */
+  heard(session: Session, reported: Vitals & Pick<RunIdentity, 'incarnation'>): void {
     const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
-    const { incarnation, processCount, uptimeMs } = told;
+    const { incarnation, processCount, uptimeMs } = reported;
     // This process may have stood still after the arrival of the record.
     const ageMs = clock.now() - liveness.lastHeardAt;
     const lastHeartbeatAt = Math.floor(clock.wallNow() - ageMs);

@@ -112,7 +112,7 @@ export class Members extends Part<Parts> {
     this.#unmet.delete(id);
   }
 
-  /** Stores the incarnation told by the node itself, which may have grown. */
+  /** Stores the incarnation reported by the node itself, which may have grown. */
   heard(id: NodeId, uid: string, incarnation: number): void {
     const known = this.view.get(id);
     if (known?.uid === uid && known.state === 'alive' && known.incarnation >= incarnation) return;
@@ -218,9 +218,9 @@ export class Members extends Part<Parts> {
   }
 
   /** The news since these chunks were sent. */
-  newsSince(told: readonly GossipView[]): GossipView[] {
+  newsSince(sent: readonly GossipView[]): GossipView[] {
     const now = this.parts.clock.now();
-    return told.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
+    return sent.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
   }
 
   whole(pull: boolean): GossipView[] {
@@ -250,7 +250,7 @@ export class Members extends Part<Parts> {
       if (isStranger) this.#strangers.set(entry.id, 0);
       this.unmet(entry.id);
       this.#owner.learned(entry.id, isJoining);
-    } else if (entry.state === 'left') this.parts.peers.tell(entry.id, { type: 'leave' });
+    } else if (entry.state === 'left') this.parts.peers.send(entry.id, { type: 'leave' });
   }
 
   /** Limits evictions, so invented names cannot keep this node busy. Gossip repeats real names. */

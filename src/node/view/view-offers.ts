@@ -13,7 +13,7 @@ export class ViewOffers {
   readonly #roundMs: number;
   readonly #maxEntries: number;
   #since = Number.NEGATIVE_INFINITY;
-  readonly #told = new Set<NodeId>();
+  readonly #offeredTo = new Set<NodeId>();
   /** By peer, with its last digest. The longest wait comes first. */
   readonly #waiting = new Map<NodeId, string>();
 
@@ -29,7 +29,7 @@ export class ViewOffers {
   /** A peer's digest differs. The peer gets the view in its turn, at most once per round. */
   want(now: number, id: NodeId, digest: string): void {
     this.#beginIfDue(now);
-    if (!this.#told.has(id)) this.#waiting.set(id, digest);
+    if (!this.#offeredTo.has(id)) this.#waiting.set(id, digest);
   }
 
   /** The next peer for this view: a connected peer whose digest still differs. */
@@ -39,12 +39,12 @@ export class ViewOffers {
     isHere: (id: NodeId) => boolean,
   ): NodeId | null {
     this.#beginIfDue(now);
-    const isOver = this.#told.size > 0 && (this.#told.size + 1) * size > this.#maxEntries;
+    const isOver = this.#offeredTo.size > 0 && (this.#offeredTo.size + 1) * size > this.#maxEntries;
     if (isOver) return null;
     for (const [id, theirs] of this.#waiting) {
       this.#waiting.delete(id);
       if (theirs === digest || !isHere(id)) continue;
-      this.#told.add(id);
+      this.#offeredTo.add(id);
       return id;
     }
     return null;
@@ -58,6 +58,6 @@ export class ViewOffers {
   #beginIfDue(now: number): void {
     if (now - this.#since < this.#roundMs) return;
     this.#since = now;
-    this.#told.clear();
+    this.#offeredTo.clear();
   }
 }

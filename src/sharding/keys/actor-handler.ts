@@ -68,7 +68,7 @@ export function actorHandler(
     throw new InvalidShardingOptionError(`schema must implement Standard Schema v1`);
   }
   const { clock = systemClock, onError = warnOfKeyFailure, idleMs = SHARDING.actorIdleMs } = rest;
-  const tell = safeListener<KeyFailure>('onError', onError);
+  const reportFailure = safeListener<KeyFailure>('onError', onError);
   const actorClock = chartClock(clock);
   return keyHandler(
     async (key, given) => {
@@ -86,7 +86,7 @@ export function actorHandler(
         key,
         clock,
         leave: lease.leave,
-        failed: (error) => tell({ key, error }),
+        failed: (error) => reportFailure({ key, error }),
         toEvent: isFunctionOrServer(behavior) ? toEvent : copies(toEvent),
       });
       lease.isWaiting = () => actor.isWaiting;

@@ -191,13 +191,13 @@ export class KeyTable {
     if (removed) this.#slots.delete(removed.key);
     this.#slots.set(slot.key, slot);
     if (removed === undefined) return;
-    if (removed.isWaiting) this.#tellOfRoom(removed);
+    if (removed.isWaiting) this.#notifyOfRoom(removed);
     if (this.#isInUse(removed)) this.#evicted.set(removed.key, removed);
     else this.#end(removed);
   }
 
   /** The default warning comes once, since every further key ends another chart. */
-  #tellOfRoom({ key }: KeySlot): void {
+  #notifyOfRoom({ key }: KeySlot): void {
     if (this.#hasWarnedOfRoom && this.#warns) return;
     this.#hasWarnedOfRoom = true;
     const cause = new Error(

@@ -35,7 +35,8 @@ export function givenShards(
   let open = shards.length;
   const ended = async (shard: number, cause?: Error) => {
     open -= 1;
-    // A closing transport ends all subscriptions in turn. Wait to tell this from a single loss.
+    // A closing transport ends all subscriptions in turn. Wait to distinguish this from a single
+    // loss.
     await Promise.resolve();
     const isLost = open > 0 || cause !== undefined;
     host.ended(isLost ? new SubscribeError(shard, { cause }) : undefined);

@@ -31,7 +31,7 @@ export function liveShards(
     process.emitWarning(message, { code: `CHARTMESH_${code}` });
   }
 
-  /** Rejects when the transport refuses a subscription. The transport tells the node, too. */
+  /** Rejects when the transport refuses a subscription. The transport notifies the node, too. */
   async function updateShards(): Promise<void> {
     if (part === null) return;
     const nodeIds = new Set(part.nodeIds());

@@ -128,10 +128,21 @@ export class CarriedTransport implements Transport {
     return isWaitedFor && within instanceof Call ? within.lendSlotDuring(request) : request;
   }
 
-  #reportAsked({ shard, type }: Envelope, asked: Promise<unknown>, tell: ReportOutcome): void {
+  #reportAsked(
+    { shard, type }: Envelope,
+    asked: Promise<unknown>,
+    emitOutcome: ReportOutcome,
+  ): void {
     const at = this.#clock.now();
     const settled = (error?: ShardingError) =>
-      tell({ side: 'asked', shard, type, isNotify: false, tookMs: this.#clock.now() - at, error });
+      emitOutcome({
+        side: 'asked',
+        shard,
+        type,
+        isNotify: false,
+        tookMs: this.#clock.now() - at,
+        error,
+      });
     void asked.then(() => settled(), settled);
   }
 
@@ -141,15 +152,15 @@ export class CarriedTransport implements Transport {
       withTrace(Envelope.from(given, this.#clock), trace, this.#clock),
     );
     const { shard, type } = envelope;
-    const tell = (error?: ShardingError) =>
+    const emitOutcome = (error?: ShardingError) =>
       this.#report?.({ side: 'asked', shard, type, isNotify: true, tookMs: 0, error });
     try {
       this.#requester.notify(envelope);
     } catch (error) {
-      if (error instanceof ShardingError) tell(error);
+      if (error instanceof ShardingError) emitOutcome(error);
       throw error;
     }
-    tell();
+    emitOutcome();
   }
 
   onNotifyFailure(listener: (failure: NotifyFailure) => void): () => void {

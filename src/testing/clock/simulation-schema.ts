@@ -182,8 +182,8 @@ export function problemOf(what: string, rules: Rules, value: unknown): string | 
   const place = (path ?? [])
     .map(({ key }, at) => (typeof key === 'number' ? `[${key}]` : `${at > 0 ? '.' : ''}${key}`))
     .join('');
-  const isTold = expected === 'never' || (typeof input === 'object' && input !== null);
-  return `${place === '' ? what : place} ${message}${isTold ? '' : `, got ${preview(input)}`}`;
+  const omitsValue = expected === 'never' || (typeof input === 'object' && input !== null);
+  return `${place === '' ? what : place} ${message}${omitsValue ? '' : `, got ${preview(input)}`}`;
 }
 
 /** @throws SimulationError `invalid_argument`, without a trace: no simulation may exist yet */

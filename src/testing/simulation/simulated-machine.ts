@@ -59,7 +59,7 @@ export class SimulatedMachine implements SimulatedNode {
   #address: string;
   #runCount = 0;
   #startError: unknown = null;
-  /** The node was told to stop, and first has to thaw, or to hand over its entities. */
+  /** The node was asked to stop, and first has to thaw, or to hand over its entities. */
   #isLeaving = false;
   /** The address at the last start. The id of a node stays when the address changes. */
   #startAddress: string;

@@ -44,8 +44,8 @@ export class MacKey {
   }
 
   /**
-   * Looks at all bytes of the code, so the time does not tell which byte is wrong. `begun` has the
-   * start of the message.
+   * Looks at all bytes of the code, so the time does not reveal which byte is wrong. `begun` has
+   * the start of the message.
    */
   verifies(parts: Coded, begun: Hmac | null = null): boolean {
     const last = parts.at(-1) ?? NOTHING;

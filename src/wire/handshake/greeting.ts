@@ -48,7 +48,7 @@ export function startsWithMagic(body: Uint8Array): boolean {
   return MAGIC.every((byte, at) => byte === body[at]);
 }
 
-/** Reads the versions from a greeting of any version, to tell a mismatch from noise. */
+/** Reads the versions from a greeting of any version, to distinguish a mismatch from noise. */
 export function helloVersions(body: Uint8Array): { wireMin: number; wireMax: number } | null {
   const wireMin = body[MAGIC.length];
   const wireMax = body[MAGIC.length + 1];

@@ -14,7 +14,7 @@ const SUITE = { plaintext: 0, hmac: 1 } as const;
 export const FEATURE = {
   /** Reads texts with half of a surrogate pair. */
   brokenText: 1,
-  /** Tells guests from members. */
+  /** Distinguishes guests from members. */
   guests: 2,
 } as const;
 

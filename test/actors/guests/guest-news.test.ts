@@ -27,7 +27,7 @@ function setUp() {
   const queue = { length: 0 };
   const retryQueue = Object.assign(Object.create(host.retryQueue), {
     count: () => queue.length,
-    tellService: (_: Association, message: ServiceSend) => void told.push(message),
+    sendToService: (_: Association, message: ServiceSend) => void told.push(message),
   });
   const news = new GuestNews({ ...host, directory, endpoints, retryQueue });
   const meet = (id: string, uid: string, isGuest = false) => {

@@ -19,7 +19,7 @@ class Side {
   #doubtful: readonly string[] = [];
   #pieces = 0;
 
-  tellService(message: ServiceSend): void {
+  sendToService(message: ServiceSend): void {
     if (this.isFull) throw new Error('full');
     if (this.isLost) return;
     const [verb, told]: readonly unknown[] = message;

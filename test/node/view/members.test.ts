@@ -42,7 +42,7 @@ function members({ maxNodes = 100 } = {}) {
           return peerUid === undefined ? undefined : ({ peerUid, send } as Session);
         },
       },
-      peers: { tell: (id, { type }) => told.push(`${type} ${id}`) },
+      peers: { send: (id, { type }) => told.push(`${type} ${id}`) },
       reporter: { nameConflict: (id) => told.push(`conflict ${id}`) },
       changed: () => {
         changes += 1;

@@ -96,7 +96,7 @@ function isTime(value: unknown): value is number {
 }
 
 /** Sends a message, or drops it if the outbox is full. The requester has its time limit. */
-export function tell({ association, number }: Target, wire: Wire): void {
+export function sendOrDrop({ association, number }: Target, wire: Wire): void {
   if (association.isClosed) return;
   try {
     association.send(number, wire, false);

@@ -8,7 +8,7 @@ import {
   type RequestFrame,
   type ShardSubscriber,
 } from '../../transport/carrier.ts';
-import { KIND, sendData, tell, writeFailed } from './frames.ts';
+import { KIND, sendData, sendOrDrop, writeFailed } from './frames.ts';
 
 /** Passes requests from remote nodes to the subscribers of a transport. */
 export class IncomingRequests {
@@ -88,7 +88,8 @@ export class IncomingRequests {
 
   #reply(exchange: number, answer: CarriedAnswer, number: number, association: Association): void {
     if (association.isClosed) return;
-    if ('failure' in answer) return tell({ association, number }, writeFailed(exchange, answer));
+    if ('failure' in answer)
+      return sendOrDrop({ association, number }, writeFailed(exchange, answer));
     const write = (ahead: number, last: Uint8Array) => [KIND.answer, exchange, last, ahead];
     try {
       sendData({ association, number }, answer.data, this.#maxBytes, write, false);

@@ -22,7 +22,7 @@ import {
   type RequestFrame,
   remainingAfter,
 } from '../../transport/carrier.ts';
-import { KIND, sendData, tell, writeRequest } from './frames.ts';
+import { KIND, sendData, sendOrDrop, writeRequest } from './frames.ts';
 
 /** Never the number of a request. The requester counts an answer to this exchange as late. */
 const NO_EXCHANGE = -1;
@@ -84,7 +84,7 @@ export class OutgoingRequests {
 
   cancel(exchange: number): void {
     const endpoint = this.#sent.take(exchange)?.endpoint;
-    if (endpoint) tell(endpoint, [KIND.cancel, this.from, exchange]);
+    if (endpoint) sendOrDrop(endpoint, [KIND.cancel, this.from, exchange]);
     else this.#early?.take((frame) => frame.exchange === exchange);
   }
 

@@ -124,7 +124,7 @@ export class NatsLink {
   async excessUntil(confirmed: Promise<unknown>): Promise<Error | null> {
     const before = this.#excess;
     await confirmed;
-    // The client tells errors through a queue, a few steps after the confirmation.
+    // The client reports errors through a queue, a few steps after the confirmation.
     await new Promise<void>((resolve) => this.#clock.endOfTurn(resolve));
     return this.#excess === before ? null : this.#excess;
   }

@@ -257,8 +257,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/view/gossip-exchange.ts',
-        'heardAgeMs: session.liveness.silenceMs(clock.now()),',
-        'heardAgeMs: 0,',
+        'receivedAgeMs: session.liveness.silenceMs(clock.now()),',
+        'receivedAgeMs: 0,',
       ),
     ],
   },
@@ -444,7 +444,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/inbox.ts',
-        'const moved = dialAddresses.heard(message);',
+        'const moved = dialAddresses.receive(message);',
         'const moved = null;',
       ),
     ],

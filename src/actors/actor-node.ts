@@ -310,7 +310,7 @@ export class ActorNode
   // ---- for the parts of the service ------------------------------------------------------------
 
   requestResync(association: Association): void {
-    // A guest hears of a node without a link from another node.
+    // A guest learns of an unlinked node through another node.
     if (this.guest && !this.isLinked(association)) this.guest.askAgain();
     else this.#resync.request(association);
   }

@@ -86,7 +86,7 @@ export class Naming {
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);
     const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
-    // A guest hears of the change from its home.
+    // A guest receives the change from its home node.
     if (isGuest) await endpoints.whenAnnounced();
     return answer;
   }

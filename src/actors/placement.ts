@@ -19,7 +19,7 @@ export type Placement =
 export class Placements implements ServicePart {
   readonly #random: () => number;
   /** Actors from this node on another node, since the last known count there. */
-  readonly #added = new Map<NodeId, { readonly heard: number; readonly added: number }>();
+  readonly #added = new Map<NodeId, { readonly reported: number; readonly added: number }>();
 
   /** `random`: uniform in [0, 1). */
   constructor(random: () => number) {
@@ -55,7 +55,7 @@ export class Placements implements ServicePart {
 
   #add(node: NodeInfo, count: number): void {
     const added = this.#addedTo(node) + count;
-    if (added > 0) this.#added.set(node.id, { heard: node.processCount, added });
+    if (added > 0) this.#added.set(node.id, { reported: node.processCount, added });
     else this.#added.delete(node.id);
   }
 
@@ -65,6 +65,6 @@ export class Placements implements ServicePart {
 
   #addedTo({ id, processCount }: NodeInfo): number {
     const known = this.#added.get(id);
-    return known?.heard === processCount ? known.added : 0;
+    return known?.reported === processCount ? known.added : 0;
   }
 }

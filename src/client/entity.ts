@@ -57,7 +57,7 @@ export function entityOf(
   let streamed = LOADING;
   let confirming: unknown;
   /** Resolves a call that is waiting for a state from a request started after the call's reply. */
-  let heard: (() => void) | undefined;
+  let onReceived: (() => void) | undefined;
   let hasBegun = false;
   /** Resolves in the task after the last refusal of the client itself. */
   let rested: unknown;
@@ -91,7 +91,7 @@ export function entityOf(
     // The frame may be older or newer than the reply. A new request fetches the current state.
     else return connection.restart();
     awaitStream();
-    if (hasBegun) heard?.();
+    if (hasBegun) onReceived?.();
   }
 
   /**
@@ -107,7 +107,7 @@ export function entityOf(
 
   function doubt(): void {
     update({ stale: true });
-    heard?.();
+    onReceived?.();
   }
 
   /** Shows the state from a reply, or waits for a state that is at least as recent. */
@@ -122,7 +122,7 @@ export function entityOf(
       // The next request would leave out an entity whose last subscriber has left.
       const waiting = readable.subscribe();
       const received = new Promise<void>((resolve) => {
-        heard = resolve;
+        onReceived = resolve;
       });
       hasBegun = false;
       connection.refresh();

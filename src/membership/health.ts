@@ -23,7 +23,7 @@ export function troubled(health: Health): Health {
 
 /**
  * One more peer fell silent. If most peers do so in one interval, and at least two, this node
- * itself has probably stopped hearing. Each interval counts once.
+ * itself has probably stopped receiving. Each interval counts once.
  */
 export function fellSilent(health: Health, peers: number): Health {
   const silent = health.silent + 1;

@@ -20,11 +20,11 @@ export interface Rhythm {
 /** A cheap first test: whether the silence is too short to matter with any pauses or health. */
 export function isPlainlyFresh(
   silenceMs: number,
-  unheardMs: number,
+  reverseSilenceMs: number,
   { heartbeatIntervalMs, silenceLimitMs }: Rhythm,
 ): boolean {
-  const isHeard = silenceMs < suspectAfterMs(heartbeatIntervalMs, silenceLimitMs);
-  return isHeard && unheardMs < missedBeatMs(heartbeatIntervalMs);
+  const isRecent = silenceMs < suspectAfterMs(heartbeatIntervalMs, silenceLimitMs);
+  return isRecent && reverseSilenceMs < missedBeatMs(heartbeatIntervalMs);
 }
 
 /** The longest time between two looks at the deadlines. */
@@ -55,7 +55,7 @@ export function inquiryMs(limitMs: number): number {
   return limitMs / 3;
 }
 
-/** The times in which this process stood still and could not hear its peers. */
+/** The times in which this process stood still and could not receive from its peers. */
 export interface Pauses {
   readonly longestMs: number;
   readonly sumMs: number;
@@ -85,8 +85,8 @@ export interface Evidence {
   /** The time since the last record of the peer. */
   readonly silenceMs: number;
   readonly pauses: Pauses;
-  /** How long the peer had not heard this node, by the last heartbeat of the peer. */
-  readonly unheardMs: number;
+  /** How long the peer had received nothing from this node, by the last heartbeat of the peer. */
+  readonly reverseSilenceMs: number;
 }
 
 export interface Tolerance {
@@ -101,20 +101,20 @@ export interface Tolerance {
  * Each verdict starts exactly at its limit: nodeDown is due at T, not later. `doubtful` means: ask
  * other nodes.
  *
- * A peer which no longer hears this node ends the session before it falls silent. If the peer then
- * does fall silent, it has given up the link, and this node need not wait for T. This holds only
- * for a last heartbeat shortly before T: one late heartbeat of this node proves nothing.
+ * A peer which no longer receives from this node ends the session before it falls silent. If the
+ * peer then does fall silent, it has given up the link, and this node need not wait for T. This
+ * holds only for a last heartbeat shortly before T: one late heartbeat of this node proves nothing.
  */
 export function judge(evidence: Evidence, tolerance: Tolerance): Verdict {
-  const { silenceMs, pauses, unheardMs } = evidence;
+  const { silenceMs, pauses, reverseSilenceMs } = evidence;
   const { intervalMs, limitMs, score } = tolerance;
   const overMs = overAfterMs(limitMs, pauses, score);
   const awakeMs = silenceMs - creditMs(pauses, limitMs);
   const missedMs = missedBeatMs(intervalMs);
-  const isUnheard = unheardMs >= missedMs;
-  const wasLastWord = isUnheard && unheardMs >= limitMs - missedMs;
-  const isGivenUp = wasLastWord && awakeMs >= missedMs && unheardMs + silenceMs >= overMs;
+  const hasPeerMissedBeat = reverseSilenceMs >= missedMs;
+  const wasLastWord = hasPeerMissedBeat && reverseSilenceMs >= limitMs - missedMs;
+  const isGivenUp = wasLastWord && awakeMs >= missedMs && reverseSilenceMs + silenceMs >= overMs;
   if (silenceMs >= overMs || isGivenUp) return 'over';
-  if (isUnheard || silenceMs >= overMs - inquiryMs(limitMs)) return 'doubtful';
+  if (hasPeerMissedBeat || silenceMs >= overMs - inquiryMs(limitMs)) return 'doubtful';
   return awakeMs >= suspectAfterMs(intervalMs, limitMs) ? 'suspect' : 'fresh';
 }

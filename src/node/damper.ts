@@ -60,7 +60,7 @@ export class Damper extends Part<Parts> {
     event({ type: 'node.held', nodeId: id, holdMs });
   }
 
-  /** After a delayed nodeUp the user hears no nodeDown either. */
+  /** After a delayed nodeUp the user gets no nodeDown either. */
   down(id: NodeId, reason: NodeDownReason): void {
     this.#note(id, false);
     const timer = this.#held.get(id);

@@ -54,7 +54,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     this.#clock.clearTimeout(this.#timer);
   }
 
-  /** This node had to refute its own death, since its peers did not hear it. */
+  /** This node had to refute its own death, since its peers received nothing from it. */
   refuted(): void {
     this.#setHealth(troubled(this.#health));
   }

@@ -39,7 +39,7 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
     case 'hello':
       return greeted(parts, session, message);
     case 'heartbeat':
-      return heard(parts, session, message);
+      return receiveHeartbeat(parts, session, message);
     case 'view':
       return exchange.receive(session, message);
     case 'ping':
@@ -60,7 +60,7 @@ export function receive(parts: Parts, session: Session, message: ControlMessage)
     case 'answersAt':
       return dialAddresses.found(session, message.address);
     case 'moved': {
-      const moved = dialAddresses.heard(message);
+      const moved = dialAddresses.receive(message);
       if (moved) pendingPeers.add(moved, true);
       return;
     }
@@ -80,7 +80,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
   if (session.hasGreeted) return;
   const { exchange, members, nodes, sessionLifecycle } = parts;
   if (session.isGuest) return sessionLifecycle.greeted(session);
-  nodes.heard(session, hello);
+  nodes.receiveVitals(session, hello);
   if (hello.knownIncarnation > 0) members.outlive(hello.knownIncarnation);
   sessionLifecycle.greeted(session);
   const { entries } = hello;
@@ -88,13 +88,13 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
   exchange.compare(session, hello.digest);
 }
 
-function heard(parts: Parts, session: Session, heartbeat: Of<'heartbeat'>): void {
+function receiveHeartbeat(parts: Parts, session: Session, heartbeat: Of<'heartbeat'>): void {
   // A heartbeat also shows that the link works, so it counts even before the `hello` of the peer.
   const { clock, exchange, nodes } = parts;
-  session.liveness.beat(clock.now(), heartbeat.heardAgeMs);
+  session.liveness.beat(clock.now(), heartbeat.receivedAgeMs);
   if (!session.hasGreeted || session.isGuest) return;
-  session.beatsHeard += 1;
-  nodes.heard(session, heartbeat);
+  session.beatsReceived += 1;
+  nodes.receiveVitals(session, heartbeat);
   exchange.compare(session, heartbeat.digest);
 }
 

@@ -35,7 +35,7 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
 }
 
 /**
- * A broken link says nothing about a peer that other nodes still hear. Those nodes are asked only
+ * A broken link says nothing about a peer that other nodes still reach. Those nodes are asked only
  * during silence. Otherwise a link ends because the peer's process has ended, or says so.
  */
 function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
@@ -47,7 +47,7 @@ function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
   if (reason === 'graceful_shutdown') members.lost(id, 'left');
   else if (witnesses.length === 0 && !config.isGuest) members.lost(id, 'down');
   else {
-    // A guest reports no losses to other nodes, and hears the truth from its home.
+    // A guest reports no losses to other nodes, and its home node knows whether the peer is gone.
     members.unmet(id);
     if (witnesses.length > 0) event({ type: 'link.fault', nodeId: id, witnesses });
   }

@@ -21,7 +21,7 @@ export function telemetry(cluster: MeasuredCluster): () => void {
   if (inside === undefined) {
     throw new InvalidArgumentError('telemetry needs Cluster, or the result of createCluster()');
   }
-  if (!isHeard()) return () => {};
+  if (!hasSdk()) return () => {};
   const { clock, counters } = inside;
   const measured = new Metrics(cluster, inside);
   const probe = new NodeProbe(measured, clock);
@@ -33,7 +33,7 @@ export function telemetry(cluster: MeasuredCluster): () => void {
 }
 
 /** Whether an SDK for metrics or for traces is registered. */
-function isHeard(): boolean {
+function hasSdk(): boolean {
   const tracers = trace.getTracerProvider();
   const isSilent = tracers instanceof ProxyTracerProvider && !tracers.getDelegateTracer(NAME);
   return !isSilent || metrics.getMeter(NAME) !== createNoopMeter();

@@ -27,8 +27,8 @@ export type ControlMessage =
   | {
       readonly type: 'heartbeat';
       readonly sequence: number;
-      /** The time since the sender heard the receiver; -1 for never. */
-      readonly heardAgeMs: number;
+      /** The time since the sender last received anything from the receiver; -1 for never. */
+      readonly receivedAgeMs: number;
       readonly incarnation: number;
       readonly uptimeMs: number;
       readonly processCount: number;
@@ -53,7 +53,10 @@ export type ControlMessage =
   | { readonly type: 'bye' }
   /** The receiver did not answer at its advertised address. */
   | { readonly type: 'unreachable'; readonly address: string; readonly failure: string }
-  /** Asks when the receiver last heard this run of a node, before silence counts as a death. */
+  /**
+   * Asks when the receiver last had contact with this run of a node, before silence counts as a
+   * death.
+   */
   | { readonly type: 'contactAsked'; readonly id: string; readonly uid: string }
   /** The answer to `contactAsked`; `ageMs` is -1 without a session with this run. */
   | {

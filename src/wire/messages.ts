@@ -58,7 +58,7 @@ function fieldsOf(message: ControlMessage): readonly unknown[] {
     case 'heartbeat':
       return [
         message.sequence,
-        wholeMs(message.heardAgeMs),
+        wholeMs(message.receivedAgeMs),
         message.incarnation,
         wholeMs(message.uptimeMs),
         message.processCount,
@@ -131,13 +131,13 @@ function readHello(fields: readonly unknown[]): ControlMessage | null {
 }
 
 function readHeartbeat(fields: readonly unknown[]): ControlMessage | null {
-  const [sequence, heardAgeMs, incarnation, uptimeMs, processCount, digest] = fields;
-  if (!isCount(sequence) || !isFrom(heardAgeMs, -1) || !isCount(incarnation)) return null;
+  const [sequence, receivedAgeMs, incarnation, uptimeMs, processCount, digest] = fields;
+  if (!isCount(sequence) || !isFrom(receivedAgeMs, -1) || !isCount(incarnation)) return null;
   if (!isFrom(uptimeMs, 0) || !isCount(processCount) || !isRaw(digest, DIGEST_BYTES)) return null;
   return {
     type: 'heartbeat',
     sequence,
-    heardAgeMs,
+    receivedAgeMs,
     incarnation,
     uptimeMs,
     processCount,

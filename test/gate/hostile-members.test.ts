@@ -210,7 +210,7 @@ async function expectHarmless(insider: Insider, ...messages: ControlMessage[]): 
 const HEARTBEAT: ControlMessage = {
   type: 'heartbeat',
   sequence: 1,
-  heardAgeMs: -1,
+  receivedAgeMs: -1,
   incarnation: 1,
   uptimeMs: 1,
   processCount: 0,

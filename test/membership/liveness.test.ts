@@ -70,7 +70,7 @@ test.each([
   [15_000, 'over'],
   [99_999, 'over'],
 ] as const)('%d ms of silence are %s', (silenceMs, expected) => {
-  expect(judge({ silenceMs, pauses: NO_PAUSES, unheardMs: 0 }, HEALTHY)).toBe(expected);
+  expect(judge({ silenceMs, pauses: NO_PAUSES, reverseSilenceMs: 0 }, HEALTHY)).toBe(expected);
 });
 
 test.each([
@@ -92,8 +92,8 @@ test.each([
 );
 
 describe('a peer that does not hear this node', () => {
-  const judged = (unheardMs: number, silenceMs: number, intervalMs = 5_000) =>
-    judge({ silenceMs, pauses: NO_PAUSES, unheardMs }, { ...HEALTHY, intervalMs });
+  const judged = (reverseSilenceMs: number, silenceMs: number, intervalMs = 5_000) =>
+    judge({ silenceMs, pauses: NO_PAUSES, reverseSilenceMs }, { ...HEALTHY, intervalMs });
 
   it('is doubtful though it speaks', () => {
     expect(judged(5_999, 0)).toBe('fresh');
@@ -114,13 +114,13 @@ describe('a peer that does not hear this node', () => {
 
   it('is not blamed for what a pause here has caused', () => {
     const pauses = { longestMs: 4_000, sumMs: 4_000 };
-    expect(judge({ silenceMs: 6_000, pauses, unheardMs: 9_000 }, HEALTHY)).toBe('doubtful');
+    expect(judge({ silenceMs: 6_000, pauses, reverseSilenceMs: 9_000 }, HEALTHY)).toBe('doubtful');
   });
 
   it('means nothing with a threshold of one, where T is shorter than a missed beat', () => {
     expect(
       judge(
-        { silenceMs: 900, pauses: NO_PAUSES, unheardMs: 950 },
+        { silenceMs: 900, pauses: NO_PAUSES, reverseSilenceMs: 950 },
         { intervalMs: 1_000, limitMs: 1_000, score: 0 },
       ),
     ).toBe('doubtful');
@@ -133,13 +133,13 @@ it('calls a silence plainly fresh only if every judgement agrees', () => {
   const grid = [0, 1, 599, 600, 1_199, 1_200, 1_999, 2_000, 2_999, 3_000, 9_000];
   let fresh = 0;
   for (const silenceMs of grid) {
-    for (const unheardMs of grid) {
-      if (!isPlainlyFresh(silenceMs, unheardMs, rhythm)) continue;
+    for (const reverseSilenceMs of grid) {
+      if (!isPlainlyFresh(silenceMs, reverseSilenceMs, rhythm)) continue;
       for (const sumMs of [0, 400, 5_000]) {
         for (const score of [0, 3, 8]) {
           fresh += 1;
           const pauses = { longestMs: sumMs, sumMs };
-          const verdict = judge({ silenceMs, pauses, unheardMs }, { ...tolerance, score });
+          const verdict = judge({ silenceMs, pauses, reverseSilenceMs }, { ...tolerance, score });
           expect(verdict).toBe('fresh');
         }
       }

@@ -22,7 +22,7 @@ function loop(phase = 0) {
   Object.assign(pair.a.clock, { machineStartedAt: zero });
   const spend = takingTime(pair.a.clock);
   const note = (what: string, about = session) => {
-    seen.push([what, pair.clock.now() - about.liveness.lastHeardAt]);
+    seen.push([what, pair.clock.now() - about.liveness.lastReceivedAt]);
   };
   const end = (what: string) => (about: Session) => {
     note(what, about);

@@ -17,7 +17,7 @@ const ENTRY = {
 const HEARTBEAT: ControlMessage = {
   type: 'heartbeat',
   sequence: 12,
-  heardAgeMs: -1,
+  receivedAgeMs: -1,
   incarnation: 1_790_000_000_000,
   uptimeMs: 60_000,
   processCount: 3,
@@ -79,9 +79,9 @@ describe('a batch', () => {
   });
 
   test('rounds times to whole milliseconds', () => {
-    const sent = { ...HEARTBEAT, heardAgeMs: 99.6, uptimeMs: 60_000.2 };
+    const sent = { ...HEARTBEAT, receivedAgeMs: 99.6, uptimeMs: 60_000.2 };
     expect(decodeControl(encodeControl([sent]))).toMatchObject({
-      messages: [{ heardAgeMs: 100, uptimeMs: 60_000 }],
+      messages: [{ receivedAgeMs: 100, uptimeMs: 60_000 }],
     });
   });
 
@@ -100,7 +100,7 @@ describe('a batch', () => {
 });
 
 test('a heartbeat takes at most 90 bytes, header and tag included', () => {
-  const largest = { ...HEARTBEAT, sequence: 2 ** 40, heardAgeMs: 2 ** 33, uptimeMs: 2 ** 40 };
+  const largest = { ...HEARTBEAT, sequence: 2 ** 40, receivedAgeMs: 2 ** 33, uptimeMs: 2 ** 40 };
   const sealer = new Sealer(new Uint8Array(32));
   expect(sealer.seal(16, encodeControl([HEARTBEAT])).length).toBeLessThanOrEqual(75);
   expect(sealer.seal(16, encodeControl([largest])).length).toBeLessThanOrEqual(90);

@@ -14,7 +14,7 @@ export class Pressure {
   readonly busy = new Set<NodeId>();
   readonly #changes: Listeners<NodeBusy>;
 
-  /** `changes` hears of each change. */
+  /** `changes` is notified of each change. */
   constructor(changes: Listeners<NodeBusy>) {
     this.#changes = changes;
   }

@@ -30,7 +30,7 @@ export interface ServiceSends {
 
   // ---- monitors: `OutgoingMonitors` on one node, `IncomingMonitors` on the node of the actor ----
 
-  /** The sender wants to hear when the actor ends. */
+  /** The sender wants to be notified when the actor ends. */
   watch(token: number, actor: number): void;
   unwatch(token: number): void;
   /** The sender repeats all its monitors up to this token. */

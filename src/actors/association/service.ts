@@ -44,7 +44,10 @@ export interface PartHost extends AssociationHost {
   readonly retryQueue: RetryQueue;
 }
 
-/** A part of the service. It handles some of the messages, and hears of nodes. */
+/**
+ * A part of the service. It handles some of the messages, and is notified of nodes that come and
+ * go.
+ */
 export interface ServicePart {
   readonly sends?: SendHandlers;
   readonly asks?: AskHandlers;

@@ -25,7 +25,7 @@ export class Announcements extends NodePart<Host> {
   readonly #association: Association;
   /** The current endpoints of this node, by number. */
   readonly #announced: ReadonlyMap<number, Announcement>;
-  /** Numbers of endpoints that the peer has to hear about. */
+  /** Numbers of endpoints that still have to be announced to the peer. */
   readonly #changed: Set<number>;
   readonly #waiting = new Set<() => void>();
   #isSending = false;

@@ -36,7 +36,7 @@ export interface Endpoint extends Announcement {
 
 /** Handles the messages of an endpoint. The methods must not throw. */
 export interface EndpointHandler {
-  /** Endpoints of the same kind hear of each other. */
+  /** Endpoints of the same kind are notified of each other. */
   readonly kind: string;
   received(message: unknown, from: Association): void;
   /** An endpoint of any node has a new notice. */
@@ -79,7 +79,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   /** Timers of endpoints that were closed. */
   readonly #closed = new Set<Timer>();
   #isStopped = false;
-  /** Hears of each endpoint of any node that is new, has changed or is gone. */
+  /** Called for each endpoint of any node that is new, has changed or is gone. */
   onChange: (endpoint: Endpoint, isThere: boolean) => void = () => {};
   /** Calls back once all endpoints were sent to a guest. Returns a function to cancel that. */
   whenSynced: (guest: Association, done: () => void) => () => void = (_, done) => {
@@ -92,7 +92,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       if (typeof at === 'number' && piece instanceof Uint8Array)
         this.#piecesFrom(from).add(at, piece);
     },
-    station: (fields, from) => void this.#hear(fields, from),
+    station: (fields, from) => void this.#receiveAnnouncement(fields, from),
     'station.gone': ([number], from) => {
       if (typeof number === 'number') this.#withdraw(from, number);
     },
@@ -101,7 +101,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
 
   readonly asks = {
     station: (fields, replyTo, from) => {
-      if (this.#hear(fields, from)) replyTo.send(true);
+      if (this.#receiveAnnouncement(fields, from)) replyTo.send(true);
       // A piece is missing. The sender will repeat the notice.
       else replyTo.fail('busy', 'no');
     },
@@ -151,7 +151,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     return [...this.#handlers.values()].some((handler) => handler.isWaiting?.(association));
   }
 
-  /** The endpoints of the node stay: this guest hears of them from another one. */
+  /** The endpoints of the node stay: this guest receives them from another one. */
   unlinked(association: Association): void {
     this.#announcements.get(association)?.close();
     this.#announcements.delete(association);
@@ -225,7 +225,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     await doneWithin(KNOWN_WITHIN_MS, Promise.all(waits), this.node.ports.clock);
   }
 
-  /** Guests hear of a closed endpoint later. The handler stays to refuse their last requests. */
+  /** Guests learn of a closed endpoint later. The handler stays to refuse their last requests. */
   #end(number: number): void {
     const { ports, table } = this.node;
     const hasGuests = [...this.#known.keys()].some(({ isGuest }) => isGuest);
@@ -237,7 +237,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     this.#closed.add(timer);
   }
 
-  #hear([number, kind, at, last]: readonly unknown[], from: Association): boolean {
+  #receiveAnnouncement([number, kind, at, last]: readonly unknown[], from: Association): boolean {
     const isFine = isActorNumber(number) && isActorName(kind) && typeof at === 'number';
     const notice = last instanceof Uint8Array && isFine && this.#piecesFrom(from).end(at, last);
     if (notice) this.#announce({ association: from, number, kind, notice: kept(notice) });

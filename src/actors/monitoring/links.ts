@@ -67,7 +67,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     return [...this.#links.values()].reduce((sum, links) => sum + links.size, 0);
   }
 
-  /** The nodes of the linked actors hear of the end through their monitors. */
+  /** The nodes of the linked actors learn of the end through their monitors. */
   ended(number: number): void {
     const links = this.#links.get(number);
     this.#links.delete(number);
@@ -148,7 +148,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     // The queue may hold the end of an earlier link, which would end the new link.
     if (retryQueue.count(association) > 0) return 'overloaded';
     const localActor = table.get(number);
-    // The actor has ended. The peer will hear of the end, and act.
+    // The actor has ended. The peer will be notified of the end, and act.
     if (!localActor) return 'done';
     if (localActor.isChild) return 'not_stoppable';
     const links = this.#links.get(number) ?? new Map<string, Link>();
@@ -198,7 +198,8 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
       link.fault = 'node_down';
       return;
     }
-    // The peer refuses the monitor. The actor lives, but this node would not hear of its end.
+    // The peer refuses the monitor. The actor lives, but this node would not be notified of its
+    // end.
     if (error instanceof ActorLimitError) {
       link.fault = 'full';
       // Half a link would be worse than none.

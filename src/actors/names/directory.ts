@@ -83,7 +83,7 @@ export class Directory extends Registry implements ServicePart {
 
   met(association: Association): void {
     const { isGuest, nodeId, uid } = association;
-    // A guest has no names, and hears of all names from one node: see `GuestNews`.
+    // A guest has no names, and receives all names from one node: see `GuestNews`.
     if (isGuest || nodeId === this.#ownEntries.nodeId) return;
     this.#peers.set(association, { nodeId, uid, entries: new Map(), repetition: null });
     this.#ownEntries.met(association);
@@ -103,7 +103,7 @@ export class Directory extends Registry implements ServicePart {
     this.#announce();
   }
 
-  /** The names stay: this guest hears of them from another node. */
+  /** The names stay: this guest receives them from another node. */
   unlinked(): void {}
 
   /** Names and groups of the actors of a node. */
@@ -193,7 +193,7 @@ export class Directory extends Registry implements ServicePart {
     }
     this.put(peer, entry);
     if (entry.kind !== 'name') return;
-    this.#hybridClock.heard(entry.stamp);
+    this.#hybridClock.observe(entry.stamp);
     this.#giveWay(key, entry.name);
   }
 

@@ -18,7 +18,7 @@ export class Registry {
   readonly #refHost: RefHost;
   /** The number of entries, of all owners. */
   size = 0;
-  /** Hears of each new or removed entry of any node. */
+  /** Called for each new or removed entry of any node. */
   onChange: (owner: Owner, entry: NameEntry, isThere: boolean) => void = () => {};
 
   /** `random`: uniform in [0, 1). */
@@ -193,7 +193,7 @@ export class HybridClock {
     return this.#last;
   }
 
-  heard(stamp: number): void {
+  observe(stamp: number): void {
     this.#last = Math.max(this.#last, stamp);
   }
 }

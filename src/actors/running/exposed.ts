@@ -129,10 +129,10 @@ export class ExposedActor extends LogicActor {
 
   /** Called by XState. */
   override error(error: unknown): void {
-    const isUnheard = !this.isChild && observersOf(this.actor) === this.#subscriptions;
+    const isUnobserved = !this.isChild && observersOf(this.actor) === this.#subscriptions;
     this.end('error', error);
     // XState throws the error of an unobserved root actor. This observer must not hide it.
-    if (isUnheard) throw error;
+    if (isUnobserved) throw error;
   }
 
   override observe(changed: () => void): () => void {

@@ -23,7 +23,7 @@ export function supervised(supervision: Supervision): Launch {
   return (host, ready) => new SupervisedActor(supervision, host).start(ready);
 }
 
-/** Runs one actor after another in the same place. The host hears of the last end only. */
+/** Runs one actor after another in the same place. The host is notified of the last end only. */
 class SupervisedActor implements LocalActor {
   readonly #supervision: Supervision;
   readonly #host: ActorHost;

@@ -1,4 +1,4 @@
-/** What a node without a `logger` prints: the failures of entities that no caller hears of. */
+/** What a node without a `logger` prints: the failures of entities that reach no caller. */
 import { NotDurableError } from '../../errors/machines.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';

@@ -1,8 +1,8 @@
 /**
  * Reports to the user of a Cluster object: observables, callbacks, log and warnings.
  *
- * The user hears of nodes always in the same order: first the queries give the new answer, then the
- * observables of state emit, then `nodeUp$` or `nodeDown$`, then the callbacks run.
+ * The user is notified of nodes always in the same order: first the queries give the new answer,
+ * then the observables of state emit, then `nodeUp$` or `nodeDown$`, then the callbacks run.
  *
  * nodeUp and nodeDown wait until `start` has resolved. Each announcement ends before the next
  * begins, so all observers see the same order, even when a callback causes the next change.

@@ -64,7 +64,7 @@ function subjectOf(event: ClusterEvent): string | null {
       return event.nodeId;
     case 'peer.refused': {
       const { nodeId, reason } = event;
-      // A guest hears why it was refused, and was perhaps a command with a misspelt option.
+      // A guest learns why it was refused, and was perhaps a command with a misspelt option.
       const id = nodeId === null ? undefined : NodeId.tryParse(nodeId);
       if (id === undefined || isGuestId(id)) return null;
       // The event `name.conflict` reports the same.

@@ -135,7 +135,7 @@ export class DialBack extends Part<Parts> {
         expectedPeer: peerId,
         purpose: 'probe',
         // The peer has just connected over the same network. An address where TCP takes as long as
-        // a whole handshake is useless, and the operators should hear of it soon.
+        // a whole handshake is useless, and the operators should learn of it soon.
         connectTimeoutMs: config.limits.handshakeTimeoutMs,
         slots: dialling.slots.again,
         isWanted: () => session.isOpen,

@@ -16,8 +16,8 @@ type Parts = Pick<
 /** The number of dials at once. Further charts would only wait. */
 const PER_TURN = 8;
 
-/** `heard`: the node may still dial first. `due`: its time is up. `urgent`: this node joins. */
-type Stage = 'heard' | 'due' | 'urgent';
+/** `announced`: the node may still dial first. `due`: its time is up. `urgent`: this node joins. */
+type Stage = 'announced' | 'due' | 'urgent';
 
 export class PendingPeers extends Part<Parts> {
   readonly #waiting = new Map<NodeId, Stage>();
@@ -29,7 +29,7 @@ export class PendingPeers extends Part<Parts> {
     // A guest dials the nodes that it has a message for.
     if (this.parts.config.isGuest) return;
     if (isUrgent) this.#put(id, 'urgent');
-    else if (!this.#waiting.has(id)) this.#put(id, 'heard');
+    else if (!this.#waiting.has(id)) this.#put(id, 'announced');
   }
 
   clear(): void {
@@ -58,7 +58,7 @@ export class PendingPeers extends Part<Parts> {
       if (left === 0) break;
       left -= 1;
       this.#waiting.delete(id);
-      if (stage === 'heard') this.#expect(id);
+      if (stage === 'announced') this.#expect(id);
       else this.#introduce(id, stage === 'urgent');
     }
     this.#isPlanned = this.#waiting.size > 0;
@@ -79,7 +79,7 @@ export class PendingPeers extends Part<Parts> {
     this.forget(id);
     const { members, peers, sessionLifecycle, sessions } = this.parts;
     if (sessionLifecycle.isHungUp(id) || sessionLifecycle.isLeaving || sessions.with(id)) return;
-    // The node may have left since this node heard of it. A node `down` by hearsay is dialled.
+    // The node may have left since this node learned of it. A node `down` by hearsay is dialled.
     const state = members.view.get(id)?.state;
     if (state === undefined || state === 'left') return;
     peers.ensure(id)?.send({ type: isUrgent ? 'dial' : 'introduced' });

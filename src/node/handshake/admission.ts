@@ -177,7 +177,7 @@ export class Admission {
     const timeoutMs = challengeTimeoutMs(config.silenceLimitMs);
     const isSent = pings.send(asked, timeoutMs, (roundTripMs) => {
       const present = sessions.with(peer);
-      const hasSpoken = roundTripMs !== null || asked.liveness.lastHeardAt > askedAt;
+      const hasSpoken = roundTripMs !== null || asked.liveness.lastReceivedAt > askedAt;
       // The last messages of an ended session are no sign of life.
       done(present !== undefined && (hasSpoken || present !== asked));
     });

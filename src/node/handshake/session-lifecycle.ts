@@ -1,7 +1,8 @@
 /**
  * Follows each session from its proof to its end, and keeps the table of sessions.
  *
- * The table changes before the chart of a peer hears, so handlers of `up` and `down` can trust it.
+ * The table changes before the chart of a peer is notified, so handlers of `up` and `down` can
+ * trust it.
  */
 import type { SessionCause } from '../../inspect/events.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
@@ -29,7 +30,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
   readonly #retiring = new Set<Session>();
-  #goodbyeHeard: ((session: Session) => void) | null = null;
+  #onGoodbye: ((session: Session) => void) | null = null;
   isLeaving = false;
 
   /** Without `uid`: whether any run of the node was hung up on. */
@@ -48,7 +49,8 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const former = sessions.with(peerId);
     // An answer over the new link shows that the node is alive, whichever run was asked.
     if (former) pings.move(former, session);
-    // The peer has a new run. Its earlier run has ended, and the chart hears of the end first.
+    // The peer has a new run. Its earlier run has ended, and the chart is notified of the end
+    // first.
     if (former && former.peerUid !== peerUid) this.cut(former, 'silent');
     const replaced = sessions.with(peerId);
     this.#hungUp.delete(peerId);
@@ -78,8 +80,8 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   #replace(replaced: Session, session: Session): void {
     const { clock, config, pings } = this.parts;
     // A silent link is given up soon, since the messages of the new link wait for its end.
-    const isHeard = replaced.liveness.judge(clock.now(), 0) === 'fresh';
-    replaced.isSound = session.isRenewal && (isHeard || session.secretId !== replaced.secretId);
+    const isFresh = replaced.liveness.judge(clock.now(), 0) === 'fresh';
+    replaced.isSound = session.isRenewal && (isFresh || session.secretId !== replaced.secretId);
     if (session.initiator === 'local') {
       this.#retiring.add(replaced);
       const end = (roundTripMs: number | null) => {
@@ -174,7 +176,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const waiting = new Set(this.parts.sessions.ofNodes);
     const { all } = this.parts.sessions;
     this.isLeaving = true;
-    this.#goodbyeHeard = (session) => {
+    this.#onGoodbye = (session) => {
       if (waiting.delete(session) && waiting.size === 0) done();
     };
     const isAlone = waiting.size === 0;
@@ -186,13 +188,13 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     }
     if (isAlone) done();
     return () => {
-      this.#goodbyeHeard = null;
+      this.#onGoodbye = null;
     };
   }
 
   /** The peer has answered the goodbye, or the session has ended. */
   acknowledged(session: Session): void {
-    this.#goodbyeHeard?.(session);
+    this.#onGoodbye?.(session);
   }
 
   /** Closes a session outside the table. Its peer may be `up` already, and learns the reason. */

@@ -54,7 +54,7 @@ export class Channel implements LinkHandlers {
   #isHandedOver = false;
   #isClosed = false;
   #together: Uint8Array[] | null = null;
-  #heardBytes = 0;
+  #receivedBytes = 0;
 
   constructor(link: Link, limitBytes: number, host: ChannelHost, owner: ChannelOwner) {
     this.link = link;
@@ -68,7 +68,7 @@ export class Channel implements LinkHandlers {
   /** This method and the next three are only for the link. */
   data(chunk: Uint8Array): void {
     if (this.#isClosed) return;
-    this.#heardBytes += chunk.length;
+    this.#receivedBytes += chunk.length;
     this.#host.counters.add('bytes.in', chunk.length);
     const problem = this.#read(chunk);
     if (problem && !this.#isClosed) this.#owner.broken(problem);
@@ -176,7 +176,7 @@ export class Channel implements LinkHandlers {
   }
 
   get #movedBytes(): number {
-    return this.#heardBytes + this.link.flushedBytes;
+    return this.#receivedBytes + this.link.flushedBytes;
   }
 
   /** Cuts the link. The owner gets no more events. */

@@ -25,35 +25,35 @@ export class PeerLiveness {
   readonly #rules: LivenessRules;
   readonly #arrivals: ArrivalHistory | null;
   /** The monotonic time of the last verified record. All limits start here. */
-  #lastHeardAt: number;
+  #lastReceivedAt: number;
   #lastBeatAt: number | null = null;
   #awakeSince = Number.NEGATIVE_INFINITY;
   #pauses = NO_PAUSES;
-  /** How long the peer had not heard this node, by its last heartbeat. */
-  #unheardMs = 0;
+  /** How long the peer had received nothing from this node, by its last heartbeat. */
+  #reverseSilenceMs = 0;
   /** The last verdict acted upon. */
   verdict: Exclude<Verdict, 'over'> = 'fresh';
 
   constructor(rules: LivenessRules, now: number) {
     this.#rules = rules;
-    this.#lastHeardAt = now;
+    this.#lastReceivedAt = now;
     this.#arrivals = rules.phi ? new ArrivalHistory(rules.heartbeatIntervalMs) : null;
   }
 
-  get lastHeardAt(): number {
-    return this.#lastHeardAt;
+  get lastReceivedAt(): number {
+    return this.#lastReceivedAt;
   }
 
   record(now: number): void {
-    this.#lastHeardAt = now;
+    this.#lastReceivedAt = now;
     this.#pauses = NO_PAUSES;
   }
 
-  beat(now: number, unheardMs: number): void {
+  beat(now: number, reverseSilenceMs: number): void {
     if (this.#lastBeatAt !== null) this.#arrivals?.add(now - this.#lastBeatAt);
     this.#lastBeatAt = now;
     // A complaint caused by a pause of this process does not count, at any time.
-    this.#unheardMs = now - unheardMs > this.#awakeSince ? unheardMs : 0;
+    this.#reverseSilenceMs = now - reverseSilenceMs > this.#awakeSince ? reverseSilenceMs : 0;
   }
 
   /** This process stood still for `pauseMs`, so this silence counts against no peer. */
@@ -61,20 +61,20 @@ export class PeerLiveness {
     const { longestMs, sumMs } = this.#pauses;
     this.#pauses = { longestMs: Math.max(longestMs, pauseMs), sumMs: sumMs + pauseMs };
     this.#awakeSince = now;
-    this.#unheardMs = 0;
+    this.#reverseSilenceMs = 0;
     this.#lastBeatAt = null;
   }
 
   /** The time since the last record, without pauses of this process. */
   silenceMs(now: number): number {
-    const silenceMs = now - this.#lastHeardAt;
+    const silenceMs = now - this.#lastReceivedAt;
     return Math.max(0, silenceMs - creditMs(this.#pauses, this.#rules.silenceLimitMs));
   }
 
   /** A cheap test, true for nearly every look at a session. Not usable with a learned limit. */
   isPlainlyFresh(now: number): boolean {
     if (this.#rules.phi || this.verdict !== 'fresh') return false;
-    return isPlainlyFresh(now - this.#lastHeardAt, this.#unheardMs, this.#rules);
+    return isPlainlyFresh(now - this.#lastReceivedAt, this.#reverseSilenceMs, this.#rules);
   }
 
   judge(now: number, score: number): Verdict {
@@ -84,12 +84,12 @@ export class PeerLiveness {
   /** The time at which further silence makes the peer `down`. */
   overAt(score: number): number {
     const { limitMs } = this.#tolerance(score);
-    return this.#lastHeardAt + overAfterMs(limitMs, this.#pauses, score);
+    return this.#lastReceivedAt + overAfterMs(limitMs, this.#pauses, score);
   }
 
   #evidence(now: number): Evidence {
-    const silenceMs = now - this.#lastHeardAt;
-    return { silenceMs, pauses: this.#pauses, unheardMs: this.#unheardMs };
+    const silenceMs = now - this.#lastReceivedAt;
+    return { silenceMs, pauses: this.#pauses, reverseSilenceMs: this.#reverseSilenceMs };
   }
 
   #tolerance(score: number): Tolerance {

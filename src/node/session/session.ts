@@ -91,7 +91,7 @@ export class Session {
   /** The link worked when it was replaced, so a rest in its bytes only shows a busy node. */
   isSound = false;
   beats = 0;
-  beatsHeard = 0;
+  beatsReceived = 0;
   /** The view sent in `hello`, kept until the peer confirms. Then the peer gets the news since. */
   sentView: readonly GossipView[] = [];
   /** The cost of answers to pulls of the peer since `pullsSince`. */

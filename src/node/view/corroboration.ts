@@ -47,7 +47,7 @@ export class Corroboration extends Part<Parts> {
     return this.#inquiries.has(id);
   }
 
-  /** Ends the inquiry. Returns the peers that have heard this run since the question. */
+  /** Ends the inquiry. Returns the peers that have received from this run since the request. */
   conclude(id: NodeId, uid: string): readonly NodeId[] {
     const inquiry = this.#inquiries.get(id);
     this.#inquiries.delete(id);
@@ -61,7 +61,7 @@ export class Corroboration extends Part<Parts> {
     const subject = sessions.with(id);
     if (subject?.peerUid !== uid) return by.send({ type: 'contact', id, uid, ageMs: -1 });
     const answer = () => {
-      const ageMs = clock.now() - subject.liveness.lastHeardAt;
+      const ageMs = clock.now() - subject.liveness.lastReceivedAt;
       // Another link may have replaced the link of the question.
       const present = sessions.with(by.peerId);
       const asker = present?.peerUid === by.peerUid ? present : by;

@@ -71,7 +71,7 @@ export class DialAddresses extends Part<Parts> {
   }
 
   /** A node has moved, by its own word or by hearsay. Returns its id if a dial is due there. */
-  heard(news: Moved): NodeId | null {
+  receive(news: Moved): NodeId | null {
     const id = NodeId.tryParse(news.id);
     const { members, sessions } = this.parts;
     if (!id || id === members.self.id || !isForOthers(news.address)) return null;

@@ -63,7 +63,7 @@ export class GossipExchange extends Part<Parts> {
 
   /**
    * Sends the news since the `hello` of the acceptor, which left before the dialer confirmed.
-   * Otherwise two nodes that join at the same moment would not hear of each other.
+   * Otherwise two nodes that join at the same moment would not learn of each other.
    */
   catchUp(session: Session): void {
     this.parts.dialAddresses.sendAll(session);
@@ -77,7 +77,7 @@ export class GossipExchange extends Part<Parts> {
     session.sendNow({
       type: 'heartbeat',
       sequence: session.beats,
-      heardAgeMs: session.liveness.silenceMs(clock.now()),
+      receivedAgeMs: session.liveness.silenceMs(clock.now()),
       incarnation: members.self.incarnation,
       ...nodes.ownVitals,
       digest: members.view.digest,
@@ -116,8 +116,8 @@ export class GossipExchange extends Part<Parts> {
 
   /** Merges the entries of a peer, and answers with newer ones. A guest only gets the answers. */
   receive(session: Session, chunk: GossipView): void {
-    // A joining node dials every node it hears of at once. The other nodes wait to be dialled.
-    const isJoining = session.initiator === 'local' && session.beatsHeard === 0;
+    // A joining node dials every node it learns of at once. The other nodes wait to be dialled.
+    const isJoining = session.initiator === 'local' && session.beatsReceived === 0;
     const pull = chunk.pull && this.#mayPull(session);
     const { members } = this.parts;
     const answers = session.isGuest
@@ -165,8 +165,9 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * A node alive only by hearsay counts as down unless a peer has heard it since the last look. The
-   * peers are asked before the time is up, too, so the dials to a confirmed node never pause.
+   * A node alive only by hearsay counts as down unless a peer has received from it since the last
+   * check. The peers are asked before the time is up, too, so the dials to a confirmed node never
+   * pause.
    */
   #doubtUnmet(): void {
     const { members, corroboration, config } = this.parts;

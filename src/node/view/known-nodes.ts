@@ -34,16 +34,16 @@ export class KnownNodes extends Part<Parts> {
   }
 
   /** Stores what the peer has reported: its vitals and its incarnation. */
-  heard(session: Session, reported: Vitals & Pick<RunIdentity, 'incarnation'>): void {
+  receiveVitals(session: Session, reported: Vitals & Pick<RunIdentity, 'incarnation'>): void {
     const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
     const { incarnation, processCount, uptimeMs } = reported;
     // This process may have stood still after the arrival of the record.
-    const ageMs = clock.now() - liveness.lastHeardAt;
+    const ageMs = clock.now() - liveness.lastReceivedAt;
     const lastHeartbeatAt = Math.floor(clock.wallNow() - ageMs);
     const { host, port } = this.#detailsOf(peerId);
     this.#details.set(peerId, { host, port, processCount, lastHeartbeatAt, uptimeMs });
-    members.heard(peerId, peerUid, incarnation);
+    members.updateIncarnation(peerId, peerUid, incarnation);
     changed();
   }
 

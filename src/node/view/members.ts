@@ -42,7 +42,7 @@ export class Members extends Part<Parts> {
   /** Others only read it. */
   readonly view = new View(this.parts.config.limits.maxNodes);
   #self: RunIdentity;
-  /** Nodes alive only by hearsay, or heard only by their peers after a lost link; since when. */
+  /** Nodes alive only by hearsay, or reached only by their peers after a lost link; since when. */
   readonly #unmet = new Map<NodeId, number>();
   /** Nodes never met, whose names may be invented, with the time at which their dials end. */
   readonly #strangers = new Map<NodeId, number>();
@@ -113,7 +113,7 @@ export class Members extends Part<Parts> {
   }
 
   /** Stores the incarnation reported by the node itself, which may have grown. */
-  heard(id: NodeId, uid: string, incarnation: number): void {
+  updateIncarnation(id: NodeId, uid: string, incarnation: number): void {
     const known = this.view.get(id);
     if (known?.uid === uid && known.state === 'alive' && known.incarnation >= incarnation) return;
     if (known && known.uid === uid && known.incarnation > incarnation) return;
@@ -275,7 +275,10 @@ export class Members extends Part<Parts> {
     else if (entry.incarnation > incarnation) this.outlive(entry.incarnation);
   }
 
-  /** A peer has heard that this node, to which it is connected, is dead or has another run. */
+  /**
+   * A peer has received gossip that this node, to which it is connected, is dead or has another
+   * run.
+   */
   accused({ uid, incarnation }: Pick<RunIdentity, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);

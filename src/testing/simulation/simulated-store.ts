@@ -61,7 +61,7 @@ export class SimulatedStore implements EntityStore {
   readonly #conditions = new Map<string, StoreConditions>();
   readonly #cut = new Set<string>();
   /** Nodes whose next write gets no reply. */
-  readonly #unheard = new Set<string>();
+  readonly #losesNextReply = new Set<string>();
   #downUntilMs = 0;
   #lastWriteAtMs = 0;
 
@@ -87,7 +87,7 @@ export class SimulatedStore implements EntityStore {
         const fate = this.#fateFor(nameOf(node));
         if (statement !== 'write') return fate;
         this.#lastWriteAtMs = environment.clock.now();
-        return this.#unheard.delete(nameOf(node)) ? { ...fate, lost: 'reply' } : fate;
+        return this.#losesNextReply.delete(nameOf(node)) ? { ...fate, lost: 'reply' } : fate;
       },
     });
   }
@@ -146,7 +146,7 @@ export class SimulatedStore implements EntityStore {
   loseReply(names?: NodeNames): void {
     const affected = this.#environment.namesOf(names);
     this.#environment.record.note('store', `loseReply ${affected}`);
-    for (const name of affected) this.#unheard.add(name);
+    for (const name of affected) this.#losesNextReply.add(name);
   }
 
   /** Restarts the server. Running statements get no reply, and may or may not take effect. */
@@ -163,7 +163,7 @@ export class SimulatedStore implements EntityStore {
   restore(): void {
     this.#conditions.clear();
     this.#cut.clear();
-    this.#unheard.clear();
+    this.#losesNextReply.clear();
     this.#downUntilMs = 0;
   }
 

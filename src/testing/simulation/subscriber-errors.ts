@@ -1,6 +1,6 @@
 /**
  * Catches the errors of RxJS subscribers in a simulation. RxJS throws them from a real timer, after
- * the simulated run has gone on, and has no public way to hear of them at once. So this function
+ * the simulated run has gone on, and has no public way to observe them at once. So this function
  * uses the hook that the `TestScheduler` of RxJS uses. No entry but `chartmesh/testing` loads it.
  */
 import { timeoutProvider } from 'rxjs/internal/scheduler/timeoutProvider';

@@ -101,14 +101,14 @@ describe('stamps', () => {
 
   test('are later than all that were heard, whatever the clock says', () => {
     const stamps = new HybridClock();
-    stamps.heard(5_000);
-    stamps.heard(3_000);
+    stamps.observe(5_000);
+    stamps.observe(3_000);
     expect(stamps.next(1_000)).toBe(5_001);
   });
 
   test('end where numbers do, when somebody claims so', () => {
     const stamps = new HybridClock();
-    stamps.heard(Number.MAX_SAFE_INTEGER);
+    stamps.observe(Number.MAX_SAFE_INTEGER);
     expect(stamps.next(1_000)).toBe(Number.MAX_SAFE_INTEGER);
   });
 });

@@ -19,7 +19,7 @@ it('three are asked about a silent node, and only they are believed', () => {
       number: index,
       peerId: `${name}@10.0.0.1:${index + 1}`,
       peerUid: `uid of ${name}`,
-      liveness: { verdict: 'fresh', lastHeardAt: 0 },
+      liveness: { verdict: 'fresh', lastReceivedAt: 0 },
       send: () => asked.add(name),
     } as unknown as Session;
     sessions.add(session);

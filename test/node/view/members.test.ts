@@ -194,8 +194,8 @@ describe('what is known first hand', () => {
   it('grows with what the node says of itself, and never shrinks', () => {
     const { all, connect } = members();
     connect(B);
-    all.heard(B, uid('b'), 105);
-    all.heard(B, uid('b'), 103);
+    all.updateIncarnation(B, uid('b'), 105);
+    all.updateIncarnation(B, uid('b'), 103);
     expect(all.view.get(B)?.incarnation).toBe(105);
   });
 
@@ -235,7 +235,7 @@ describe('what is known first hand', () => {
     const { all, connect, changes } = members();
     connect(B);
     const before = changes();
-    all.heard(B, uid('b'), 100);
+    all.updateIncarnation(B, uid('b'), 100);
     all.outlive(10);
     expect(changes()).toBe(before);
     all.outlive(50);

@@ -80,13 +80,13 @@ export class Naming {
     return ask(name, association, request, options);
   }
 
-  /** Asks the node of the actor, which tells all peers before its answer. */
+  /** Asks the node of the actor, which notifies all peers before its answer. */
   async #change(name: string, ref: Ref, request: ServiceAsk, options?: AskOptions) {
     this.#actors.running();
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);
     const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
-    // A guest hears of the change from its home.
+    // A guest receives the change from its home node.
     if (isGuest) await endpoints.whenAnnounced();
     return answer;
   }

@@ -22,7 +22,7 @@ function loop(phase = 0) {
   Object.assign(pair.a.clock, { machineStartedAt: zero });
   const spend = takingTime(pair.a.clock);
   const note = (what: string, about = session) => {
-    seen.push([what, pair.clock.now() - about.liveness.lastHeardAt]);
+    seen.push([what, pair.clock.now() - about.liveness.lastReceivedAt]);
   };
   const end = (what: string) => (about: Session) => {
     note(what, about);
@@ -55,7 +55,7 @@ function loop(phase = 0) {
         },
         sweep: (now) => sweeps.push(now - zero),
       },
-      peers: { tell: (_, { type }) => note(type.replace('silence.', '')) },
+      peers: { send: (_, { type }) => note(type.replace('silence.', '')) },
       corroboration: { inquire: () => note('doubtful'), conclude: () => [] },
       sessionLifecycle: { lose: end('silent'), cut: end('stalled') },
       members: { begins: () => false },

@@ -1,5 +1,5 @@
 /**
- * Messages to and from one life of a node: a peer, or this node itself. Outgoing messages are
+ * Messages to and from one run of a node: a peer, or this node itself. Outgoing messages are
  * checked, counted and put into the outbox. Incoming messages go to their actors by number.
  */
 import { AskError, type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
@@ -77,7 +77,7 @@ export class Association implements DataSink {
     return this.outbox === null;
   }
 
-  /** The same life of the node continues over another link. Waiting messages go there. */
+  /** The same run of the node continues over another link. Waiting messages go there. */
   move(to: Outbox): void {
     this.outbox?.handOver(to);
     this.outbox = to;
@@ -139,7 +139,7 @@ export class Association implements DataSink {
   }
 
   /** Sends a message to the service of the peer. Throws as `send` does. */
-  tellService(message: ServiceSend): void {
+  sendToService(message: ServiceSend): void {
     this.send(SERVICE, message, false);
   }
 
@@ -175,7 +175,7 @@ export class Association implements DataSink {
       const pending: PendingAsk = { deadline, target, resolve, reject, detach: null };
       const ask = this.pending.add(pending);
       try {
-        if (trace !== undefined) this.tellService(['trace', ask, trace]);
+        if (trace !== undefined) this.sendToService(['trace', ask, trace]);
         const writer = openMessage(outbox, this.nodeId);
         writer.number(DATA.ask);
         writer.number(target);
@@ -301,7 +301,7 @@ export class Association implements DataSink {
     return Math.min(earliest, this.incomingAsks.expire(now));
   }
 
-  /** That life of the node is over. Pending asks fail, and no further message passes. */
+  /** That run of the node is over. Pending asks fail, and no further message passes. */
   close(): void {
     if (this.outbox === null) return;
     this.outbox = null;

@@ -1,11 +1,11 @@
 /**
- * Messages to the service of a node, actor 0, with which nodes tell and ask each other about
+ * Messages to the service of a node, actor 0, with which nodes notify and ask each other about
  * actors.
  *
  * Each method here is a message, which travels as `[name, ...parameters]`. Names, order and types
  * can never change; new parameters go to the end. To follow a message, search for its name: the
- * sender calls `tellService(['watch', ...])` or `askService(['spawn', ...])`, and the handler is a
- * property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
+ * sender calls `sendToService(['watch', ...])` or `askService(['spawn', ...])`, and the handler is
+ * a property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
  * fails an unknown ask with the reason `failed`.
  *
  * A `token` is a number from the sender of the first message. Both nodes then use the token.
@@ -30,7 +30,7 @@ export interface ServiceSends {
 
   // ---- monitors: `OutgoingMonitors` on one node, `IncomingMonitors` on the node of the actor ----
 
-  /** The sender wants to hear when the actor ends. */
+  /** The sender wants to be notified when the actor ends. */
   watch(token: number, actor: number): void;
   unwatch(token: number): void;
   /** The sender repeats all its monitors up to this token. */
@@ -87,12 +87,12 @@ export interface ServiceSends {
 
   // ---- guests: `GuestSide` on the guest, `GuestNews` on a node ----------------------------------
 
-  /** From a guest: the node shall tell it of all nodes from now on. */
+  /** From a guest: subscribes it to the news about all nodes. */
   news(): void;
-  /** To a guest: the lives of all nodes. It forgets all others. */
-  nodes(...lives: string[]): void;
-  /** To a guest: a message as from the node of that life, about its names or endpoints. */
-  about(life: string, message: readonly unknown[]): void;
+  /** To a guest: the runs of all nodes. It forgets all others. */
+  nodes(...runKeys: string[]): void;
+  /** To a guest: a message as from the node of that run, about its names or endpoints. */
+  about(runKey: string, message: readonly unknown[]): void;
   /** As the ask of the same name, within `about`. */
   station(endpoint: number, kind: string, offset: number, lastPiece: Uint8Array): void;
   'station.gone'(endpoint: number): void;

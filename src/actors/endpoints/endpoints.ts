@@ -1,7 +1,7 @@
 /**
  * Endpoints: where the layers above actors get their messages on a node. Each endpoint has a
  * notice, which all connected nodes know. An endpoint is no actor. No reference leads to an
- * endpoint, which ends with its handler, or with this life of the node.
+ * endpoint, which ends with its handler, or with this run of the node.
  */
 import type { Timer } from '../../ports.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
@@ -36,7 +36,7 @@ export interface Endpoint extends Announcement {
 
 /** Handles the messages of an endpoint. The methods must not throw. */
 export interface EndpointHandler {
-  /** Endpoints of the same kind hear of each other. */
+  /** Endpoints of the same kind are notified of each other. */
   readonly kind: string;
   received(message: unknown, from: Association): void;
   /** An endpoint of any node has a new notice. */
@@ -44,17 +44,19 @@ export interface EndpointHandler {
   withdrawn(endpoint: Endpoint): void;
   /** Messages from and to the node may be lost, with a link that another link has replaced. */
   resync?(association: Association): void;
-  /** A life of a node is over. `withdrawn` was called for its endpoints before. */
+  /** A run of a node is over. `withdrawn` was called for its endpoints before. */
   nodeLost(association: Association): void;
   /** Whether something waits for an answer of the node. */
   isWaiting?(association: Association): boolean;
-  /** This life of this node is over. */
+  /** This run of this node is over. */
   stopped(): void;
 }
 
 export interface LocalEndpoint {
   readonly number: number;
-  /** Tells a new notice to all nodes. The handler should join the changes of a turn in one call. */
+  /**
+   * Announces a new notice to all nodes. The handler should join the changes of a turn in one call.
+   */
   announce(notice: Uint8Array): void;
   /**
    * Withdraws the endpoint. Until all nodes know, the handler still gets messages and refuses them.
@@ -77,10 +79,10 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   /** Timers of endpoints that were closed. */
   readonly #closed = new Set<Timer>();
   #isStopped = false;
-  /** Hears of each endpoint of any node that is new, has changed or is gone. */
+  /** Called for each endpoint of any node that is new, has changed or is gone. */
   onChange: (endpoint: Endpoint, isThere: boolean) => void = () => {};
-  /** Calls back once a guest was told of all endpoints. Returns a function to cancel that. */
-  whenTold: (guest: Association, done: () => void) => () => void = (_, done) => {
+  /** Calls back once all endpoints were sent to a guest. Returns a function to cancel that. */
+  whenSynced: (guest: Association, done: () => void) => () => void = (_, done) => {
     done();
     return () => {};
   };
@@ -90,7 +92,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       if (typeof at === 'number' && piece instanceof Uint8Array)
         this.#piecesFrom(from).add(at, piece);
     },
-    station: (fields, from) => void this.#hear(fields, from),
+    station: (fields, from) => void this.#receiveAnnouncement(fields, from),
     'station.gone': ([number], from) => {
       if (typeof number === 'number') this.#withdraw(from, number);
     },
@@ -99,7 +101,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
 
   readonly asks = {
     station: (fields, replyTo, from) => {
-      if (this.#hear(fields, from)) replyTo.send(true);
+      if (this.#receiveAnnouncement(fields, from)) replyTo.send(true);
       // A piece is missing. The sender will repeat the notice.
       else replyTo.fail('busy', 'no');
     },
@@ -112,7 +114,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       replyTo.send(true);
     },
     'station.all': (_, replyTo, from) => {
-      if (from.isGuest) return replyTo.hold(this.whenTold(from, () => replyTo.send(true)));
+      if (from.isGuest) return replyTo.hold(this.whenSynced(from, () => replyTo.send(true)));
       const announcements = this.#announcements.get(from);
       if (announcements === undefined) return replyTo.send(true);
       // An asker is forgotten when it gives up: it might ask again and again, and never confirm.
@@ -127,7 +129,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     if (!isOwn && !association.isGuest && !this.node.isGuest) this.announceTo(association);
   }
 
-  /** Tells a node of the endpoints here, from now on. */
+  /** Announces the local endpoints to a node, from now on. */
   announceTo(association: Association): void {
     const announcements = new Announcements(association, this.node, this.#announced);
     this.#announcements.set(association, announcements);
@@ -149,7 +151,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     return [...this.#handlers.values()].some((handler) => handler.isWaiting?.(association));
   }
 
-  /** The endpoints of the node stay: this guest hears of them from another one. */
+  /** The endpoints of the node stay: this guest receives them from another one. */
   unlinked(association: Association): void {
     this.#announcements.get(association)?.close();
     this.#announcements.delete(association);
@@ -181,12 +183,12 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       announce: (notice) => {
         if (this.#isStopped || !this.#handlers.has(number)) return;
         this.#announced.set(number, { kind, notice });
-        this.#tellChange(number);
+        this.#announceChange(number);
         this.#announce({ association: own, number, kind, notice });
       },
       close: async () => {
         this.#handlers.delete(number);
-        if (this.#announced.delete(number)) this.#tellChange(number);
+        if (this.#announced.delete(number)) this.#announceChange(number);
         this.#withdraw(own, number);
         await this.whenKnown();
         this.#end(number);
@@ -223,7 +225,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     await doneWithin(KNOWN_WITHIN_MS, Promise.all(waits), this.node.ports.clock);
   }
 
-  /** Guests hear of a closed endpoint later. The handler stays to refuse their last requests. */
+  /** Guests learn of a closed endpoint later. The handler stays to refuse their last requests. */
   #end(number: number): void {
     const { ports, table } = this.node;
     const hasGuests = [...this.#known.keys()].some(({ isGuest }) => isGuest);
@@ -235,14 +237,14 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     this.#closed.add(timer);
   }
 
-  #hear([number, kind, at, last]: readonly unknown[], from: Association): boolean {
+  #receiveAnnouncement([number, kind, at, last]: readonly unknown[], from: Association): boolean {
     const isFine = isActorNumber(number) && isActorName(kind) && typeof at === 'number';
     const notice = last instanceof Uint8Array && isFine && this.#piecesFrom(from).end(at, last);
     if (notice) this.#announce({ association: from, number, kind, notice: kept(notice) });
     return Boolean(notice);
   }
 
-  #tellChange(number: number): void {
+  #announceChange(number: number): void {
     for (const announcements of this.#announcements.values()) announcements.changed(number);
   }
 

@@ -3,7 +3,7 @@ import type { NodeId } from '../../membership/node-id.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 import { keyOf, type NameEntry } from './entry.ts';
 
-/** A life of a node, with the entries of its actors. The entries end with this life. */
+/** A run of a node, with the entries of its actors. The entries end with this run. */
 export interface Owner {
   readonly nodeId: NodeId;
   readonly uid: string;
@@ -18,7 +18,7 @@ export class Registry {
   readonly #refHost: RefHost;
   /** The number of entries, of all owners. */
   size = 0;
-  /** Hears of each new or removed entry of any node. */
+  /** Called for each new or removed entry of any node. */
   onChange: (owner: Owner, entry: NameEntry, isThere: boolean) => void = () => {};
 
   /** `random`: uniform in [0, 1). */
@@ -112,7 +112,7 @@ const NOBODY: readonly Ref[] = Object.freeze([]);
 export class GroupTable {
   readonly #groups = new Map<string, Members>();
   readonly #random: () => number;
-  /** Groups with changes not yet told to the listeners. */
+  /** Groups with changes not yet emitted to the listeners. */
   readonly changed = new Set<string>();
 
   /** `random`: uniform in [0, 1). */
@@ -193,7 +193,7 @@ export class HybridClock {
     return this.#last;
   }
 
-  heard(stamp: number): void {
+  observe(stamp: number): void {
     this.#last = Math.max(this.#last, stamp);
   }
 }

@@ -61,7 +61,7 @@ export class Dialling {
 
   /**
    * Whether the address certainly belongs to this node. A configured address may be another node's,
-   * and so may the address in the id once this node answers elsewhere. The handshake will tell.
+   * and so may the address in the id once this node answers elsewhere. The handshake decides.
    */
   isOwn(address: SocketAddress): boolean {
     const { config, dialAddresses, members } = this.#parts;
@@ -129,9 +129,9 @@ export class Dialling {
   }
 
   /** Every result comes later, also one that is known at once. */
-  later(tell: () => void): () => void {
+  later(callback: () => void): () => void {
     const { clock } = this.#parts;
-    const timer = clock.setTimeout(tell, 0);
+    const timer = clock.setTimeout(callback, 0);
     return () => clock.clearTimeout(timer);
   }
 
@@ -141,10 +141,10 @@ export class Dialling {
       const detail = 'this node does not dial now';
       return this.later(() => done({ ok: false, failure: 'unreachable', detail, peer: null }));
     }
-    const expectedUid = request.expectedUid ?? this.#knownLifeOf(request);
+    const expectedUid = request.expectedUid ?? this.#knownUidOf(request);
     return dial(admission, { ...request, expectedUid }, (result) => {
       if (result.ok && isStoreAddress(request.endpoint.host)) this.#warnOfFallback(request);
-      // The dialler of a listed node knows whether that node lives, and tells the failure itself.
+      // The dialler of a listed node knows whether that node lives, and reports the failure itself.
       if (result.ok || request.expectedUid !== undefined) return done(result);
       const isOtherNode = result.failure === 'wrong_peer';
       // A seed with a name may share its address with nodes of different names.
@@ -175,10 +175,10 @@ export class Dialling {
   }
 
   /**
-   * Nodes with a store have the same ids in all applications, so only the known life of a node is
-   * dialled again. Its next life finds this node in the store.
+   * Nodes with a store have the same ids in all applications, so only the known run of a node is
+   * dialled again. Its next run finds this node in the store.
    */
-  #knownLifeOf({ expectedPeer, purpose }: DialRequest): string | undefined {
+  #knownUidOf({ expectedPeer, purpose }: DialRequest): string | undefined {
     const { config, members } = this.#parts;
     if (config.store === null || purpose !== 'join' || isIntroduction(expectedPeer)) return;
     return members.view.get(expectedPeer as NodeId)?.uid;

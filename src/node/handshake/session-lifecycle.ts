@@ -1,7 +1,8 @@
 /**
  * Follows each session from its proof to its end, and keeps the table of sessions.
  *
- * The table changes before the chart of a peer hears, so handlers of `up` and `down` can trust it.
+ * The table changes before the chart of a peer is notified, so handlers of `up` and `down` can
+ * trust it.
  */
 import type { SessionCause } from '../../inspect/events.ts';
 import type { PeerEvent } from '../../machines/peer.ts';
@@ -25,14 +26,14 @@ export interface SessionLifecycleParts
 const LAST_WORDS_SHARE = 0.6;
 
 export class SessionLifecycle extends Part<SessionLifecycleParts> {
-  /** The latest `maxNodes` lives after a hang-up. They are not dialled until a side connects. */
+  /** The latest `maxNodes` runs after a hang-up. They are not dialled until a side connects. */
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
   readonly #retiring = new Set<Session>();
-  #goodbyeHeard: ((session: Session) => void) | null = null;
+  #onGoodbye: ((session: Session) => void) | null = null;
   isLeaving = false;
 
-  /** Without `uid`: whether any life of the node was hung up on. */
+  /** Without `uid`: whether any run of the node was hung up on. */
   isHungUp(id: NodeId, uid = this.#hungUp.get(id)): boolean {
     return uid !== undefined && this.#hungUp.get(id) === uid;
   }
@@ -46,9 +47,10 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const { sessions, members, peers, pings, event, opened } = this.parts;
     const { peerId, peerUid } = session;
     const former = sessions.with(peerId);
-    // An answer over the new link shows that the node is alive, whichever life was asked.
+    // An answer over the new link shows that the node is alive, whichever run was asked.
     if (former) pings.move(former, session);
-    // The peer has a new life. Its earlier life has ended, and the chart hears of the end first.
+    // The peer has a new run. Its earlier run has ended, and the chart is notified of the end
+    // first.
     if (former && former.peerUid !== peerUid) this.cut(former, 'silent');
     const replaced = sessions.with(peerId);
     this.#hungUp.delete(peerId);
@@ -72,14 +74,14 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   }
 
   /**
-   * The same life has a new link. The side that dialled knows this first. If it closed the old
+   * The same run has a new link. The side that dialled knows this first. If it closed the old
    * link now, the peer could see the end before the new link, and report a loss.
    */
   #replace(replaced: Session, session: Session): void {
     const { clock, config, pings } = this.parts;
     // A silent link is given up soon, since the messages of the new link wait for its end.
-    const isHeard = replaced.liveness.judge(clock.now(), 0) === 'fresh';
-    replaced.isSound = session.isRenewal && (isHeard || session.secretId !== replaced.secretId);
+    const isFresh = replaced.liveness.judge(clock.now(), 0) === 'fresh';
+    replaced.isSound = session.isRenewal && (isFresh || session.secretId !== replaced.secretId);
     if (session.initiator === 'local') {
       this.#retiring.add(replaced);
       const end = (roundTripMs: number | null) => {
@@ -95,7 +97,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   /** The first heartbeat has arrived over the session, so its peer is up. */
   greeted(session: Session): void {
     this.parts.members.met(session.peerId);
-    this.parts.peers.tell(session.peerId, { type: 'heartbeat' });
+    this.parts.peers.send(session.peerId, { type: 'heartbeat' });
     this.parts.sessions.greeted(session);
   }
 
@@ -106,7 +108,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     else session.close();
   }
 
-  /** Ends a session. This life of the peer is not dialled again, nor `down` in the view. */
+  /** Ends a session. This run of the peer is not dialled again, nor `down` in the view. */
   hangUp(session: Session): void {
     this.#hungUp.set(session.peerId, session.peerUid);
     const [oldest] = this.#hungUp.keys();
@@ -144,12 +146,12 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.#remove(session, cause, { type: 'session.closed', session: session.number });
   }
 
-  /** Tells everybody about the end of a session, unless another session has replaced it. */
+  /** Notifies all parts of the end of a session, unless another session has replaced it. */
   #remove(session: Session, cause: SessionCause, verdict: PeerEvent): void {
     const { peers, pings, sessions } = this.parts;
     if (!sessions.remove(session)) return pings.drop(session);
     this.#report(session, cause);
-    peers.tell(session.peerId, verdict);
+    peers.send(session.peerId, verdict);
   }
 
   #report(session: Session, cause: SessionCause): void {
@@ -166,7 +168,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   // ---- the goodbye of this node ----------------------------------------------------------------
 
   /**
-   * Tells every peer about the stop of this node, and admits no peer from here on. Calls `done`
+   * Notifies every peer of the stop of this node, and admits no peer from here on. Calls `done`
    * once all peers have answered or gone, unless the returned function is called before.
    */
   sayGoodbye(done: () => void): () => void {
@@ -174,7 +176,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const waiting = new Set(this.parts.sessions.ofNodes);
     const { all } = this.parts.sessions;
     this.isLeaving = true;
-    this.#goodbyeHeard = (session) => {
+    this.#onGoodbye = (session) => {
       if (waiting.delete(session) && waiting.size === 0) done();
     };
     const isAlone = waiting.size === 0;
@@ -186,13 +188,13 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     }
     if (isAlone) done();
     return () => {
-      this.#goodbyeHeard = null;
+      this.#onGoodbye = null;
     };
   }
 
   /** The peer has answered the goodbye, or the session has ended. */
   acknowledged(session: Session): void {
-    this.#goodbyeHeard?.(session);
+    this.#onGoodbye?.(session);
   }
 
   /** Closes a session outside the table. Its peer may be `up` already, and learns the reason. */

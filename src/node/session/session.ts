@@ -1,5 +1,5 @@
 /**
- * An authenticated link to one life of one peer. A plain object, owned by no actor.
+ * An authenticated link to one run of one peer. A plain object, owned by no actor.
  *
  * All control messages of a turn travel in one signed record. The acceptor publishes its session
  * after the first record of the dialer. Until then the session reports only this record.
@@ -64,7 +64,7 @@ export interface SessionInput {
   readonly isIntroduction: boolean;
   /** The peer is a guest of the cluster. */
   readonly isGuest?: boolean | undefined;
-  /** The dialer holds a session with this life, and wants only a new link. */
+  /** The dialer holds a session with this run, and wants only a new link. */
   readonly isRenewal?: boolean | undefined;
   readonly keys: SessionKeys;
   /** Identifies the secret of the proof without revealing it. Null without a secret. */
@@ -91,9 +91,9 @@ export class Session {
   /** The link worked when it was replaced, so a rest in its bytes only shows a busy node. */
   isSound = false;
   beats = 0;
-  beatsHeard = 0;
+  beatsReceived = 0;
   /** The view sent in `hello`, kept until the peer confirms. Then the peer gets the news since. */
-  toldView: readonly GossipView[] = [];
+  sentView: readonly GossipView[] = [];
   /** The cost of answers to pulls of the peer since `pullsSince`. */
   pullCost = 0;
   pullsSince = Number.NEGATIVE_INFINITY;

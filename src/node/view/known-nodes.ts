@@ -1,7 +1,7 @@
 import { withPort } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestInfo, NodeInfo } from '../../membership/node-info.ts';
-import type { NodeLife } from '../../membership/view.ts';
+import type { RunIdentity } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
@@ -11,7 +11,7 @@ interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peer
   readonly members: Members;
 }
 
-/** The figures that a node tells about itself in `hello` and in each heartbeat. */
+/** The figures that a node reports about itself in `hello` and in each heartbeat. */
 type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
 /** Answers the queries of users about this node and its peers. */
@@ -20,7 +20,7 @@ export class KnownNodes extends Part<Parts> {
   /** Remembered, since every change lists all nodes, and parsing an id is slow. */
   readonly #details = new Map<NodeId, Omit<NodeInfo, 'id' | 'status'>>();
 
-  get self(): NodeLife {
+  get self(): RunIdentity {
     return this.parts.members.self;
   }
 
@@ -33,17 +33,17 @@ export class KnownNodes extends Part<Parts> {
     return { processCount: this.parts.counters.get('processes'), uptimeMs: this.uptimeMs };
   }
 
-  /** The peer has told its vitals and its incarnation. */
-  heard(session: Session, told: Vitals & Pick<NodeLife, 'incarnation'>): void {
+  /** Stores what the peer has reported: its vitals and its incarnation. */
+  receiveVitals(session: Session, reported: Vitals & Pick<RunIdentity, 'incarnation'>): void {
     const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
-    const { incarnation, processCount, uptimeMs } = told;
+    const { incarnation, processCount, uptimeMs } = reported;
     // This process may have stood still after the arrival of the record.
-    const ageMs = clock.now() - liveness.lastHeardAt;
+    const ageMs = clock.now() - liveness.lastReceivedAt;
     const lastHeartbeatAt = Math.floor(clock.wallNow() - ageMs);
     const { host, port } = this.#detailsOf(peerId);
     this.#details.set(peerId, { host, port, processCount, lastHeartbeatAt, uptimeMs });
-    members.heard(peerId, peerUid, incarnation);
+    members.updateIncarnation(peerId, peerUid, incarnation);
     changed();
   }
 

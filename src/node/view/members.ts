@@ -4,7 +4,7 @@
  */
 import { answersTo, type GossipView, toViewEntry, wholeView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import { type NodeLife, View, type ViewEntry } from '../../membership/view.ts';
+import { type RunIdentity, View, type ViewEntry } from '../../membership/view.ts';
 import type { BaseParts } from '../charts/base-parts.ts';
 import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
@@ -41,22 +41,22 @@ export class Members extends Part<Parts> {
   readonly #owner: MembersOwner;
   /** Others only read it. */
   readonly view = new View(this.parts.config.limits.maxNodes);
-  #self: NodeLife;
-  /** Nodes alive only by hearsay, or heard only by their peers after a lost link; since when. */
+  #self: RunIdentity;
+  /** Nodes alive only by hearsay, or reached only by their peers after a lost link; since when. */
   readonly #unmet = new Map<NodeId, number>();
   /** Nodes never met, whose names may be invented, with the time at which their dials end. */
   readonly #strangers = new Map<NodeId, number>();
   #evictions = 0;
   #evictingSince = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: Parts, self: NodeLife, owner: MembersOwner) {
+  constructor(parts: Parts, self: RunIdentity, owner: MembersOwner) {
     super(parts);
     this.#owner = owner;
     this.#self = self;
     this.#putSelf();
   }
 
-  get self(): NodeLife {
+  get self(): RunIdentity {
     return this.#self;
   }
 
@@ -77,14 +77,14 @@ export class Members extends Part<Parts> {
   /** Raises the own incarnation above a higher one that a peer knows. */
   outlive(incarnation: number): void {
     if (incarnation < this.#self.incarnation) return;
-    // A liar must not use up the numbers of later lives.
+    // A liar must not use up the numbers of later runs.
     if (incarnation > this.#date() + MAX_OUTLIVED_MS) return;
     this.#self = { ...this.#self, incarnation: incarnation + 1 };
     this.#putSelf();
     this.parts.changed();
   }
 
-  /** Answers the claim that this life has ended. */
+  /** Answers the claim that this run has ended. */
   #refute(incarnation: number): void {
     this.outlive(incarnation);
     this.#owner.refuted();
@@ -99,7 +99,7 @@ export class Members extends Part<Parts> {
 
   /** Stores a proven session, the best evidence about a node. */
   proven(id: NodeId, uid: string, incarnation: number): void {
-    // A new link to the same life does not change whether the node was met.
+    // A new link to the same run does not change whether the node was met.
     const isHeld = this.parts.sessions.with(id)?.peerUid === uid;
     if (!isHeld && !this.#unmet.has(id)) this.unmet(id);
     this.#strangers.delete(id);
@@ -112,8 +112,8 @@ export class Members extends Part<Parts> {
     this.#unmet.delete(id);
   }
 
-  /** Stores the incarnation told by the node itself, which may have grown. */
-  heard(id: NodeId, uid: string, incarnation: number): void {
+  /** Stores the incarnation reported by the node itself, which may have grown. */
+  updateIncarnation(id: NodeId, uid: string, incarnation: number): void {
     const known = this.view.get(id);
     if (known?.uid === uid && known.state === 'alive' && known.incarnation >= incarnation) return;
     if (known && known.uid === uid && known.incarnation > incarnation) return;
@@ -218,9 +218,9 @@ export class Members extends Part<Parts> {
   }
 
   /** The news since these chunks were sent. */
-  newsSince(told: readonly GossipView[]): GossipView[] {
+  newsSince(sent: readonly GossipView[]): GossipView[] {
     const now = this.parts.clock.now();
-    return told.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
+    return sent.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
   }
 
   whole(pull: boolean): GossipView[] {
@@ -250,7 +250,7 @@ export class Members extends Part<Parts> {
       if (isStranger) this.#strangers.set(entry.id, 0);
       this.unmet(entry.id);
       this.#owner.learned(entry.id, isJoining);
-    } else if (entry.state === 'left') this.parts.peers.tell(entry.id, { type: 'leave' });
+    } else if (entry.state === 'left') this.parts.peers.send(entry.id, { type: 'leave' });
   }
 
   /** Limits evictions, so invented names cannot keep this node busy. Gossip repeats real names. */
@@ -265,7 +265,7 @@ export class Members extends Part<Parts> {
     this.makeRoomFor(id, false);
   }
 
-  /** Handles a claim about this node. Refutes a wrong `down`, and reports another life. */
+  /** Handles a claim about this node. Refutes a wrong `down`, and reports another run. */
   #answerFor(entry: ViewEntry): void {
     const { uid, incarnation } = this.#self;
     if (entry.incarnation < incarnation) return;
@@ -275,8 +275,11 @@ export class Members extends Part<Parts> {
     else if (entry.incarnation > incarnation) this.outlive(entry.incarnation);
   }
 
-  /** A peer has heard that this node, to which it is connected, is dead or has another life. */
-  accused({ uid, incarnation }: Pick<NodeLife, 'uid' | 'incarnation'>): void {
+  /**
+   * A peer has received gossip that this node, to which it is connected, is dead or has another
+   * run.
+   */
+  accused({ uid, incarnation }: Pick<RunIdentity, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);
     else this.parts.reporter.nameConflict(this.#self.id, 'gossip');

@@ -651,7 +651,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/monitoring/outgoing-monitors.ts',
-        'this.#count(payer, -1);\n    this.#tellNodeDown(monitors);',
+        'this.#count(payer, -1);\n    this.#reportNodeDown(monitors);',
         'this.#count(payer, -1);',
       ),
     ],

@@ -1,9 +1,10 @@
 /**
  * Maximum number of unsent acknowledgements on this node. An acknowledgement is the id of a
  * completed call, and lets the entity delete its stored reply (receipt) to that call. If one is
- * dropped, the entity keeps the receipt until it expires.
+ * dropped, the entity keeps the receipt until it expires. The ids of an entity that gets no further
+ * event are never sent, so a busy node always holds this many.
  */
-const MAX_IDS = 100_000;
+const MAX_IDS = 10_000;
 /**
  * Maximum number of acknowledgements that are sent along with one event, so that the network
  * message stays small.

@@ -1,6 +1,6 @@
 /**
- * Runs an entity's machine on its queued requests, and stores the result before any effect runs. The
- * machine may be discarded at any time, and is then restored from the stored record.
+ * Runs an entity's machine on its queued requests, and stores the result before any effect runs.
+ * The machine may be discarded at any time, and is then restored from the stored record.
  */
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';

@@ -95,7 +95,7 @@ export class Actors implements ActorNodeOwner {
   listed: StoreMembership | null = null;
   /** Whether the application has given this node a kind of entities to serve. */
   servesKinds: () => boolean = () => false;
-  /** Called after each change of `listed.standing`. */
+  /** Called after each change of `listed.status`. */
   readonly membershipChanges = new Listeners<void>();
   /** Called with each new run of this node. */
   readonly runStarts = new Listeners<NodeRun>();

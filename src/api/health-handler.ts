@@ -43,17 +43,17 @@ export function healthHandler(cluster: HealthCluster): HealthHandler {
     throw new TypeError('healthHandler needs Cluster, or the result of createCluster()');
   }
   return (request, response, next) => {
-    const [, question] = /^[^?]*\/(livez|readyz)(?:\?.*)?$/.exec(request.url ?? '') ?? [];
-    if (question === undefined && next) return void next();
+    const [, probe] = /^[^?]*\/(livez|readyz)(?:\?.*)?$/.exec(request.url ?? '') ?? [];
+    if (probe === undefined && next) return void next();
     const answer = (isGood: boolean, body: object, failure = 503) => {
       const raw = 'raw' in response ? response.raw : response;
       if ('hijack' in response) response.hijack();
       raw.writeHead(isGood ? 200 : failure, HEADERS);
       raw.end(`${JSON.stringify(body)}\n`);
     };
-    if (question === undefined) return answer(false, { error: 'ask for /livez or /readyz' }, 404);
+    if (probe === undefined) return answer(false, { error: 'ask for /livez or /readyz' }, 404);
     const { isReady, reason, detail } = cluster.ready();
-    if (question === 'readyz') return answer(isReady, { isReady, reason, detail });
+    if (probe === 'readyz') return answer(isReady, { isReady, reason, detail });
     const isAlive = reason !== 'broken';
     answer(isAlive, isAlive ? { isAlive } : { isAlive, reason, detail });
   };

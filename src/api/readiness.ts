@@ -36,10 +36,10 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
   if (isBroken) return unready('broken', DETAILS.broken);
   if (isLeaving) return unready('stopping', DETAILS.stopping);
   if (status !== 'running') return unready(status, DETAILS[status]);
-  const standing = listed?.status;
-  if (standing === 'joining')
+  const membership = listed?.status;
+  if (membership === 'joining')
     return unready('starting', 'the node is connecting to the nodes in its store');
-  if (standing === 'apart')
+  if (membership === 'apart')
     return unready('alone', 'live nodes of the store have no link to this node');
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');

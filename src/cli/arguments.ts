@@ -51,25 +51,25 @@ export type Flags = ReturnType<typeof readArguments>['values'];
 const OWN_OPTIONS = {
   filters: {
     names: ['state', 'older', 'halted', 'cause', 'where'],
-    places: 'ls actors and ls entities, and for retry, send and forget',
+    commands: 'ls actors and ls entities, and for retry, send and forget',
   },
-  once: { names: ['once'], places: 'ask and send' },
-  restart: { names: ['restart'], places: 'retry' },
-  purge: { names: ['purge'], places: 'forget' },
-  reset: { names: ['reset-attempts'], places: 'retry' },
-  input: { names: ['input', 'new-key'], places: 'repair' },
-  scan: { names: ['require-entities'], places: 'check and migrate' },
-  page: { names: ['host', 'port', 'no-open'], places: 'the command page' },
+  once: { names: ['once'], commands: 'ask and send' },
+  restart: { names: ['restart'], commands: 'retry' },
+  purge: { names: ['purge'], commands: 'forget' },
+  reset: { names: ['reset-attempts'], commands: 'retry' },
+  input: { names: ['input', 'new-key'], commands: 'repair' },
+  scan: { names: ['require-entities'], commands: 'check and migrate' },
+  page: { names: ['host', 'port', 'no-open'], commands: 'the command page' },
 } as const;
 
 export type OwnOption = keyof typeof OWN_OPTIONS;
 
 /** @throws UsageError */
 export function checkOptions(flags: Flags, own: readonly string[]): void {
-  for (const [option, { names, places }] of Object.entries(OWN_OPTIONS)) {
+  for (const [option, { names, commands }] of Object.entries(OWN_OPTIONS)) {
     if (own.includes(option) || names.every((name) => flags[name] === undefined)) continue;
     const list = new Intl.ListFormat('en-GB').format(names.map((name) => `--${name}`));
-    throw new UsageError(`${list} ${names.length > 1 ? 'are' : 'is'} for ${places}`);
+    throw new UsageError(`${list} ${names.length > 1 ? 'are' : 'is'} for ${commands}`);
   }
 }
 

@@ -27,7 +27,7 @@ export interface BaseCall {
   readonly options: AskOptions;
   readonly printer: Printer;
   readonly around: Surroundings;
-  /** Tells what does not keep the command from going on. With `--strict` it then ends with 1. */
+  /** Reports what does not keep the command from going on. With `--strict` it then ends with 1. */
   warn(error: ClusterError): void;
   /** The same for what is no fault. */
   note(error: ClusterError): void;

@@ -26,7 +26,7 @@ import { watch } from './watch.ts';
 const members: Command = {
   takes: [],
   run: async ({ guest, options, printer }) => {
-    // Each node tells its numbers itself.
+    // Each node reports its numbers itself.
     const missing = guest.getNodeIds().filter((id) => !guest.isNodeConnected(id));
     await Promise.allSettled(missing.map((id) => guest.connect(id, options)));
     const nodes = await Promise.all(

@@ -88,16 +88,16 @@ async function fill(target: Target, source: Source, line: ProgressLine) {
     const { name } = table;
     const columns = target.columnsFor(name, table.columns);
     const total = source.count(table);
-    const tell = (what: string, rows: number) =>
+    const report = (what: string, rows: number) =>
       line.show(`${name}: ${rows.toLocaleString('en')} of ${counted(total, 'row')} ${what}`);
     const sent = new Digest();
     for (const page of source.pages(table)) {
       const rows = page.map((row) => translated(name, row));
       for (const row of rows) sent.add(columns.map((each) => cellOf(row[each.name], each.type)));
       await target.insert(name, columns, rows);
-      tell('copied', sent.rows);
+      report('copied', sent.rows);
     }
-    const found = await target.digest(name, columns, (rows) => tell('verified', rows));
+    const found = await target.digest(name, columns, (rows) => report('verified', rows));
     if (found.rows !== total || !found.equals(sent)) {
       const hint = 'Nothing was copied. Look for triggers and policies on the table in the target.';
       throw new CopyError(`${name} has other rows in the target than in the file`, hint);

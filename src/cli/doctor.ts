@@ -104,7 +104,7 @@ export const doctor: Examination = {
   },
 };
 
-/** Several nodes may tell of the same mistake, but each waits for its store itself. */
+/** Several nodes may report the same mistake, but each waits for its store itself. */
 function subjectOf({ mistake, at, cause }: Finding): string {
   return `${mistake} ${mistake === 'store' ? at : ''} ${cause}`;
 }

@@ -1,7 +1,7 @@
 /** Events and other JSON from the command line, from a file or from standard input. */
 import { preview } from '../errors.ts';
 import { UsageError } from './failures.ts';
-import { placeOfMistake } from './json-position.ts';
+import { positionOfMistake } from './json-position.ts';
 import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
 
 /** A path such as `events/pay.json` is a mistake, and no type. */
@@ -42,9 +42,9 @@ export function readJson(given: string, what: string, example: string): unknown 
   } catch {
     // Lines and columns count the white space before the JSON, too.
     const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
-    const place = placeOfMistake(indent + text);
+    const position = positionOfMistake(indent + text);
     throw new UsageError(
-      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The mistake is at ${place}`,
+      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The mistake is at ${position}`,
       "Windows shells remove the double quotes: there, name a file as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }

@@ -1,7 +1,7 @@
 /** Finds the mistake in invalid JSON. `JSON.parse` names a position only for some mistakes. */
 
-/** The place of the first character that no valid JSON could have, as `line 3, column 7`. */
-export function placeOfMistake(json: string): string {
+/** The position of the first character that no valid JSON could have, as `line 3, column 7`. */
+export function positionOfMistake(json: string): string {
   let [good, bad] = [0, json.length + 1];
   while (bad - good > 1) {
     const middle = Math.floor((good + bad) / 2);

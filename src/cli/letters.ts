@@ -97,11 +97,11 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         );
       }
       const all = counted(ids.length, 'dead letter');
-      const heard = `${counted(questions, 'letter')} had a replyTo: the calling entity was notified of the refusal, and may have asked again or undone its part`;
+      const notified = `${counted(questions, 'letter')} had a replyTo: the calling entity was notified of the refusal, and may have asked again or undone its part`;
       const plan = [`${all} of ${target} will be ${participle}`];
       if (name === 'resend')
         plan.push('A letter that is refused again comes back: see `ls dead-letters`.');
-      await confirm(call, name === 'resend' && questions > 0 ? [heard, ...plan] : plan);
+      await confirm(call, name === 'resend' && questions > 0 ? [notified, ...plan] : plan);
       const line = new ProgressLine(call.around.stderr, flags.json);
       let done = 0;
       const text = () => `${done.toLocaleString('en')} of ${all} ${participle}`;

@@ -1,4 +1,4 @@
-/** Acts on all entities that the filters select: counts them, asks, and tells what came of it. */
+/** Acts on all entities that the filters select: counts them, asks, and reports what came of it. */
 import { EntityError } from '../errors/durable.ts';
 import { explainedText, textOf } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';

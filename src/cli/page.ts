@@ -10,7 +10,7 @@ import type { Source } from './page/source.ts';
 /** The build copies the folder to the same place beside the program. */
 const FILES = new URL('./page/browser/', import.meta.url);
 
-/** A frozen node must not hold up what the others tell. */
+/** A frozen node must not hold up what the others report. */
 const QUICKLY = { timeoutMs: 1_500 };
 
 function quick(reader: InventoryReader): Source {

@@ -23,7 +23,7 @@ import { hiding } from './secrets.ts';
 import { visit } from './visit.ts';
 import { withoutNodes } from './without-nodes.ts';
 
-/** A failure is told soon, also while a node is silent. */
+/** A failure is reported soon, also while a node is silent. */
 const NAMES_WAIT = { timeoutMs: 2_000 };
 
 /** Makes later errors hide what the nodes hide. */
@@ -35,12 +35,12 @@ export async function run(args: readonly string[], around: Surroundings): Promis
   const hideWith: HideWith = (ofNodes) => {
     hide = ofNodes;
   };
-  const tell = (error: unknown) =>
+  const report = (error: unknown) =>
     around.stderr.write(failureText(error, args.includes('--json'), hide));
   let hasWarned = false;
   const warn = (error: ClusterError) => {
     hasWarned = true;
-    tell(error);
+    report(error);
   };
   try {
     const given = readArguments(args);
@@ -53,10 +53,10 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     // `ls` changes nothing, and released scripts rely on its code.
     if (repeated && positionals[0] !== 'ls') throw repeated;
     if (repeated) warn(repeated);
-    const code = await runCommand(positionals, values, around, { warn, note: tell, hideWith });
+    const code = await runCommand(positionals, values, around, { warn, note: report, hideWith });
     return code === 0 && hasWarned && values.strict ? 1 : code;
   } catch (error) {
-    tell(error);
+    report(error);
     return exitCodeOf(error);
   }
 }
@@ -65,7 +65,7 @@ async function runCommand(
   [name, ...words]: readonly string[],
   flags: Flags,
   around: Surroundings,
-  { hideWith, ...telling }: Pick<BaseCall, 'warn' | 'note'> & { readonly hideWith: HideWith },
+  { hideWith, ...reporting }: Pick<BaseCall, 'warn' | 'note'> & { readonly hideWith: HideWith },
 ): Promise<number> {
   if (name === undefined) throw new UsageError('name a command, such as members');
   const command = COMMANDS.get(name);
@@ -89,7 +89,7 @@ async function runCommand(
     second,
     flags,
     around,
-    ...telling,
+    ...reporting,
     filter: readFilter(flags),
     options: { timeoutMs: readSeconds(flags.timeout ?? command.seconds) },
     printer: new Printer(around.stdout, flags.json === true),

@@ -11,7 +11,7 @@ export interface Hide {
   text(text: string): string;
 }
 
-/** Changes nothing with `--reveal`. Otherwise all nodes tell their `secretNames`. */
+/** Changes nothing with `--reveal`. Otherwise all nodes report their `secretNames`. */
 export async function hiding({
   guest,
   options,

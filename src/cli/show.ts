@@ -18,7 +18,7 @@ import { lookForNode } from './nodes.ts';
 import { unservedErrors } from './selection.ts';
 
 const CONTEXT_WIDTH = 80;
-/** Enough to tell a few dead letters from many. */
+/** Enough to distinguish a few dead letters from many. */
 const MAX_LETTERS = 20;
 
 type Names = Readonly<Record<string, string>>;
@@ -158,7 +158,7 @@ function progressLines({ name, progress }: InvocationView): readonly string[] {
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {
   const { nodes } = await new InventoryReader(guest).running(options);
-  // A connected node tells its numbers itself.
+  // A connected node reports its numbers itself.
   const { status = 'disconnected', uptimeMs = 0, processCount = 0 } = guest.getNode(id) ?? {};
   const { machines = null, problem } = nodes.find(({ node }) => node === id) ?? {};
   const vitals = ` for ${durationText(uptimeMs)}, ${processCount} actors`;

@@ -46,7 +46,7 @@ export async function findTarget(
     ref,
     deliver: async (event, { timeoutMs }) => {
       ref.send(event);
-      // The node reads the question after the event.
+      // The node reads the request after the event.
       await guest.actors.whereis('any name', { on: ref.nodeId, timeoutMs });
     },
   };
@@ -82,8 +82,8 @@ async function findNumbered(
   }
   const nodeId = NodeId.tryParse(views[0]?.node);
   const actors = ActorsOwner.internals(guest.actors)?.actors;
-  const life = nodeId && actors?.node.association(nodeId);
-  if (actors && life) return new Ref(actors, life.nodeId, life.uid, Number(number));
+  const run = nodeId && actors?.node.association(nodeId);
+  if (actors && run) return new Ref(actors, run.nodeId, run.uid, Number(number));
   const hint = 'It may have ended. Run `chartmesh ls actors` for what there is.';
   throw new NotFoundError(`there is no ${id}${only ? ` on ${only}` : ''}`, hint);
 }

@@ -65,7 +65,7 @@ export function isFault({ trouble }: KindTrouble): boolean {
 
 function troublesOf(kind: string, total: MachineTotal, now: number): readonly KindTrouble[] {
   const name = quoted(kind);
-  // Nodes of earlier releases tell only how many stand still.
+  // Nodes of earlier releases report only how many are halted.
   const {
     halted = total.halted,
     unreadable = 0,

@@ -83,11 +83,11 @@ class Lines {
     // The machine may have gone on since this state.
     const own = steps.findLastIndex((step) => step.state === positionText(value));
     const first = this.#known === null ? own : firstNew(steps, this.#known);
-    for (const [place, { event, state: passed }] of steps.entries()) {
+    for (const [index, { event, state: passed }] of steps.entries()) {
       const isStep = event !== '' && event !== INIT_EVENT;
       // Steps within one state cannot be told from the step of this line.
-      const isLeft = passed !== steps[place + 1]?.state;
-      const isMissed = place >= first && place < own;
+      const isLeft = passed !== steps[index + 1]?.state;
+      const isMissed = index >= first && index < own;
       if (isMissed && isStep && isLeft) printer.change({ event, value: passed });
     }
     printer.change(this.#hide(state));
@@ -102,7 +102,7 @@ class Lines {
   }
 }
 
-/** The place of the first step after the known ones. Several steps may have the same time. */
+/** The index of the first step after the known ones. Several steps may have the same time. */
 function firstNew(steps: readonly PastStep[], known: readonly PastStep[]): number {
   const last = known.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
   const count = (all: readonly PastStep[]) => all.filter(({ at }) => at === last).length;

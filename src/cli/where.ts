@@ -72,11 +72,11 @@ class IndexReader extends InventoryReader {
 
   override async list(query: InstanceQuery): Promise<InstancePage> {
     const { machine, state, olderThanMs, isHalted } = query;
-    const [place, after]: [number, string] = JSON.parse(query.after ?? '[0,""]');
+    const [searchIndex, after]: [number, string] = JSON.parse(query.after ?? '[0,""]');
     const handle = handleOf(this.#call.guest, this.#kind);
     await handle.started;
     const filter = {
-      where: this.#searches[place] ?? {},
+      where: this.#searches[searchIndex] ?? {},
       ...(olderThanMs !== undefined && { olderThanMs }),
       ...(isHalted && { status: 'halted' as const }),
     };
@@ -92,10 +92,10 @@ class IndexReader extends InventoryReader {
       return { machine, key, since, halted, state: positionText(value), due: null, node: null };
     });
     const last = items[MAX_ROWS - 1];
-    if (last) return { rows, next: JSON.stringify([place, last.key]) };
+    if (last) return { rows, next: JSON.stringify([searchIndex, last.key]) };
     return {
       rows,
-      next: place + 1 < this.#searches.length ? JSON.stringify([place + 1, '']) : null,
+      next: searchIndex + 1 < this.#searches.length ? JSON.stringify([searchIndex + 1, '']) : null,
     };
   }
 

@@ -108,9 +108,9 @@ export class Reporter {
   refused(direction: RefusedEvent['direction'], refusal: RefusedHandshake): void {
     const { address, reason, nodeId, detail } = refusal;
     // Without the port: each attempt of an intruder comes from a new port.
-    const place = direction === 'inbound' ? address.slice(0, address.lastIndexOf(':')) : address;
+    const origin = direction === 'inbound' ? address.slice(0, address.lastIndexOf(':')) : address;
     const suppressed = this.#limiter.admit(
-      `${direction} ${reason} ${place}`,
+      `${direction} ${reason} ${origin}`,
       `${nodeId} ${detail}`,
     );
     if (suppressed === null) return;

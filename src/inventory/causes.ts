@@ -35,7 +35,7 @@ const VARYING = /[\0\d@]|^[a-z]+_(?=.*[a-z])(?=.*[A-Z])[A-Za-z]{8,}$/;
 const STATUS = /^[45]\d\d$/;
 
 interface Member extends Failed {
-  /** The text in pieces, of which `varying` names some by their places. */
+  /** The text in pieces, of which `varying` names some by their indexes. */
   readonly pieces: readonly string[];
   readonly varying: readonly number[];
 }
@@ -66,7 +66,7 @@ function shapeOf({ pieces, varying, isUnreadable }: Member): string {
   return `${isUnreadable} ${shape.join('')}`;
 }
 
-/** Splits a group by the first place at which all its members have one of few statuses. */
+/** Splits a group by the first index at which all its members have one of few statuses. */
 function byStatus(group: readonly Member[]): readonly (readonly Member[])[] {
   for (const at of group[0]?.varying ?? []) {
     if (!group.every(({ pieces }) => STATUS.test(pieces[at] ?? ''))) continue;

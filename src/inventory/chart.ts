@@ -45,7 +45,7 @@ export interface Chart {
 }
 
 const charts = new WeakMap<AnyStateMachine, Chart>();
-const places = new WeakMap<AnyTransitionDefinition, number>();
+const edgeIndexes = new WeakMap<AnyTransitionDefinition, number>();
 
 /** Reads each machine once. */
 export function chartOf(machine: AnyStateMachine): Chart {
@@ -55,7 +55,7 @@ export function chartOf(machine: AnyStateMachine): Chart {
   const transitions = nodes.flatMap(transitionsOf);
   const states = nodes.map(stateOf);
   const edges = transitions.map(edgeOf);
-  for (const [place, transition] of transitions.entries()) places.set(transition, place);
+  for (const [index, transition] of transitions.entries()) edgeIndexes.set(transition, index);
   const own = edges.filter(({ event }) => event.startsWith('xstate.'));
   const chart = {
     id: machine.id,
@@ -71,9 +71,9 @@ export function chartOf(machine: AnyStateMachine): Chart {
   return chart;
 }
 
-/** The place of a transition in `Chart.edges`. Its machine has been read. */
-export function placeOf(transition: AnyTransitionDefinition): number | undefined {
-  return places.get(transition);
+/** The index of a transition in `Chart.edges`. Its machine has been read. */
+export function edgeIndexOf(transition: AnyTransitionDefinition): number | undefined {
+  return edgeIndexes.get(transition);
 }
 
 function transitionsOf(node: AnyStateNode): readonly AnyTransitionDefinition[] {

@@ -28,7 +28,9 @@ export function storedStepOf(machine: MachineRecord | null, move: Move): StoredS
   // Of the guarded edges of one state the machine has taken one, and a direct one is likeliest.
   const taken = ways
     .sort((a, b) => a.length - b.length)
-    .filter(([first], place) => ways.findIndex(([other]) => other?.from === first?.from) === place);
+    .filter(
+      ([first], wayIndex) => ways.findIndex(([other]) => other?.from === first?.from) === wayIndex,
+    );
   return { ...step, edges: taken.flat().map((edge) => chart.edges.indexOf(edge)) };
 }
 

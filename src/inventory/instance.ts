@@ -1,6 +1,6 @@
 /** One running actor of a machine. An idle one takes some 130 bytes. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyTransitionDefinition } from 'xstate';
-import { placeOf } from './chart.ts';
+import { edgeIndexOf } from './chart.ts';
 import type { MachineRecord, Position } from './machine-record.ts';
 import { Steps, type Taken } from './steps.ts';
 import type { Recorder } from './tap.ts';
@@ -67,7 +67,7 @@ export class Instance extends Visit implements Recorder {
 
   took(transitions: readonly AnyTransitionDefinition[], event: string): void {
     for (const transition of transitions) {
-      const edge = placeOf(transition);
+      const edge = edgeIndexOf(transition);
       if (edge === undefined) continue;
       this.machine.took(edge);
       this.#taken = this.#withEdge(edge, event);
@@ -176,7 +176,7 @@ export function instanceOf(visit: Visit): Instance | null {
   return visit instanceof FurtherVisit ? visit.instance : null;
 }
 
-/** Only the first question about a machine looks at all its instances. */
+/** Only the first request about a machine looks at all its instances. */
 export function findInstance(machine: MachineRecord, key: string): Instance | null {
   machine.index ??= indexOf(machine);
   const found = machine.index.get(key);

@@ -32,7 +32,7 @@ export interface InstanceRow {
 
 export interface InstanceRows {
   /** Each with the `after` of a page that begins behind it. */
-  readonly rows: readonly (readonly [row: InstanceRow, place: string])[];
+  readonly rows: readonly (readonly [row: InstanceRow, cursor: string])[];
   /** Null after the last page. */
   readonly next: string | null;
 }

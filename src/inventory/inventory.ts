@@ -223,19 +223,19 @@ export class Inventory implements RecordHost {
   }
 
   #countsOf(state: StateRecord, isEntity: boolean): StateCounts {
-    const { count, oldest, usualMs, stuckRule: patience } = state;
-    const { declaredMs } = patience;
+    const { count, oldest, usualMs, stuckRule } = state;
+    const { declaredMs } = stuckRule;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
     // The store judges entities, since only it knows all their timers, queues and progress.
-    const isJudged = !isEntity && (declaredMs !== null || !patience.isTimed);
+    const isJudged = !isEntity && (declaredMs !== null || !stuckRule.isTimed);
     const stuck = isJudged ? stuckIn(state, now - stuckAfterMs(usualMs, declaredMs)) : 0;
     return { ...counts, stuck, ...(declaredMs !== null && { declaredMs }) };
   }
 }
 
-function stuckIn({ oldest, stuckRule: patience }: StateRecord, before: number): number {
-  const mayWait = patience.declaredMs === null && !patience.isWorking;
+function stuckIn({ oldest, stuckRule }: StateRecord, before: number): number {
+  const mayWait = stuckRule.declaredMs === null && !stuckRule.isWorking;
   let stuck = 0;
   for (let visit = oldest; visit && visit.since < before; visit = visit.newer) {
     const actor = mayWait ? instanceOf(visit)?.actor : undefined;

@@ -30,7 +30,7 @@ export class MachineRecord {
   readonly id: string;
   readonly chart: Chart;
   readonly states = new Map<string, StateRecord>();
-  /** By the place of the edge in the chart. */
+  /** By the index of the edge in the chart. */
   readonly taken: number[];
   running = 0;
   ended = 0;

@@ -42,8 +42,8 @@ export class Steps {
   get all(): readonly Step[] {
     const fields = [...this.#fields.slice(this.#next), ...this.#fields.slice(0, this.#next)];
     const steps: Step[] = [];
-    for (let place = 0; place < fields.length; place += FIELDS) {
-      const [at, taken, position] = fields.slice(place, place + FIELDS);
+    for (let index = 0; index < fields.length; index += FIELDS) {
+      const [at, taken, position] = fields.slice(index, index + FIELDS);
       steps.push({ at, taken, position } as Step);
     }
     return steps;

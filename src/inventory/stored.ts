@@ -46,7 +46,7 @@ export interface StoredTrouble {
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;
   readonly feeds: readonly FeedLag[];
-  /** Other kinds of the same store. No node of their own is there to tell of them. */
+  /** Other kinds of the same store. No node of their own is there to report them. */
   readonly unserved?: readonly Unserved[] | undefined;
 }
 
@@ -57,7 +57,7 @@ export interface Unserved {
   readonly count: number;
 }
 
-/** Each kind once, though all served kinds of its store tell of it. */
+/** Each kind once, though all served kinds of its store report it. */
 export function unservedAmong(
   troubles: readonly (Pick<StoredTrouble, 'unserved'> | null | undefined)[],
 ): readonly Unserved[] {
@@ -84,11 +84,11 @@ export interface StoredState {
   readonly oldest: number;
   /** In the state for longer than it declares, or much longer than usual without a plan. */
   readonly stuck: number;
-  /** The count of `stuck` has ended at a limit. Released nodes do not tell, and end at 200. */
+  /** The count of `stuck` has ended at a limit. Released nodes omit this, and end at 200. */
   readonly isStuckCut?: boolean | undefined;
   /** As `StateCounts.declaredMs`. */
   readonly declaredMs?: number | undefined;
-  /** As `StateCounts.usualMs`, which a node tells only for states with awake entities. */
+  /** As `StateCounts.usualMs`, which a node reports only for states with awake entities. */
   readonly usualMs?: number | null | undefined;
 }
 
@@ -102,7 +102,7 @@ export interface StoredInstances {
   list(filter: InstanceFilter): Promise<InstanceRows>;
   /** The first entities, by their keys, with this value in an indexed field, as people type it. */
   where(field: string, typed: string): Promise<InstanceRows>;
-  /** Null when another node has the instance, or none. Rejects while nobody can tell. */
+  /** Null when another node has the instance, or none. Rejects while that is unknown. */
   show(key: string): Promise<InstanceView | null>;
 }
 

@@ -15,8 +15,8 @@ export class UsualDuration {
 
   add(ms: number): void {
     const step = ms > 1 ? Math.floor(Math.log2(ms) * STEPS_PER_DOUBLE) : 0;
-    const place = Math.min(step, STEPS - 1);
-    this.#counts[place] = (this.#counts[place] ?? 0) + 1;
+    const index = Math.min(step, STEPS - 1);
+    this.#counts[index] = (this.#counts[index] ?? 0) + 1;
     this.#total += 1;
     if (this.#total >= MOST) this.#fade();
   }
@@ -25,17 +25,17 @@ export class UsualDuration {
   get ms(): number | null {
     if (this.#total < LEAST) return null;
     let left = this.#total * SHARE;
-    const place = this.#counts.findIndex((count) => {
+    const index = this.#counts.findIndex((count) => {
       left -= count;
       return left <= 0;
     });
-    return Math.round(2 ** ((place + 1) / STEPS_PER_DOUBLE));
+    return Math.round(2 ** ((index + 1) / STEPS_PER_DOUBLE));
   }
 
   #fade(): void {
     this.#total = 0;
-    for (const [place, count] of this.#counts.entries()) {
-      this.#counts[place] = count >> 1;
+    for (const [index, count] of this.#counts.entries()) {
+      this.#counts[index] = count >> 1;
       this.#total += count >> 1;
     }
   }

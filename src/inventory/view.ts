@@ -44,7 +44,7 @@ export interface PastStep {
   readonly event: string;
   /** The innermost states after the step. */
   readonly state: string;
-  /** Places in `Chart.edges`. */
+  /** Indexes in `Chart.edges`. */
   readonly edges: readonly number[];
 }
 

@@ -34,10 +34,10 @@ export class StateRecord {
   #cursor: { visit: Visit | null; readonly passed: number } | null = null;
   #usual: UsualDuration | null = null;
 
-  constructor(id: string, isInnermost: boolean, patience: StuckRule) {
+  constructor(id: string, isInnermost: boolean, stuckRule: StuckRule) {
     this.id = id;
     this.isInnermost = isInnermost;
-    this.stuckRule = patience;
+    this.stuckRule = stuckRule;
   }
 
   get usualMs(): number | null {

@@ -37,7 +37,7 @@ export function wholeView(
   limits: GossipLimits,
   pull: boolean,
 ): GossipView[] {
-  const entries = view.entries().filter((entry) => isTellable(entry, now, limits));
+  const entries = view.entries().filter((entry) => isGossiped(entry, now, limits));
   return ranges({ after: '', upTo: null, pull }, entries, now, limits);
 }
 
@@ -51,7 +51,7 @@ export function answersTo(
   const theirs = new Map(chunk.entries.map((entry) => [entry.id, entry]));
   const news = view.entries().filter((entry) => {
     if (entry.id <= chunk.after || (chunk.upTo !== null && entry.id > chunk.upTo)) return false;
-    if (!isTellable(entry, now, limits)) return false;
+    if (!isGossiped(entry, now, limits)) return false;
     const other = theirs.get(entry.id);
     // Ages always differ by the time of travel. If ages were news, answers would never end.
     return other === undefined || compareClaims(entry, other) > 0;
@@ -75,7 +75,7 @@ export function toGossipEntry(entry: ViewEntry, now: number): GossipEntry {
 }
 
 /** An older tombstone would return to nodes which have just forgotten it. */
-function isTellable(entry: ViewEntry, now: number, retention: Retention): boolean {
+function isGossiped(entry: ViewEntry, now: number, retention: Retention): boolean {
   return entry.state === 'alive' || now - entry.since <= retentionMs(entry.state, retention) / 2;
 }
 

@@ -99,7 +99,7 @@ export class SplitBrainResolver {
     // After a store outage, all entries look stale until their nodes have renewed them.
     const isAgeReliable = this.status !== 'apart' || nowMs - this.#resumedAtMs >= LISTING.deadMs;
     const watched = new Map<string, Watched>();
-    const rivals: ListedNode[] = [];
+    const outranking: ListedNode[] = [];
     let isOverdue = false;
     let areAllRefusing = true;
     for (const node of unlinked) {
@@ -114,15 +114,15 @@ export class SplitBrainResolver {
         watch.outranksSinceMs = null;
         continue;
       }
-      rivals.push(node);
+      outranking.push(node);
       watch.outranksSinceMs ??= nowMs;
       isOverdue ||= watch.isAlive && nowMs - watch.outranksSinceMs >= this.#graceMs;
       areAllRefusing &&= watch.isAlive && refuses(node);
     }
     this.#watched = watched;
-    this.outrankingNodes = rivals;
+    this.outrankingNodes = outranking;
     const isRefused = this.status === 'joining' && areAllRefusing;
-    if (rivals.length === 0) this.status = 'member';
+    if (outranking.length === 0) this.status = 'member';
     else if (isCurrent && (isOverdue || isRefused)) this.status = 'apart';
   }
 

@@ -32,8 +32,8 @@ export function reportTransitions(inventory: Inventory, report: Report): void {
   const sums = new Sums();
   for (const { machine, edges } of inventory.counts()) {
     const chart = machine === 'node:peer' ? inventory.chart(machine) : undefined;
-    for (const [place, count] of chart ? Object.entries(edges) : []) {
-      const { from = '', to = [] } = chart?.edges[Number(place)] ?? {};
+    for (const [index, count] of chart ? Object.entries(edges) : []) {
+      const { from = '', to = [] } = chart?.edges[Number(index)] ?? {};
       const [target] = to;
       if (target === undefined) continue;
       const root = chart?.id ?? '';

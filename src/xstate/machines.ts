@@ -99,9 +99,9 @@ export function machineAt(
   let machine = root;
   for (const src of sources) {
     const core = coreOf(machine);
-    const place = slotInSrc(src);
-    const state = place && statesOf(core.root).find(([, { id }]) => String(id) === place.stateId);
-    const entry = state ? invokedBy(state[1])[place.index] : core.implementations.actors[src];
+    const slot = slotInSrc(src);
+    const state = slot && statesOf(core.root).find(([, { id }]) => String(id) === slot.stateId);
+    const entry = state ? invokedBy(state[1])[slot.index] : core.implementations.actors[src];
     const logic = typeof entry === 'object' ? logicIn(entry) : null;
     if (logic === null || !isMachine(logic)) return null;
     machine = logic;

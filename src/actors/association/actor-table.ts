@@ -11,7 +11,7 @@ export class ActorTable extends Map<number, LocalActor> {
   /** Numbers of XState actors. Messages may contain these actors, which arrive as references. */
   readonly numbers = new WeakMap<object, number>();
   #last = 0;
-  /** Actors with a reserved place that do not run yet. */
+  /** Actors with a reserved slot that do not run yet. */
   #starting = 0;
 
   /** Whether `maxActors` actors run or are being started, not counting the service. */
@@ -19,7 +19,7 @@ export class ActorTable extends Map<number, LocalActor> {
     return this.size + this.#starting > maxActors;
   }
 
-  /** Reserves a place for an actor. Call the result once the start has succeeded or failed. */
+  /** Reserves a slot for an actor. Call the result once the start has succeeded or failed. */
   reserve(): () => void {
     this.#starting += 1;
     return () => {

@@ -1,4 +1,4 @@
-/** Questions and answers of nodes about machines. Releases may differ, so all is checked. */
+/** Requests and replies of nodes about machines. Releases may differ, so all is checked. */
 import * as v from 'valibot';
 import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, type InstanceRows, MAX_ROWS } from '../../inventory/instances.ts';

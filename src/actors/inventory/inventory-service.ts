@@ -71,7 +71,7 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
   }
 
   #redacted({ rows, next }: InstanceRows): InstanceRows {
-    return { rows: rows.map(([row, place]) => [redactedRow(row, this.#isSecret), place]), next };
+    return { rows: rows.map(([row, cursor]) => [redactedRow(row, this.#isSecret), cursor]), next };
   }
 
   /** `only`: null for all machines. */

@@ -22,8 +22,8 @@ const TAKEN_OVER_MS = 60_000;
 export class Reach {
   readonly #cluster: ReadCluster;
   readonly #host: ActorInternals;
-  /** When each node was tried, and which life of it the cluster had then. */
-  readonly #tried = new Map<NodeId, { at: number; life: Association | undefined }>();
+  /** When each node was tried, and which run of it the cluster had then. */
+  readonly #tried = new Map<NodeId, { at: number; run: Association | undefined }>();
   /** When the cluster still had each node. */
   readonly #present = new Map<NodeId, number>();
 
@@ -39,7 +39,7 @@ export class Reach {
   /** Nodes out of reach, which may still run actors. Each call notes the nodes of the cluster. */
   findUnheard(): readonly NodeId[] {
     const now = this.#host.clock.now();
-    for (const id of this.#cluster.getNodeIds()) if (this.#lifeOf(id)) this.#present.set(id, now);
+    for (const id of this.#cluster.getNodeIds()) if (this.#runOf(id)) this.#present.set(id, now);
     for (const [id, at] of this.#present) if (now - at > TAKEN_OVER_MS) this.#present.delete(id);
     return this.missing.filter((id) => this.#present.has(id));
   }
@@ -48,7 +48,7 @@ export class Reach {
   async nodes(only?: readonly NodeId[]): Promise<readonly Association[]> {
     const now = this.#host.clock.now();
     const untried = this.missing.filter((id) => this.#isDue(id, now));
-    for (const id of untried) this.#tried.set(id, { at: now, life: this.#lifeOf(id) });
+    for (const id of untried) this.#tried.set(id, { at: now, run: this.#runOf(id) });
     const options = { timeoutMs: CONNECT_MS };
     const connectNext = async (): Promise<void> => {
       for (let id = untried.shift(); id !== undefined; id = untried.shift()) {
@@ -56,11 +56,11 @@ export class Reach {
       }
     };
     await Promise.all(Array.from({ length: MAX_CONNECTS }, connectNext));
-    const life = this.#host.actors.openLife;
-    return (life?.nodes() ?? []).flatMap(({ id }) => {
-      const node = life?.node.association(id);
+    const run = this.#host.actors.openLife;
+    return (run?.nodes() ?? []).flatMap(({ id }) => {
+      const node = run?.node.association(id);
       // Guests run nothing for the cluster.
-      const isGuest = node?.isGuest || (life?.isGuest && id === life.self.id);
+      const isGuest = node?.isGuest || (run?.isGuest && id === run.self.id);
       return node && !isGuest && only?.includes(id) !== false ? [node] : [];
     });
   }
@@ -69,11 +69,11 @@ export class Reach {
   #isDue(id: NodeId, now: number): boolean {
     const tried = this.#tried.get(id);
     if (tried === undefined || now - tried.at >= AGAIN_MS) return true;
-    const life = this.#lifeOf(id);
-    return life !== undefined && life !== tried.life;
+    const run = this.#runOf(id);
+    return run !== undefined && run !== tried.run;
   }
 
-  #lifeOf(id: NodeId): Association | undefined {
+  #runOf(id: NodeId): Association | undefined {
     return this.#host.actors.openLife?.node.association(id);
   }
 }

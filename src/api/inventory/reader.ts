@@ -19,7 +19,7 @@ import type { NewsItem } from '../../inventory/news.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import { type InstancePage, type NodePage, onePage, readPlaces } from './merged-pages.ts';
+import { type InstancePage, type NodePage, onePage, readCursors } from './merged-pages.ts';
 import { NotKnownError } from './not-known.ts';
 import { Reach, type ReadCluster } from './reach.ts';
 import { countsLater, NodeTimes, rowLater, totalsLater, viewLater } from './times.ts';
@@ -31,7 +31,7 @@ export interface ClusterCounts {
 }
 
 export interface ClusterNews extends NewsItem {
-  /** The node that tells it. */
+  /** The node that reports it. */
   readonly node: NodeId;
 }
 
@@ -98,8 +98,8 @@ export class InventoryReader {
   }
 
   async #stored(total: MachineTotal, options?: AskOptions): Promise<StoredTotals | null> {
-    const question: ServiceAsk = ['inventory.totals', total.machine];
-    const answered = await this.#first(question, total.nodes, options).catch(() => null);
+    const request: ServiceAsk = ['inventory.totals', total.machine];
+    const answered = await this.#first(request, total.nodes, options).catch(() => null);
     if (answered === null) return null;
     const [now, totals] = readTotals(answered.answer);
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
@@ -125,36 +125,36 @@ export class InventoryReader {
     { machine, state, olderThanMs, text, isHalted, after, limit }: InstanceQuery,
     options?: AskOptions,
   ): Promise<InstancePage> {
-    const places = readPlaces(after);
+    const cursors = readCursors(after);
     const most = Math.min(limit ?? MAX_ROWS, MAX_ROWS);
-    const questionTo = (place: string | null): ServiceAsk => {
+    const requestFrom = (cursor: string | null): ServiceAsk => {
       const only = { state: state ?? null, text: text ?? null, olderThanMs: olderThanMs ?? 0 };
-      const page = { after: place, limit: most };
+      const page = { after: cursor, limit: most };
       return ['inventory.list', machine, { ...only, isHalted: isHalted ?? false, ...page }];
     };
     const read = (node: string, nodeId: NodeId, answer: unknown): NodePage => {
       const [now, { rows, next }] = readRows(answer);
       const offset = this.#times.offsetOf(nodeId, now);
-      const dated = rows.map(([row, place]) => {
-        return [{ ...rowLater(row, offset), machine }, place] as const;
+      const dated = rows.map(([row, cursor]) => {
+        return [{ ...rowLater(row, offset), machine }, cursor] as const;
       });
       return { node, rows: dated, next };
     };
     if (isStored(machine)) {
       // All nodes of a kind read the same store.
-      const question = questionTo(places?.get('') ?? null);
-      const { nodeId, answer } = await this.#first(question, undefined, options);
-      return onePage([read('', nodeId, answer)], places, most);
+      const request = requestFrom(cursors?.get('') ?? null);
+      const { nodeId, answer } = await this.#first(request, undefined, options);
+      return onePage([read('', nodeId, answer)], cursors, most);
     }
     const pages = (await this.#reach.nodes()).map(async (node) => {
       const { nodeId } = node;
       // The node has no further instances.
-      if (places && !places.has(nodeId)) return [];
-      const question = questionTo(places?.get(nodeId) ?? null);
-      const answer = await node.askService(question, options).catch(() => null);
+      if (cursors && !cursors.has(nodeId)) return [];
+      const request = requestFrom(cursors?.get(nodeId) ?? null);
+      const answer = await node.askService(request, options).catch(() => null);
       return answer === null ? [] : [read(nodeId, nodeId, answer)];
     });
-    return onePage((await Promise.all(pages)).flat(), places, most);
+    return onePage((await Promise.all(pages)).flat(), cursors, most);
   }
 
   /** The first entities with a value of an indexed field. `next` only says that there are more. */
@@ -164,8 +164,8 @@ export class InventoryReader {
     typed: string,
     options?: AskOptions,
   ): Promise<InstancePage> {
-    const question: ServiceAsk = ['inventory.where', machine, field, typed];
-    const { nodeId, answer } = await this.#first(question, undefined, options);
+    const request: ServiceAsk = ['inventory.where', machine, field, typed];
+    const { nodeId, answer } = await this.#first(request, undefined, options);
     const [now, { rows, next }] = readRows(answer);
     const offset = this.#times.offsetOf(nodeId, now);
     return { rows: rows.map(([row]) => ({ ...rowLater(row, offset), machine })), next };
@@ -203,8 +203,8 @@ export class InventoryReader {
     const near = await this.#reach.nodes(only);
     const unheard = this.#reach.findUnheard().filter((id) => only?.includes(id) !== false);
     const silent = new Set(unheard);
-    const questions = near.flatMap((node) => asked.map((machine) => ({ node, machine })));
-    const found = questions.map(async ({ node, machine: one }) => {
+    const requests = near.flatMap((node) => asked.map((machine) => ({ node, machine })));
+    const found = requests.map(async ({ node, machine: one }) => {
       try {
         const [now, views] = readViews(
           await node.askService(['inventory.show', one, key], options),
@@ -222,11 +222,11 @@ export class InventoryReader {
   }
 
   /** The first answer of any node. */
-  async #first(question: ServiceAsk, only?: readonly NodeId[], options?: AskOptions) {
+  async #first(request: ServiceAsk, only?: readonly NodeId[], options?: AskOptions) {
     let problem: unknown = new Error('no node is connected');
     for (const node of await this.#reach.nodes(only)) {
       try {
-        return { nodeId: node.nodeId, answer: await node.askService(question, options) };
+        return { nodeId: node.nodeId, answer: await node.askService(request, options) };
       } catch (error) {
         problem = error;
       }

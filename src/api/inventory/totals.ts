@@ -95,7 +95,7 @@ function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
     running: total.running + counts.running,
     ended: total.ended + counts.ended,
     states: joined(total.states, counts.states, statesTogether),
-    // In another version of the machine other edges have these places.
+    // In another version of the machine other edges have these indexes.
     edges:
       total.chart === counts.chart
         ? joined(total.edges, counts.edges, (a, b) => a + b)

@@ -36,7 +36,7 @@ export interface ListingOwner {
   readonly links: StoreLinks | null;
   /** All listed nodes were tried, so `start` need not wait any longer. */
   settled(): void;
-  /** The node has another standing. */
+  /** The node has another membership status. */
   changed(): void;
   /** The store will never take the entry of this node. */
   refused(error: unknown): void;
@@ -311,25 +311,25 @@ export class Listing implements StoreMembership {
     const refuses = (other: ListedNode) => !PASSING.has(dials.failureOf(other)?.reason ?? 'busy');
     const before = this.#judge.status;
     this.#judge.judge({ self, unlinked, refuses }, this.#clock.now());
-    const { status: standing, outrankingNodes: rivals } = this.#judge;
-    const rival = unlinked.find((other) => rivals.includes(other));
+    const { status, outrankingNodes } = this.#judge;
+    const outranking = unlinked.find((other) => outrankingNodes.includes(other));
     this.#whyApart = null;
-    if (standing === 'apart' && rival) {
+    if (status === 'apart' && outranking) {
       const link = {
         store: this.#store,
         isProven: isProven(this.#config),
         hasStoreLinks: this.#owner.links !== null,
         self: nodes.self.id,
-        other: rival.id,
+        other: outranking.id,
       };
-      const failure = dials.failureOf(rival);
-      this.#whyApart = new Error(apartText({ ...link, more: rivals.length - 1, failure }));
+      const failure = dials.failureOf(outranking);
+      this.#whyApart = new Error(apartText({ ...link, more: outrankingNodes.length - 1, failure }));
     }
-    if (standing !== before) this.#owner.changed();
-    if (standing !== before && this.#whyApart) {
+    if (status !== before) this.#owner.changed();
+    if (status !== before && this.#whyApart) {
       this.#owner.warn([{ code: 'CHARTMESH_APART', message: this.#whyApart.message }]);
     }
     const isTried = (other: Listed) => other.ageMs >= LISTING.freshMs || dials.failureOf(other);
-    return standing === 'apart' || (standing === 'member' && unlinked.every(isTried));
+    return status === 'apart' || (status === 'member' && unlinked.every(isTried));
   }
 }

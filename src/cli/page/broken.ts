@@ -40,7 +40,7 @@ function stoppedOf({ machine, halted, trouble }: MachineTotal): readonly Counted
     { kind: 'halted', title, detail, since: null, place: { machine } },
   ];
   const areHalted = (count: number) => (count === 1 ? 'is halted' : 'are halted');
-  // A released node tells no causes.
+  // A released node reports no causes.
   if (trouble === undefined) {
     const title = `${instances(halted, machine)} ${areHalted(halted)}`;
     const detail = 'The machine threw an error: fix the cause, then retry';

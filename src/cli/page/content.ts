@@ -120,10 +120,10 @@ function clusterContent({ counts, mesh, names, findings, news }: World): Content
   };
 }
 
-/** The chart of a node's life has one instance. */
+/** The chart of a node's run has one instance. */
 function upSince(machines: readonly MachineCounts[] | null | undefined): number | null {
-  const life = machines?.find(({ machine }) => machine === 'node:cluster');
-  return life?.states['cluster.running']?.oldest ?? null;
+  const run = machines?.find(({ machine }) => machine === 'node:cluster');
+  return run?.states['cluster.running']?.oldest ?? null;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** What just happened, once for all nodes that tell it. */
+/** What just happened, once for all nodes that report it. */
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import type { ClusterNews } from './source.ts';
 
@@ -6,7 +6,7 @@ export interface Headline {
   readonly type: string;
   readonly text: string;
   readonly at: number;
-  /** Names of the nodes that tell it. */
+  /** Names of the nodes that report it. */
   readonly nodes: readonly string[];
   readonly times: number;
 }

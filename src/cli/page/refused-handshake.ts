@@ -6,14 +6,14 @@ export interface RefusedHandshake {
   readonly why: string;
 }
 
-/** `teller`: the name of the node that tells it. */
-export function refusedHandshakeIn(text: string, teller: string): RefusedHandshake | undefined {
+/** `reporter`: the name of the node that reports it. */
+export function refusedHandshakeIn(text: string, reporter: string): RefusedHandshake | undefined {
   const parts = /^(\w+) handshake .*? at (\S+) refused \((\w+)\)(?:: )?(.*)$/s.exec(text);
   if (!parts) return undefined;
   const [, direction, address = '', reason = '', detail = ''] = parts;
   const why = (detail || reason).replaceAll('`', '');
   if (direction === 'outbound') {
-    return { place: address, title: `${teller} was refused at ${address}`, why };
+    return { place: address, title: `${reporter} was refused at ${address}`, why };
   }
   // A program that knocks has another port each time.
   const host = address.replace(/:\d+$/, '');

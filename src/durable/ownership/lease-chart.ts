@@ -35,7 +35,7 @@ export interface LeaseContext {
 const HANDING_SHARE = 0.8;
 
 const unprovided = (name: string) => () => {
-  throw new Error(`no ${name} action was provided for the standing`);
+  throw new Error(`no ${name} action was provided for the lease chart`);
 };
 
 export const leaseMachine = setup({

@@ -249,6 +249,7 @@ export interface StoredAsk {
    * actor. That receiver may then reply in place of this entity.
    */
   readonly isLent: boolean;
+  /** The return address of the entity that waits for the reply; null for any other caller. */
   readonly back: ReturnAddress | null;
 }
 

@@ -487,7 +487,7 @@ export class Router implements EntityRouter {
 
   /** The likely cause of a timeout, such as an unreachable store or owner. Undefined if unknown. */
   #problemOf(kind: string, key: string): unknown {
-    const unlinkedOwner = this.mesh?.routes.strangerOf(kind, shardOf(key));
+    const unlinkedOwner = this.mesh?.routes.unlinkedOwnerOf(kind, shardOf(key));
     if (unlinkedOwner === undefined) return this.mesh?.routes.problemOf(kind);
     const problem = `${unlinkedOwner} has the entity, and this node has no connection to it`;
     return new Error(

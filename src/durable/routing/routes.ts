@@ -166,7 +166,7 @@ export class Routes {
   }
 
   /** Returns the shard's owner if this node is not connected to that owner; otherwise undefined. */
-  strangerOf(kind: string, shard: number): string | undefined {
+  unlinkedOwnerOf(kind: string, shard: number): string | undefined {
     const owner = this.#routes.get(kind)?.get(shard)?.node;
     return owner !== undefined && !this.#endpoints.has(owner) ? owner : undefined;
   }

@@ -617,7 +617,7 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    * Nodes park the messages of entities that have halted. Returns the number of changed rows, which
    * is at most `DURABLE.maxCleaned`.
    */
-  park(kind: string, places: readonly InboxPosition[]): Promise<number>;
+  park(kind: string, positions: readonly InboxPosition[]): Promise<number>;
   /**
    * Returns the batch of messages that is being relayed to a kind in another store, or null if
    * there are no messages. It is called on the sending store, and any node may safely retry it.

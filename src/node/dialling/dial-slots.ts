@@ -4,7 +4,7 @@ const TURNS_PER_YIELDING = 8;
 /** Limits the number of unanswered dials. Further dials wait for their turn. */
 export class DialSlots {
   /**
-   * How long a dial keeps its place without a TCP answer. Undefined: until the dial ends. Hundreds
+   * How long a dial keeps its slot without a TCP answer. Undefined: until the dial ends. Hundreds
    * of absent nodes are dialled again and again, and must not delay living nodes.
    */
   readonly connectTurnMs: number | undefined;
@@ -23,15 +23,15 @@ export class DialSlots {
   }
 
   /**
-   * Calls `go` now or later. Both the argument of `go` and the returned function give up the place
+   * Calls `go` now or later. Both the argument of `go` and the returned function give up the slot
    * or the wait. They may be called more than once.
    */
   take(go: (giveBack: () => void) => void, yields = false): () => void {
     const queue = yields ? this.#yielding : this.#waiting;
     let isOver = false;
-    let hasPlace = false;
+    let hasSlot = false;
     const turn = () => {
-      hasPlace = true;
+      hasSlot = true;
       this.#taken += 1;
       try {
         go(giveBack);
@@ -44,7 +44,7 @@ export class DialSlots {
       if (isOver) return;
       isOver = true;
       queue.delete(turn);
-      if (!hasPlace) return;
+      if (!hasSlot) return;
       this.#taken -= 1;
       this.#handOn();
     };

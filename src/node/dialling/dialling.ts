@@ -87,7 +87,7 @@ export class Dialling {
         slots: members.isStranger(id) ? this.slots.hearsay : this.slots.again,
         yields: !dialsFirst(members.self.id, id),
         isOwn: (address) => this.isOwn(address),
-        // Several nodes may be forgotten at once. The place of one must not go to the next of them.
+        // Several nodes may be forgotten at once. The slot of one must not go to the next of them.
         isWanted: () => members.view.get(id) !== undefined,
       },
       // A success has reached the chart as `session`, which ended this dial.

@@ -54,7 +54,7 @@ export class SharedDials extends Part<Parts> {
     request: DialRequest,
     done: (result: DialResult) => void,
   ): () => void {
-    // A waiting caller needs no place of its own.
+    // A waiting caller needs no slot of its own.
     request.yielded?.();
     const { clock } = this.parts;
     let abort = () => {};

@@ -1,8 +1,8 @@
 /**
  * Limits the handshakes of strangers, who have proven nothing yet.
  *
- * In a flood, addresses with many failures lose their places first, then slow handshakes. A
- * member's address always finds a place, and a new address unless the flood uses new addresses.
+ * In a flood, addresses with many failures lose their slots first, then slow handshakes. A
+ * member's address always finds a slot, and a new address unless the flood uses new addresses.
  */
 import type { Limits } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
@@ -13,7 +13,7 @@ const MAX_KNOWN = 1_024;
 export interface HandshakeSlot {
   readonly host: string;
   readonly since: number;
-  /** Called when a new handshake needs the place. Call `leave` at once. */
+  /** Called when a new handshake needs the slot. Call `leave` at once. */
   yields: () => void;
 }
 
@@ -55,12 +55,12 @@ export class AcceptLimiter {
     return slot;
   }
 
-  /** The peer has the secret. Its handshake keeps the place, and its address counts as known. */
+  /** The peer has the secret. Its handshake keeps the slot, and its address counts as known. */
   proven(slot: HandshakeSlot): void {
     if (this.#unproven.delete(slot)) this.#trust(slot.host);
   }
 
-  /** Gives the place back. Without a proof this counts as a failure of the address. */
+  /** Gives the slot back. Without a proof this counts as a failure of the address. */
   leave(slot: HandshakeSlot): void {
     if (!this.#pending.delete(slot)) return;
     if (this.#unproven.delete(slot)) this.#failed(slot.host);
@@ -90,7 +90,7 @@ export class AcceptLimiter {
     return this.#pending.size < maxPendingHandshakes || this.#makeRoom(() => true);
   }
 
-  /** Takes the place of the oldest handshake, if it is older than an honest one would be. */
+  /** Takes the slot of the oldest handshake, if it is older than an honest one would be. */
   #makeRoom(fits: (host: string) => boolean): boolean {
     const latest = this.#clock.now() - this.#limits.yieldAfterMs;
     for (const pending of this.#unproven) {

@@ -37,7 +37,7 @@ export interface DialRequest {
   readonly earlierFailure?: string | undefined;
   /** The time for a TCP answer. Default: `limits.connectTimeoutMs`. */
   readonly connectTimeoutMs?: number | undefined;
-  /** How long the dial may keep its place without a TCP answer. Default: until its end. */
+  /** How long the dial may keep its slot without a TCP answer. Default: until its end. */
   readonly connectTurnMs?: number | undefined;
   /** The dial has ended or had its turn, so the next may begin. May be called more than once. */
   readonly yielded?: (() => void) | undefined;

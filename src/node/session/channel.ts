@@ -48,9 +48,9 @@ export class Channel implements LinkHandlers {
   #owner: ChannelOwner;
   #linger: Timer = null;
   /** How many more times moving bytes extend the close. Never for a stranger. */
-  #looks = 1;
+  #checksLeft = 1;
   /** How long the close goes on without moving bytes, if longer than `closeTimeoutMs`. */
-  #patienceMs = 0;
+  #graceMs = 0;
   #isHandedOver = false;
   #isClosed = false;
   #together: Uint8Array[] | null = null;
@@ -82,7 +82,7 @@ export class Channel implements LinkHandlers {
   closed(error: LinkError | null): void {
     this.#host.links.delete(this.link);
     this.#host.clock.clearTimeout(this.#linger);
-    this.#looks = 0;
+    this.#checksLeft = 0;
     if (this.#isClosed) return;
     this.#isClosed = true;
     // The end may release data kept back until now, and reading this data may throw.
@@ -113,7 +113,7 @@ export class Channel implements LinkHandlers {
     this.#reader.limitBytes = limitBytes;
     this.#reader.shortcut = owner.shortcut ?? null;
     this.#isHandedOver = true;
-    this.#looks = MAX_CLOSE_TIMEOUTS;
+    this.#checksLeft = MAX_CLOSE_TIMEOUTS;
     this.link.keep();
   }
 
@@ -141,9 +141,9 @@ export class Channel implements LinkHandlers {
   }
 
   /** Closes this direction. Data of the peer is read until the peer closes, too. */
-  finish(patienceMs = 0): void {
+  finish(graceMs = 0): void {
     if (this.#isClosed) return;
-    this.#patienceMs = patienceMs;
+    this.#graceMs = graceMs;
     this.link.end();
     this.#planDestroy();
   }
@@ -169,9 +169,9 @@ export class Channel implements LinkHandlers {
   }
 
   #destroyIfQuiet(movedBytes: number, quietMs: number): void {
-    this.#looks -= 1;
-    if (this.#looks > 0 && this.#movedBytes > movedBytes) this.#planDestroy();
-    else if (this.#looks > 0 && quietMs < this.#patienceMs) this.#planDestroy(quietMs);
+    this.#checksLeft -= 1;
+    if (this.#checksLeft > 0 && this.#movedBytes > movedBytes) this.#planDestroy();
+    else if (this.#checksLeft > 0 && quietMs < this.#graceMs) this.#planDestroy(quietMs);
     else this.link.destroy();
   }
 

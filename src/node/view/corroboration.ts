@@ -1,6 +1,6 @@
 /**
  * Distinguishes a dead node from a broken link. Before silence counts as a death, this node asks
- * some peers for their last contact with the silent node. Only a contact after the question counts.
+ * some peers for their last contact with the silent node. Only a contact after the request counts.
  */
 import { inquiryMs } from '../../membership/liveness.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -20,7 +20,7 @@ interface Inquiry {
 
 /** The number of peers asked. One of them may share the broken path, but hardly ever all three. */
 const ASKED = 3;
-/** Pings at once for the questions of one peer. Further answers use the present knowledge. */
+/** Pings at once for the requests of one peer. Further answers use the present knowledge. */
 const MAX_ASKED_BY_PEER = 32;
 
 export class Corroboration extends Part<Parts> {
@@ -55,14 +55,14 @@ export class Corroboration extends Part<Parts> {
     return [...inquiry.witnesses].filter((witness) => this.parts.sessions.with(witness)).sort();
   }
 
-  /** Answers the question of a peer, after one more ping to the silent node. */
+  /** Answers the request of a peer, after one more ping to the silent node. */
   asked(by: Session, id: NodeId, uid: string): void {
     const { sessions, pings, clock, config } = this.parts;
     const subject = sessions.with(id);
     if (subject?.peerUid !== uid) return by.send({ type: 'contact', id, uid, ageMs: -1 });
     const answer = () => {
       const ageMs = clock.now() - subject.liveness.lastReceivedAt;
-      // Another link may have replaced the link of the question.
+      // Another link may have replaced the link of the request.
       const present = sessions.with(by.peerId);
       const asker = present?.peerUid === by.peerUid ? present : by;
       asker.send({ type: 'contact', id, uid, ageMs });

@@ -31,7 +31,7 @@ export interface MembersOwner {
   /** Whether a tombstone must stay: the node is connected, or a seed may bring it back. */
   isKept(id: NodeId): boolean;
   /**
-   * The tombstone of the node has been reaped after its time. Or else the node has given its place
+   * The tombstone of the node has been reaped after its time. Or else the node has given its slot
    * to another one, and hearsay may bring it back.
    */
   forgotten(id: NodeId, isReaped: boolean): void;
@@ -172,7 +172,7 @@ export class Members extends Part<Parts> {
    * while.
    */
   makeRoomFor(id: NodeId, isMet: boolean): boolean {
-    // Simultaneous handshakes may have seen the same free place. Then several nodes go.
+    // Simultaneous handshakes may have seen the same free slot. Then several nodes go.
     while (!this.#hasRoomFor(id)) {
       const goes = this.#oldestTombstone() ?? (isMet ? this.#oldestHearsay() : null);
       if (goes === null) return false;

@@ -46,7 +46,7 @@ function toJson(value: unknown, side: PayloadSide): string {
   return text;
 }
 
-/** Undefined for a function, and for a value with a BigInt, of which `jsonLoss` finds the place. */
+/** Undefined for a function, and for a value with a BigInt, of which `jsonLoss` finds the path. */
 function textOf(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
@@ -89,7 +89,7 @@ const LOST: readonly (readonly [is: (value: unknown) => boolean, kind: string])[
 const HELD = new Set(['Object', 'Number', 'String', 'Boolean']);
 
 /**
- * The place and the kind of the first such value, as in `list[3].tags is a Set`. Null if there is
+ * The path and the kind of the first such value, as in `list[3].tags is a Set`. Null if there is
  * none. The given value has no circles before its first BigInt.
  */
 function jsonLoss(value: unknown): string | null {

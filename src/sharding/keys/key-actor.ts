@@ -37,7 +37,7 @@ interface Sending {
   readonly failures: unknown[];
 }
 
-/** The number of the only actor in this place. */
+/** The number of the only actor in this slot. */
 const ACTOR_NUMBER = 1;
 /** Stands for the sender, since a request does not name the sending node. */
 const UNKNOWN_NODE: Sender = { nodeId: NodeId.parse('somebody@shards:1') };

@@ -14,7 +14,7 @@ export interface KeyHandling {
   close?(): unknown;
 }
 
-/** The place of a key's handler: created once for all waiting messages, ended after the last. */
+/** The slot of a key's handler: created once for all waiting messages, ended after the last. */
 export class KeySlot {
   readonly key: string;
   /** The subscription that has brought the last message. */

@@ -82,8 +82,8 @@ export class OwnershipTable {
     const member = scoredOnce(new Scorer(nodeId, this.seed), this.numShards);
     this.#members = [...this.#members, member].sort((a, b) => byBytes(a.id, b.id));
     return this.#reassign((owner, shard) => {
-      const rivals = this.#members.filter((each) => each === owner || each === member);
-      return ownerAmong(rivals, shard);
+      const candidates = this.#members.filter((each) => each === owner || each === member);
+      return ownerAmong(candidates, shard);
     });
   }
 

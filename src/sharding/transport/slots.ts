@@ -54,9 +54,9 @@ export class Slots<T extends Worker> {
   /** Returns false when the queue is full. */
   admit(worker: T): boolean {
     const { shard, bytes } = worker;
-    const hasPlace = this.#shardSlots.hasRoom(shard);
+    const hasSlot = this.#shardSlots.hasRoom(shard);
     const isNext =
-      hasPlace && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots() > 0;
+      hasSlot && this.#ready.size === 0 && this.#resuming.size === 0 && this.#freeSlots() > 0;
     // A started worker may park and then counts as waiting, so the queue needs room for this too.
     const isSpare = isNext && this.#freeSlots() > this.parked.size;
     if (!isSpare && !this.#canWait(bytes)) return false;
@@ -68,7 +68,7 @@ export class Slots<T extends Worker> {
     }
     this.waiting.add(worker);
     this.#waitingBytes += bytes;
-    if (hasPlace) {
+    if (hasSlot) {
       this.#shardSlots.take(shard);
       this.#ready.add(worker);
     } else this.#shardSlots.enqueue(worker);

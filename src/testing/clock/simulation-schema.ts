@@ -179,11 +179,11 @@ export function problemOf(what: string, rules: Rules, value: unknown): string | 
   const { issues } = v.safeParse(rules, value, { abortEarly: true });
   if (!issues) return null;
   const [{ path, message, input, expected }] = issues;
-  const place = (path ?? [])
+  const optionPath = (path ?? [])
     .map(({ key }, at) => (typeof key === 'number' ? `[${key}]` : `${at > 0 ? '.' : ''}${key}`))
     .join('');
   const omitsValue = expected === 'never' || (typeof input === 'object' && input !== null);
-  return `${place === '' ? what : place} ${message}${omitsValue ? '' : `, got ${preview(input)}`}`;
+  return `${optionPath === '' ? what : optionPath} ${message}${omitsValue ? '' : `, got ${preview(input)}`}`;
 }
 
 /** @throws SimulationError `invalid_argument`, without a trace: no simulation may exist yet */

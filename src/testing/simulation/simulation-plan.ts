@@ -50,16 +50,16 @@ export function machineSetups(options: SimulationOptions): readonly MachineSetup
 /** A name must lead to one node, and a port can be bound only once. */
 function assertDistinct(nodes: readonly Pick<MachineSetup, 'name' | 'address' | 'config'>[]): void {
   const names = new Set<string>();
-  const places = new Map<string, string>();
+  const nameByEndpoint = new Map<string, string>();
   for (const { name, address, config } of nodes) {
     if (names.has(name)) refuse(`two nodes have the name ${name}: give each its own`);
     names.add(name);
-    const place = endpointText(address, config);
-    const other = places.get(place);
+    const endpoint = endpointText(address, config);
+    const other = nameByEndpoint.get(endpoint);
     if (other !== undefined) {
-      refuse(`${other} and ${name} are both at ${place}: give each its own address or port`);
+      refuse(`${other} and ${name} are both at ${endpoint}: give each its own address or port`);
     }
-    places.set(place, name);
+    nameByEndpoint.set(endpoint, name);
   }
 }
 

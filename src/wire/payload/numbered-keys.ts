@@ -1,5 +1,5 @@
 /**
- * Objects with numbers as keys, such as ids of users. V8 stores their values in a list with a place
+ * Objects with numbers as keys, such as ids of users. V8 stores their values in a list with a slot
  * for every number up to the highest key and half as many more: 12 KB for `{"1023": 0}`, and a peer
  * could send thousands of such objects in one message. `JSON.parse` turns them into dictionaries,
  * and so does `holdNumbers`.

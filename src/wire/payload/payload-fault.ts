@@ -7,7 +7,7 @@ import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { MAX_CAUSES, MAX_PAYLOAD_DEPTH } from './refusal.ts';
 
 export interface PayloadFault {
-  /** The place of the fault, e.g. `list[3].name`; empty for the value itself. */
+  /** The path of the fault, e.g. `list[3].name`; empty for the value itself. */
   readonly path: string;
   readonly reason: string;
 }

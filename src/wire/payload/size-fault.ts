@@ -1,4 +1,4 @@
-/** Finds the place that makes a value too large for its store. */
+/** Finds the part that makes a value too large for its store. */
 import { isError } from '../../errors/short-text.ts';
 import { plainFieldsOf } from './error-fields.ts';
 import { isPlain, join, type Part, type PayloadFault, partsOf, stepTo } from './payload-fault.ts';
@@ -6,7 +6,7 @@ import { isBytes } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
 import type { SizeLimits } from './writer.ts';
 
-/** A place is named while it holds this share of the whole. */
+/** A part is named while it holds this share of the whole. */
 const LARGE_SHARE = 0.25;
 /** Measuring a smaller object again is quicker than remembering its size. */
 const REMEMBERED_SIZE = 256;
@@ -21,12 +21,12 @@ export function sizeFault(
   const scale = new Scale(exceeded === 'maxBytes');
   const whole = scale.sizeOf(value);
   const above: object[] = [];
-  let [path, place, size] = ['', value, whole];
-  while (typeof place === 'object' && place !== null && !above.includes(place)) {
-    const largest = scale.largestIn(place);
+  let [path, part, size] = ['', value, whole];
+  while (typeof part === 'object' && part !== null && !above.includes(part)) {
+    const largest = scale.largestIn(part);
     if (largest === null || largest.size < LARGE_SHARE * whole) break;
-    above.push(place);
-    [path, place, size] = [join(path, largest.step), largest.value, largest.size];
+    above.push(part);
+    [path, part, size] = [join(path, largest.step), largest.value, largest.size];
   }
   const limit = limits[exceeded];
   const unit = exceeded === 'maxBytes' ? 'bytes' : 'values';

@@ -11,7 +11,7 @@ interface SlicingBuffer extends Buffer {
 }
 
 /**
- * The last short texts with their bytes, which are compared four at a time. There are 1,024 places
+ * The last short texts with their bytes, which are compared four at a time. There are 1,024 slots
  * with 9 words each: the length, the last word, and the words before it of up to 32 bytes.
  *
  * These numbers are literals, because the build makes variables of constants, which are slower.
@@ -39,15 +39,15 @@ class RecentTexts {
       last = view.getUint8(lastAt + 3);
     }
     // The highest 10 bits of the product.
-    const place = Math.imul((Math.imul(first, 31) + last + length) | 0, 0x9e37_79b1 | 0) >>> 22;
-    const start = 9 * place;
+    const slot = Math.imul((Math.imul(first, 31) + last + length) | 0, 0x9e37_79b1 | 0) >>> 22;
+    const start = 9 * slot;
     if (words[start] === length && words[start + 1] === last && words[start + 2] === first) {
       let at = from + 4;
       let word = start + 3;
       for (; at < lastAt && words[word] === view.getInt32(at, true); at += 4) word += 1;
-      if (at >= lastAt) return this.#texts[place] ?? '';
+      if (at >= lastAt) return this.#texts[slot] ?? '';
     }
-    const text = this.#remember(place, newText(bytes, from, length));
+    const text = this.#remember(slot, newText(bytes, from, length));
     words[start] = length;
     words[start + 1] = last;
     words[start + 2] = first;
@@ -57,9 +57,9 @@ class RecentTexts {
     return text;
   }
 
-  /** A text replaces the previous one in its place. A remembered key needs no further check. */
-  #remember(place: number, text: string): string {
-    this.#texts[place] = this.#areKeys ? checkKey(text) : text;
+  /** A text replaces the previous one in its slot. A remembered key needs no further check. */
+  #remember(slot: number, text: string): string {
+    this.#texts[slot] = this.#areKeys ? checkKey(text) : text;
     return text;
   }
 }

@@ -1,4 +1,4 @@
-/** A chart as a graph for ELK, and the places that ELK finds as a drawing. */
+/** A chart as a graph for ELK, and the positions that ELK finds as a drawing. */
 import type { ElkExtendedEdge, ElkNode, LayoutOptions } from 'elkjs/lib/elk-api.js';
 import type { Chart, ChartState } from '../../../inventory/chart.ts';
 import { type Line, linesOf, readingOrder } from './lines.ts';
@@ -107,9 +107,9 @@ export class ChartGraph {
     const nodeOf = (state: ChartState): ElkNode => {
       const inner = states.filter(({ parent }) => parent === state.id);
       const ordered = readingOrder(state, inner, lines, isWithin);
-      const placeOf = (end: string) => ordered.findIndex(({ id }) => isWithin(end, id));
+      const rankOf = (end: string) => ordered.findIndex(({ id }) => isWithin(end, id));
       for (const { id, from, to } of lines) {
-        if (placeOf(to) !== -1 && placeOf(from) > placeOf(to)) this.#upward.add(id);
+        if (rankOf(to) !== -1 && rankOf(from) > rankOf(to)) this.#upward.add(id);
       }
       const children = ordered.map(nodeOf);
       const isStacked = isNarrow && state.type === 'parallel';
@@ -180,7 +180,7 @@ export class ChartGraph {
     return { id, sources: [source], targets: [target], labels };
   }
 
-  /** ELK gives places relative to the parent, and those of an edge relative to its container. */
+  /** ELK gives positions relative to the parent, and those of an edge relative to its container. */
   drawing(placed: ElkNode): Drawing {
     const boxes: Record<string, Box> = {};
     const origins = new Map<string, Point>();
@@ -236,7 +236,7 @@ export class ChartGraph {
   }
 }
 
-/** Ends at a node of its own, which has the place of its label. */
+/** Ends at a node of its own, which has the position of its label. */
 function shortEdge({ id, from }: Line): ElkExtendedEdge {
   return { id, sources: [from], targets: [`${id}${END}`] };
 }

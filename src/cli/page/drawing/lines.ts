@@ -12,7 +12,7 @@ export interface Line {
   readonly id: string;
   readonly from: string;
   readonly to: string;
-  /** Places in `Chart.edges`. */
+  /** Indexes in `Chart.edges`. */
   readonly edges: readonly number[];
   readonly labels: readonly Label[];
 }

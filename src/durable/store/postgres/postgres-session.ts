@@ -316,11 +316,11 @@ class Statements implements Omit<StoreSession, 'list'> {
     };
   }
 
-  async park(kind: string, places: readonly InboxPosition[]): Promise<number> {
+  async park(kind: string, positions: readonly InboxPosition[]): Promise<number> {
     const [row] = await this.#poll(sql.PARK, [
       kind,
-      int8Array(places.map(({ shard }) => shard)),
-      textArray(places.map(({ key }) => key)),
+      int8Array(positions.map(({ shard }) => shard)),
+      textArray(positions.map(({ key }) => key)),
     ]);
     return Number(row?.[0]);
   }

@@ -112,9 +112,9 @@ export class SqliteInbox {
     return { keys: keys.map(withStatus), next };
   }
 
-  park(kind: string, places: readonly InboxPosition[]): number {
+  park(kind: string, positions: readonly InboxPosition[]): number {
     let limit: number = DURABLE.maxCleaned;
-    for (const { shard, key } of places) {
+    for (const { shard, key } of positions) {
       if (limit > 0) limit -= this.#statements.run(sql.PARK, { kind, shard, key, limit });
     }
     return DURABLE.maxCleaned - limit;

@@ -302,8 +302,8 @@ export class SqliteTables implements Tables {
     return this.#inbox.waiting(query);
   }
 
-  park(kind: string, places: readonly InboxPosition[]): number {
-    return this.#inbox.park(kind, places);
+  park(kind: string, positions: readonly InboxPosition[]): number {
+    return this.#inbox.park(kind, positions);
   }
 
   pack(kind: string, arrived: number | null, now: number): RelayBatch | null {

@@ -107,8 +107,8 @@ export async function connectToNats(options: NatsServerOptions): Promise<NatsCon
 
 /** So the clients of a service use all servers. */
 function shuffled(servers: readonly string[]): string[] {
-  const keyed = servers.map((server) => ({ server, place: systemRandom.float() }));
-  return keyed.sort((a, b) => a.place - b.place).map(({ server }) => server);
+  const keyed = servers.map((server) => ({ server, rank: systemRandom.float() }));
+  return keyed.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
 }
 
 /** Delays between connection attempts. They grow with the length of the outage, up to a limit. */

@@ -25,12 +25,12 @@ export class ExpiringMap<T> {
   constructor(
     clock: Clock,
     maxBytes: number,
-    patienceMs: number,
+    expireAfterMs: number,
     expired: (key: string, value: T) => void = () => {},
   ) {
     this.#clock = clock;
     this.#maxBytes = maxBytes;
-    this.#expireAfterMs = patienceMs;
+    this.#expireAfterMs = expireAfterMs;
     this.#expired = expired;
     this.#deadlines = new Deadlines(clock, (now) => this.#expire(now));
   }

@@ -95,7 +95,8 @@ function campaignLine(figures: Figures, { about, shown }: Summary): string {
   const results = [...new Set([...labels.keys(), ...failed])].map((row) => {
     // After a colon, a count lists its cases.
     const [measured = ''] = row.measured.split(': ');
-    return `${labels.get(row) ?? row.what}: ${rounded(measured)}${row.ok ? '' : ' (**check failed**)'}`;
+    const verdict = row.ok ? '' : ` (**check failed**, expected: ${row.goal})`;
+    return `${labels.get(row) ?? row.what}: ${rounded(measured)}${verdict}`;
   });
   if (!shown) results.unshift(`${checks.length - failed.length} of ${checks.length} checks passed`);
   return line(about, results.join('; '), `\`${figures.command.replace('npm run ', '')}\``);

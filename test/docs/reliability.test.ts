@@ -29,14 +29,14 @@ test('a campaign has one row under its guarantee: the test, the result and the c
   ]);
 });
 
-test('a failed check is named in the row of its campaign, with a rounded time', () => {
-  const slow = { measured: '5,437.5 ms', ok: false };
+test('a failed check is named in the row of its campaign, with a rounded time and its limit', () => {
+  const slow = { goal: 'at most 5 s', measured: '5,437.5 ms', ok: false };
   const failed = races.map((figures) => ({
     ...figures,
     rows: figures.rows.map((row) => (row.what === 'the slowest race' ? { ...row, ...slow } : row)),
   }));
   expect(reliabilityPage(failed)).toContain(
-    '| races without exactly one session: 0; the slowest race: 5,400 ms (**check failed**) |',
+    '| races without exactly one session: 0; the slowest race: 5,400 ms (**check failed**, expected: at most 5 s) |',
   );
 });
 

@@ -116,7 +116,7 @@ async function* pagesFor(listing: Listing, { sparesHalted }: Action): AsyncGener
 /** A kind whose nodes have gone has no rows, though its entities still match. */
 async function* pagesAgain(listing: Listing, action: Action): AsyncGenerator<Page> {
   try {
-    yield* pagesFor({ ...listing, warn: () => {} }, action);
+    yield* pagesFor({ ...listing, warn: () => {}, note: () => {} }, action);
   } catch (error) {
     if (!(error instanceof NotFoundError || error instanceof TroubleError)) throw error;
     const hint = `Start its nodes, and ${repetition(action)}.`;

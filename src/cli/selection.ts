@@ -38,7 +38,8 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
   const kinds = await servedKinds(listing, type);
   await noteAmbiguity(listing, kinds);
   let isEmpty = true;
-  for (const { machine, kind } of kinds) {
+  for (const total of kinds) {
+    const { machine, kind } = total;
     const changing = new Changing(type, systemClock.wallNow());
     let after: string | undefined;
     do {
@@ -52,6 +53,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
         listing.warn(new ChangingError(kind));
         break;
       }
+      if (isEmpty && picked.length > 0 && type === 'entity') await noteFormerState(listing, total);
       isEmpty &&= picked.length === 0;
       const rows = picked.filter(
         ({ halted }) => cause === undefined || hasCause(halted ?? '', cause),
@@ -120,6 +122,22 @@ async function noteAmbiguity(listing: Listing, kinds: readonly MachineTotal[]): 
     if (ids.length < 2) continue;
     note(new AmbiguousStateError(`--state ${preview(state)} selects ${ids.join(' and ')}`));
   }
+}
+
+class FormerStateError extends ClusterError {
+  readonly code = 'FORMER_STATE';
+  readonly hint = 'If the state was renamed, its new name selects all its entities.';
+}
+
+/** After a rename, the old name still finds some entities, so the list would look complete. */
+async function noteFormerState(listing: Listing, total: MachineTotal): Promise<void> {
+  const { reader, filter, options, note } = listing;
+  const { state } = filter;
+  if (state === undefined) return;
+  const chart = await reader.chart(total, options).catch(() => undefined);
+  if (chart === undefined || [...idsByPath(chart).keys()].some(pathTest(chart, state))) return;
+  const problem = `the current machine has no state ${preview(state)}: --state selects only the entities that are still stored under that name`;
+  note(new FormerStateError(problem));
 }
 
 /** A mistyped state gives the same empty list as a state without instances. */

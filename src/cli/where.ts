@@ -2,7 +2,8 @@
 import type { StateValue } from 'xstate';
 import type { InstancePage } from '../api/inventory/merged-pages.ts';
 import { type InstanceQuery, InventoryReader } from '../api/inventory/reader.ts';
-import { preview } from '../errors.ts';
+import { outdatedIn } from '../api/inventory/totals.ts';
+import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Chart } from '../inventory/chart.ts';
 import { MAX_ROWS } from '../inventory/instances.ts';
@@ -18,6 +19,12 @@ type Where = Readonly<Record<string, unknown>>;
 
 /** Each may double the number of searches. */
 const MAX_CONDITIONS = 8;
+
+/** Any node that serves the kind may answer a search, with the state names of its own version. */
+class MixedVersionsError extends ClusterError {
+  readonly code = 'MIXED_VERSIONS';
+  readonly hint = 'Leave out --where, or repeat the command after the deploy.';
+}
 
 /** The reader for a list of this kind. @throws UsageError */
 export async function readerFor(call: Call, kind: string): Promise<Reader> {
@@ -109,7 +116,19 @@ class IndexReader extends InventoryReader {
 
   async #chartOf(machine: string): Promise<Chart | undefined> {
     const { options } = this.#call;
-    const total = (await this.running(options)).machines.find((each) => each.machine === machine);
+    const { nodes, machines } = await this.running(options);
+    const total = machines.find((each) => each.machine === machine);
+    // With an equal chart, an older version has the same state names.
+    const differing = nodes.filter(({ machines: own }) =>
+      own?.some((each) => each.machine === machine && each.chart !== total?.chart),
+    );
+    const outdated = outdatedIn(nodes, machine).filter((id) =>
+      differing.some(({ node }) => node === id),
+    );
+    if (outdated.length > 0) {
+      const problem = `${outdated.join(', ')} may serve an older version of ${this.#kind}, so --state with --where may miss entities in a renamed state`;
+      this.#call.warn(new MixedVersionsError(problem));
+    }
     return total && this.chart(total, options);
   }
 }

@@ -45,6 +45,8 @@ export interface MachineCounts {
   readonly machine: string;
   /** Identifies the machine's definition; equals `Chart.hash`. */
   readonly chart: string;
+  /** The `version` of a kind that this node serves. Absent from releases up to 1e0283a1. */
+  readonly version?: number | undefined;
   /** Instances on this node. Entities count only while they are loaded. */
   readonly running: number;
   /** Instances that have ended since the process started. */
@@ -202,9 +204,11 @@ export class Inventory implements RecordHost {
   counts(): readonly MachineCounts[] {
     return [...this.#machines.values()].map((record) => {
       const failing = record.failing.list(this.#clock.wallNow());
+      const version = this.stored.get(record.id)?.version;
       return {
         machine: record.id,
         chart: record.chart.hash,
+        ...(version !== undefined && { version }),
         running: record.running,
         ended: record.ended,
         states: this.#statesOf(record),

@@ -94,6 +94,8 @@ export interface StoredState {
 
 /** Each method rejects when the store does not answer in time. */
 export interface StoredInstances {
+  /** The kind's `version` on this node. */
+  readonly version: number;
   totals(): Promise<StoredTotals>;
   /** A part of `totals` that needs no count of the healthy entities. */
   trouble(): Promise<StoredTrouble>;

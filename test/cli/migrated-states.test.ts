@@ -102,3 +102,45 @@ test.each([
     }
   },
 );
+
+test('the old name of a state selects a part of its entities, and says so', async () => {
+  const { cli } = await deploy(['unpaid', 'paid'], byObject);
+  const list = (state: string) => cli('ls', 'entities', 'orders', '--state', state);
+  expect((await list('open')).stderr).toContain('the current machine has no state "open"');
+  expect((await list('unpaid')).stderr).toBe('');
+  const { stderr } = await cli('send', 'orders', 'next', '--state', 'open', '--yes');
+  expect(stderr.match(/has no state "open"/g)).toHaveLength(1);
+});
+
+test.each([
+  ['a', 'b'],
+  ['b', 'a'],
+])(
+  'while %s has the old version and %s the new one, commands use the new',
+  { tags: 'slow' },
+  async (oldName, newName) => {
+    const store = memoryStore();
+    const shared = { name: 'orders', index: { shop: () => 'north' } };
+    const older = await LocalNode.start({ nodeName: oldName, store });
+    const old = entities(
+      older.cluster,
+      defineKind({ ...shared, machine: machineWith('open', 'paid') }),
+    );
+    for (const key of ['a', 'b']) await old.create(key);
+    const newer = await LocalNode.start({ nodeName: newName, store });
+    const machine = machineWith('unpaid', 'paid');
+    const kind = defineKind({ ...shared, machine, version: 2, migrate: { 1: byObject } });
+    await entities(newer.cluster, kind).started;
+
+    for (const { id } of [older, newer]) {
+      const ls = (...args: readonly string[]) => callProgram(['ls', ...args, '--seed', id]);
+      const unpaid = ['entities', 'orders', '--state', 'unpaid', '--strict'];
+      const { code, stdout } = await ls(...unpaid);
+      expect([code, stdout.match(/orders\/\w/g)]).toEqual([0, ['orders/a', 'orders/b']]);
+      expect((await ls()).stdout).toMatch(/unpaid\w* +2 /);
+      const searched = await ls(...unpaid, '--where', 'shop=north');
+      expect(searched.code).toBe(1);
+      expect(searched.stderr).toContain(`${older.id} may serve an older version of orders`);
+    }
+  },
+);

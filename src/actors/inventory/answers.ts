@@ -34,6 +34,7 @@ const failingStep = v.object({
 const machineCounts = v.object({
   machine: v.string(),
   chart: v.string(),
+  version: v.optional(v.number()),
   running: v.number(),
   ended: v.number(),
   states: v.record(v.string(), stateCounts),

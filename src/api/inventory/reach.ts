@@ -44,7 +44,7 @@ export class Reach {
     return this.missing.filter((id) => this.#present.has(id));
   }
 
-  /** Waits for connections to new nodes. */
+  /** Waits for connections to new nodes. The result has the order of `only`. */
   async nodes(only?: readonly NodeId[]): Promise<readonly Association[]> {
     const now = this.#host.clock.now();
     const untried = this.missing.filter((id) => this.#isDue(id, now));
@@ -57,11 +57,12 @@ export class Reach {
     };
     await Promise.all(Array.from({ length: MAX_CONNECTS }, connectNext));
     const run = this.#host.actors.openLife;
-    return (run?.nodes() ?? []).flatMap(({ id }) => {
+    const members = (run?.nodes() ?? []).map(({ id }) => id);
+    return (only?.filter((id) => members.includes(id)) ?? members).flatMap((id) => {
       const node = run?.node.association(id);
       // Guests run nothing for the cluster.
       const isGuest = node?.isGuest || (run?.isGuest && id === run.self.id);
-      return node && !isGuest && only?.includes(id) !== false ? [node] : [];
+      return node && !isGuest ? [node] : [];
     });
   }
 

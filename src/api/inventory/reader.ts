@@ -23,7 +23,7 @@ import { type InstancePage, type NodePage, onePage, readCursors } from './merged
 import { NotKnownError } from './not-known.ts';
 import { Reach, type ReadCluster } from './reach.ts';
 import { countsLater, NodeTimes, rowLater, totalsLater, viewLater } from './times.ts';
-import { type MachineTotal, type NodeCounts, totalsOf, withStored } from './totals.ts';
+import { type MachineTotal, type NodeCounts, outdatedIn, totalsOf, withStored } from './totals.ts';
 
 export interface ClusterCounts {
   readonly nodes: readonly NodeCounts[];
@@ -56,6 +56,8 @@ export class InventoryReader {
   readonly #times: NodeTimes;
   /** By hash. */
   readonly #charts = new Map<string, Chart>();
+  /** What the nodes have answered in the last call of `running`. */
+  #lastCounts: readonly NodeCounts[] = [];
 
   /** @throws TypeError for something else than a cluster or a guest */
   constructor(cluster: ReadCluster) {
@@ -83,6 +85,7 @@ export class InventoryReader {
       return { node, machines: null, problem: UNREACHED, isLost: !unheard.includes(node) };
     });
     const nodes = [...(await Promise.all(answers)), ...far];
+    this.#lastCounts = nodes;
     return { nodes, machines: totalsOf(nodes) };
   }
 
@@ -120,7 +123,10 @@ export class InventoryReader {
     return this.#charts.get(chart);
   }
 
-  /** Instances, the longest in their state first. Rejects when no node can answer. */
+  /**
+   * Instances, the longest in their state first. Rejects when no node can answer. Call `running` or
+   * `counts` before, so that a state is looked up in the highest version of its kind.
+   */
   async list(
     { machine, state, olderThanMs, text, isHalted, after, limit }: InstanceQuery,
     options?: AskOptions,
@@ -141,9 +147,14 @@ export class InventoryReader {
       return { node, rows: dated, next };
     };
     if (isStored(machine)) {
-      // All nodes of a kind read the same store.
+      // All nodes of a kind read the same store. But a node with an older version does not know the
+      // latest migration, and would miss the entities that are stored under a state's other name.
+      const outdated = state === undefined ? [] : outdatedIn(this.#lastCounts, machine);
+      const able = (await this.#reach.nodes()).flatMap(({ nodeId }) =>
+        outdated.includes(nodeId) ? [] : [nodeId],
+      );
       const request = requestFrom(cursors?.get('') ?? null);
-      const { nodeId, answer } = await this.#first(request, undefined, options);
+      const { nodeId, answer } = await this.#first(request, able, options);
       return onePage([read('', nodeId, answer)], cursors, most);
     }
     const pages = (await this.#reach.nodes()).map(async (node) => {

@@ -39,6 +39,7 @@ export interface MachineTotal extends MachineCounts {
   readonly fields?: readonly string[] | undefined;
   /** How many shards of these entities each node serves. */
   readonly shards: Readonly<Record<string, number>>;
+  /** Those with the highest `version` come first. */
   readonly nodes: readonly NodeId[];
 }
 
@@ -54,18 +55,30 @@ export function unservedOf(
 
 const NOT_STORED = { halted: 0, shards: {} };
 
-/** Sorted by their names. */
+/** Sorted by their names. During a deploy, a kind has the chart of its highest `version`. */
 export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] {
   const totals = new Map<string, MachineTotal>();
-  for (const { node, machines } of nodes) {
-    for (const counts of machines ?? []) {
-      const present = totals.get(counts.machine);
-      const sum = present ? sumOf(present, counts) : counts;
-      const all = [...(present?.nodes ?? []), node];
-      totals.set(counts.machine, { ...sum, ...NOT_STORED, total: sum.running, nodes: all });
-    }
+  for (const { node, counts } of newestFirst(nodes)) {
+    const present = totals.get(counts.machine);
+    const sum = present ? sumOf(present, counts) : counts;
+    const all = [...(present?.nodes ?? []), node];
+    totals.set(counts.machine, { ...sum, ...NOT_STORED, total: sum.running, nodes: all });
   }
   return [...totals.values()].sort((a, b) => (a.machine < b.machine ? -1 : 1));
+}
+
+/** The nodes that serve a kind with a lower `version` than another node does. */
+export function outdatedIn(nodes: readonly NodeCounts[], machine: string): readonly NodeId[] {
+  const serving = newestFirst(nodes).filter(({ counts }) => counts.machine === machine);
+  const highest = serving[0]?.counts.version;
+  return serving.filter(({ counts }) => counts.version !== highest).map(({ node }) => node);
+}
+
+/** A node of an earlier release reports no version, and comes last. */
+function newestFirst(nodes: readonly NodeCounts[]) {
+  return nodes
+    .flatMap(({ node, machines }) => (machines ?? []).map((counts) => ({ node, counts })))
+    .sort((a, b) => (b.counts.version ?? 0) - (a.counts.version ?? 0));
 }
 
 /** `stored`: null when the store has not answered. */

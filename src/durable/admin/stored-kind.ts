@@ -109,6 +109,10 @@ export class StoredKind implements StoredInstances {
     this.#machine = isMachine(source) ? inventory.machineOf(`entity:${kind.name}`, source) : null;
   }
 
+  get version(): number {
+    return this.#kind.version;
+  }
+
   async totals(): Promise<StoredTotals> {
     const [{ states: rows, halted }, trouble] = await Promise.all([
       this.#counts.get(),

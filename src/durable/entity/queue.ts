@@ -302,9 +302,10 @@ export class Queue {
   /**
    * The wall-clock time up to which due delays may fire now. A message that reached the inbox
    * before a deadline must run before that delay fires, so that a punctual payment beats its
-   * timeout. So if an inbox row is next in the queue, the limit is the time at which that row was
-   * stored. If rows or an inbox read are queued otherwise, no delay may fire yet. With neither
-   * queued, the limit is the start of the last inbox read.
+   * timeout. So the limit depends on the queue:
+   * - An inbox row is first: the time at which that row was stored.
+   * - It holds an inbox row further back, or a pending inbox read: no delay may fire yet.
+   * - Otherwise: the time at which the last inbox read began.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;

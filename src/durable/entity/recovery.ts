@@ -88,8 +88,9 @@ export class Recovery {
   }
 
   /**
-   * The handler of the state `isolating`: waits for a slot, and stores the number of the attempt.
-   * It calls `halt` if the work has had all its attempts.
+   * The handler of the state `isolating`, for work that may have crashed an earlier process. It
+   * waits until `CrashIsolation` lets the entity run, and counts the attempt in the entity's row.
+   * After `MAX_ATTEMPTS` crashes, it halts the entity or refuses the message (see `#quarantine`).
    */
   async isolate(halt: Halt): Promise<Result<'isolating'>> {
     const { record } = this.#parts;

@@ -43,8 +43,8 @@ export class AttemptGate {
   }
 
   /**
-   * Whether an attempt with this timeout may start now. While the gate is `draining`, the shard's
-   * move has to wait for the running attempts anyway, so a new attempt may start in either case:
+   * Whether a step's attempt with this timeout may start now. `draining` means that the shard moves
+   * to another node once its running attempts end. A new attempt may then start in two cases:
    * - Some attempt that began before the draining is still running.
    * - The new attempt will time out sooner than some running attempt, so it adds no wait.
    */

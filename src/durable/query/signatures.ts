@@ -38,9 +38,8 @@ export interface Signature {
 export type Judge = (signature: Signature) => string | null;
 
 /**
- * A marker that is stored among the notes of signatures, but names no signature. It is added after
- * the first full scan of the records. From then on, the notes also cover the records that were
- * written by releases that stored no notes.
+ * A marker row which says that all of the kind's records have been scanned once. Until it exists,
+ * the stored list of signatures may be incomplete, because earlier releases did not add to it.
  */
 const SCANNED: SignatureNote = { shape: '*', writer: '' };
 

@@ -129,10 +129,10 @@ export interface StoredAction {
   readonly params: unknown;
   /**
    * The path of the actor that the action belongs to. Null if that actor has stopped. The action
-   * still runs then, with a stub in place of the actor.
+   * still runs then, with a stand-in for the actor.
    */
   readonly at: ActorPath | null;
-  /** The id of the action's actor, which the stub gets if that actor has stopped. */
+  /** The id of the action's actor. If that actor has stopped, its stand-in has this id. */
   readonly id: string;
   /**
    * The context that the action gets as its argument. It is null if that is the context in the

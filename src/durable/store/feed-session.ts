@@ -45,7 +45,10 @@ export interface FeedSession {
    * instead of restoring the name. Returns the next `after`, or null on the last page.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
-  /** Deletes at most `DURABLE.maxCleaned` pending transitions, and returns their number. */
+  /**
+   * Deletes up to `DURABLE.maxCleaned` entries that the feed's handler has not yet processed, and
+   * returns their number. `queue` names the kind and the feed (see `feedKindOf`).
+   */
   dropSteps(queue: string): Promise<number>;
   /**
    * Starts a transaction for a feed handler. `limitMs` is the handler's timeout; the store aborts a

@@ -149,8 +149,8 @@ export function merged(present: unknown, change: unknown): unknown {
 }
 
 /**
- * Merges the operator's change into an input. With the change `{}`, the operator settles a `Doubt`
- * by accepting the input as it is. That also works for an input that is not an object.
+ * Merges the change that an operator gave to `repair` into an input. The change `{}` means "keep
+ * this input", and works even if the input is not an object.
  */
 export function decided(input: unknown, change: unknown): unknown {
   return isDeepStrictEqual(change, {}) ? input : merged(input, change);

@@ -99,10 +99,10 @@ export function reconcileRecord(
 }
 
 /**
- * Chooses the migration that an error message tells the user to extend or add, so that records of
- * this `version` load. The option `migrate` has one migration per old version. Normally the choice
- * is the last one that such a record passes through. If there is none, or if it is a function, the
- * user has to raise the kind's version and add a new migration (`isNew`).
+ * For the error about a record of this `version` that does not load: the entry of the option
+ * `migrate` in which the user should fix it. That is the last migration that the record passes
+ * through. If there is none, or if it is a function, the user has to raise the kind's version and
+ * add an entry (`isNew`).
  */
 export function entryFor(version: number, kind: ReconciledKind): MigrationEntry {
   const last = kind.version + Math.sign(version - kind.version);

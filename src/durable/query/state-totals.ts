@@ -11,6 +11,7 @@ import { isExcused } from '../record/due-times.ts';
 import type { KindTotals, StateTotal } from '../store/entity-store.ts';
 import { type Conditions, type SinceSearch, stateGroupId } from '../store/search.ts';
 import type { StuckCount, StuckQuery } from '../store/statistics.ts';
+import { pause } from '../support/timers.ts';
 import type { ListHost } from './listing.ts';
 import { search } from './search-plan.ts';
 import { currentValueOf, type StateSource, valueIn } from './stored-states.ts';
@@ -140,6 +141,8 @@ export class StateTotals {
       }
       after = rows[LISTS.maxPageItems - 1] ?? null;
       if (after === null) break;
+      // SQLite is synchronous. Yield, so that the entities of this node can run.
+      await pause(this.#host.clock, 0);
     }
     return { count, isCut: after !== null };
   }

@@ -1,6 +1,6 @@
 /** The totals by state while one stored name means two states, on each store. */
 import pg from 'pg';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
 import {
@@ -12,6 +12,8 @@ import {
   postgresStore,
   sqliteStore,
 } from '../../../src/durable/index.ts';
+import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
+import { LISTS } from '../../../src/limits.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
@@ -74,4 +76,26 @@ describePostgres('on PostgreSQL', () => {
     onTestFinished(() => pool.end());
     await expectTotals(postgresStore(pool));
   });
+});
+
+test('timers run between the pages of a count of stuck entities', async () => {
+  const { cluster } = await LocalNode.start({ nodeName: 'shop', store: memoryStore() });
+  const old = entities(cluster, first);
+  await Promise.all(Array.from({ length: LISTS.maxPageItems }, (_, at) => old.create(`${at}`)));
+  await old.stop();
+  const orders = entities(cluster, second);
+  await expect.poll(() => orders.count({ olderThanMs: 10 })).toBe(LISTS.maxPageItems);
+  const order: string[] = [];
+  const { find } = MemorySession.prototype;
+  const spy = vi.spyOn(MemorySession.prototype, 'find');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: MemorySession, search) {
+    const found = await find.call(this, search);
+    if (search.order !== 'since' || search.limit !== LISTS.maxPageItems) return found;
+    order.push('page');
+    if (search.after === null) setTimeout(() => order.push('timer'), 0);
+    return found;
+  });
+  await new InventoryReader(cluster).counts();
+  expect(order.slice(0, 3)).toEqual(['page', 'timer', 'page']);
 });

@@ -1,10 +1,9 @@
 /**
  * Maximum number of unsent acknowledgements on this node. An acknowledgement is the id of a
  * completed call, and lets the entity delete its stored reply (receipt) to that call. If one is
- * dropped, the entity keeps the receipt until it expires. The ids of an entity that gets no further
- * event are never sent, so a busy node always holds this many.
+ * dropped, the entity keeps the receipt until it expires.
  */
-const MAX_IDS = 10_000;
+const MAX_IDS = 100_000;
 /**
  * Maximum number of acknowledgements that are sent along with one event, so that the network
  * message stays small.
@@ -40,11 +39,14 @@ export class Acknowledgements {
     return taken;
   }
 
+  /** Drops the ids of an entity, for example because it has finished and takes no more events. */
+  forget(entity: string): void {
+    this.#count -= this.#ids.get(entity)?.length ?? 0;
+    this.#ids.delete(entity);
+  }
+
   #forgetOldest(): void {
-    for (const [entity, ids] of this.#ids) {
-      this.#ids.delete(entity);
-      this.#count -= ids.length;
-      return;
-    }
+    const [oldest] = this.#ids.keys();
+    if (oldest !== undefined) this.forget(oldest);
   }
 }

@@ -268,14 +268,16 @@ export class Router implements EntityRouter {
     );
   }
 
-  result(kind: string, key: string, options?: AskOptions): Promise<unknown> {
-    return new ResultCall({
+  async result(kind: string, key: string, options?: AskOptions): Promise<unknown> {
+    const output = await new ResultCall({
       entity: `${kind}/${key}`,
       clock: this.clock,
       isRunning: () => this.mesh !== null,
       hasEvents: () => this.#channels.get(`events/${kind}/${key}`)?.isIdle === false,
       request: (request, given) => this.#request(kind, key, request, given, (answer) => answer),
     }).output(options);
+    this.#acknowledgements.forget(`${kind}/${key}`);
+    return output;
   }
 
   monitor(kind: string, key: string, handler: EntityEndHandler): () => void {

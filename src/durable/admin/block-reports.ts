@@ -8,9 +8,10 @@ import type { AttemptName, RunningAttempts } from '../machine/running-attempts.t
 import type { Stall } from '../ownership/stall-watch.ts';
 
 /**
- * A blocked event loop is reported once the block lasts this fraction of the lease duration. That
- * warns before the lease is lost, which can happen after a block of three quarters of the duration:
- * the last renewal may be a quarter of it old when the block begins.
+ * A blocked event loop is reported if the block lasts this fraction of the lease duration. The
+ * value is below 0.75, so that shorter blocks give a warning before a longer one costs the lease. A
+ * block of 0.75 can be enough for that, because up to a quarter of the lease may have passed since
+ * the last renewal.
  */
 const REPORTED_SHARE = 0.5;
 /**

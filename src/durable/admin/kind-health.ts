@@ -23,8 +23,8 @@ export const LATE_MS = 10_000;
  */
 const LATE_MESSAGE_MS = 60_000;
 /**
- * Maximum number of distinct error messages of halted entities that are grouped by cause. Grouping
- * this many blocks the event loop for about 30 ms.
+ * The health summary groups the error messages of halted entities by cause. It takes at most this
+ * many distinct messages, for which the grouping blocks the event loop for about 30 ms.
  */
 const MAX_ERROR_MESSAGES = 2_000;
 /** Maximum number of causes of halted entities that the health summary lists. */
@@ -45,8 +45,9 @@ const VERSION_PAUSE = 4;
  */
 const VERSION_WAIT_MS = 500;
 /**
- * If a count of the entities with an old machine version reads several pages and finds none, it is
- * not repeated for this long. Only a rollback of the application could create such entities again.
+ * Once a count finds no entity with an old machine version, it is not repeated for this long,
+ * unless the whole kind fits in one page. Only a rollback of the application could create such
+ * entities again.
  */
 const NONE_OLD_MS = 3_600_000;
 
@@ -68,10 +69,9 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // The longer a result takes to compute, the longer it is cached, normally up to a maximum. Lift
-    // that maximum for the count of entities with an old machine version, because it scans the
-    // whole kind. A stale value is harmless: the Prometheus alert on this count,
-    // `ChartmeshOldVersions`, fires only after a day.
+    // Counting the entities with an old machine version scans the whole kind. `CachedResult` keeps
+    // slow results longer, so lift its upper limit on the cache time. A stale count is harmless:
+    // its Prometheus alert, `ChartmeshOldVersions`, fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });
@@ -94,7 +94,10 @@ export class KindHealth {
     return { ...counts, causes: causesOf(groups).slice(0, MAX_CAUSES), feeds: await this.#feeds() };
   }
 
-  /** The lag of each feed, including feeds that are no longer declared but still have entries. */
+  /**
+   * The lag of each change feed, including feeds that were removed from the kind's definition but
+   * still have unprocessed entries.
+   */
   async #feeds(): Promise<readonly FeedLag[]> {
     const { name: own, feeds } = this.#kind;
     const lags = (await this.#store.feedLag()).filter(({ kind }) => kind === own);

@@ -16,8 +16,8 @@ export class MissingSingletons {
   readonly #store: Pick<StoreSession, 'read'>;
   readonly #keys: CachedResult<readonly string[]>;
   /**
-   * The compare-and-swap tag of each record that was found, by key. Passing it to the next read
-   * avoids loading an unchanged record again.
+   * For each key whose record was found, the id of the write that stored it. The next read passes
+   * this id, so that the store need not return an unchanged record again.
    */
   readonly #tags = new Map<string, Tag>();
 

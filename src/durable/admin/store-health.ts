@@ -104,8 +104,9 @@ export class StoreHealth implements CallWatch {
 
   failed(operation: string, error: unknown, entity?: EntityName): void {
     if (!StoreError.is(error) || this.#isStopped) return;
-    // Two errors do not mean that the store is unhealthy: the session is `closed`, or the store has
-    // `refused` the values of a statement. The entity that sent such a statement reports it.
+    // Ignore two errors that say nothing about the store's health. `closed` means that this node
+    // has closed its session. `refused` means that the store has rejected the values of one
+    // statement, which the entity that sent it reports.
     if (error.reason === 'refused' || error.reason === 'closed') return;
     const at = this.#clock.now();
     const since = this.#failing.get(operation)?.since ?? at;
@@ -122,9 +123,9 @@ export class StoreHealth implements CallWatch {
   }
 
   /**
-   * Tracks the failures of one entity, and reports the entity if they persist. The map `#failing`
-   * cannot detect this case: it has one entry per operation, which a success of any other entity
-   * clears.
+   * Tracks the failures of one entity, and reports the entity if they persist. `#failing` would
+   * miss them: it has one entry per operation, such as `write`, and any other entity's successful
+   * write clears that entry.
    */
   #watch(operation: string, entity: string, error: StoreError, at: number): void {
     const name = `${operation} ${entity}`;

@@ -293,8 +293,8 @@ export class StoredKind implements StoredInstances {
 
   /**
    * Decodes as much of a stored entity as possible, and checks whether it is compatible with the
-   * current machine. The row's status cannot show that, because an incompatible entity is marked
-   * only once a node has tried to load it.
+   * current machine. The row's status is not enough for that, because it becomes `unreadable` only
+   * after a node has tried to load the entity.
    */
   #read(key: string, body: Uint8Array, isAwake: boolean) {
     const { form } = this.#host;

@@ -11,8 +11,8 @@ export async function unservedIn(
   isServed: (kind: string) => boolean,
 ): Promise<readonly Unserved[]> {
   const found: Unserved[] = [];
-  // Include kinds that have inbox messages but no shards, such as a misspelled kind. Messages in a
-  // feed's queue count for the kind that the feed belongs to.
+  // Include kinds that have inbox messages but no shards, such as a misspelled kind. The inbox also
+  // holds the pending entries of change feeds, which count for the feed's kind.
   const waiting = await store.waitingKinds();
   const addressed = new Set(waiting.map(({ kind }) => feedOfQueue(kind)?.kind ?? kind));
   for (const kind of new Set([...(await store.shards()).map(({ kind }) => kind), ...addressed])) {

@@ -21,7 +21,8 @@ const PAGE = 5_000;
  */
 const MAX_TIMERS = 10_000;
 /**
- * The delay before polling again after a failure, or when the queue of entities to wake was full.
+ * The delay before the next poll for due entities, if a poll has failed or a due entity did not fit
+ * into the full wake-up queue (`Waking`).
  */
 const RETRY_MS = 200;
 
@@ -34,9 +35,9 @@ export class Alarms {
   /** The shards for which the store has yet to be asked which entities are due. */
   readonly #unread = new Map<string, ShardName>();
   /**
-   * The shards that have not been polled since this node acquired them. The first poll of a shard
-   * also wakes the entities whose records an earlier owner could not read, because this node may
-   * run a version of the machine that can read them.
+   * The shards that have not been polled since this node acquired them. Only the first poll of a
+   * shard wakes its entities with the status `unreadable`. The previous owner could not read their
+   * records, but this node may run a version of the machine that can.
    */
   readonly #fresh = new Set<string>();
   readonly #nextPoll: Alarm;

@@ -1,6 +1,7 @@
 /**
- * Enforces `maxAwake` for one kind. It tracks which entities hold a slot, which wait for one, and
- * which are idle and could be unloaded to free theirs.
+ * Enforces the option `maxAwake`, which limits how many entities of one kind are loaded at once.
+ * Each loaded entity holds one slot. If all slots are taken, an idle entity is unloaded to free
+ * one, or else the new entity waits.
  */
 import type { Clock } from '../../ports.ts';
 import { Alarm } from '../support/timers.ts';
@@ -26,9 +27,9 @@ export class AwakeSlots {
   readonly #alarm: Alarm;
 
   /**
-   * `report` is called for the first entity that waits too long, and not again until the queue has
-   * emptied. The report is the only sign of such a wait, because the store cannot tell an entity
-   * that waits for a slot from one that is running.
+   * `report` is called for the first entity that waits too long for a slot, and not again until no
+   * entity waits. Nothing else reveals such a wait: in the store, a waiting entity looks the same
+   * as a running one.
    */
   constructor(max: number, clock: Clock, report: (entity: Entity) => void) {
     this.#max = max;

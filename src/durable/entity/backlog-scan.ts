@@ -1,8 +1,8 @@
 /**
- * Finds the entities of one kind whose steps wait for a concurrency permit according to the store,
- * but are missing from this node's in-memory queues. That happens after this node takes a shard
- * over, for example. The scan wakes those entities, oldest first. Each then queues its steps and is
- * unloaded again.
+ * A `step()` with a concurrency limit waits for a permit in an in-memory queue. That queue is lost
+ * when the entity's shard moves, for example. This scan finds the entities of one kind that are
+ * stored as waiting for a permit, but are missing from this node's queues. It wakes them, oldest
+ * first. Each then queues its steps and is unloaded again.
  *
  * The regular poll for due entities skips all entities that wait for a permit. Otherwise a long
  * backlog of them would make the delays of other entities fire late.
@@ -27,8 +27,8 @@ export interface ScanHost {
   readonly clock: Clock;
   readonly waking: Pick<Waking, 'add' | 'room'>;
   /**
-   * Whether this node has lost track of the entity: it is not loaded, and its steps have no place
-   * in a queue for permits.
+   * Whether the scan must wake this entity, which is stored as waiting for a concurrency permit.
+   * True if the entity is not loaded, and none of its steps is in this node's queues for permits.
    */
   isUnknown(entity: DueEntity): boolean;
 }
@@ -51,9 +51,9 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   /**
-   * Reads due entities like `StoreSession.due`, but leaves out entities that only wait for permits.
-   * Finding such an entity also starts a scan in the background, which wakes the waiting entities
-   * that are missing from this node's queues.
+   * Reads due entities like `StoreSession.due`, but leaves out those whose steps only wait for a
+   * concurrency permit. If there are any, it starts a background scan, which wakes the ones that
+   * are missing from this node's queues for permits.
    */
   readonly due: StoreSession['due'] = async (shards, before, limit, after) => {
     const { store } = this.#host;

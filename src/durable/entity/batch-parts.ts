@@ -16,12 +16,11 @@ export class BatchParts implements Parts {
   readonly messages: Outgoing[] = [];
   /**
    * All inbox rows that the batch has processed, whether they ran or were refused. The write fails
-   * if one of them has been deleted meanwhile, because the batch then rests on an outdated read.
+   * if one of them has been deleted since it was read, because the batch would store the result of
+   * a message that is gone.
    */
   readonly consumed: InboxRowId[] = [];
-  /**
-   * The ids of the `consumed` rows that the write simply deletes, without leaving a dead letter.
-   */
+  /** The ids of the processed inbox rows that the write deletes without leaving a dead letter. */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */
   readonly refused: RefusedRow[] = [];
@@ -39,14 +38,15 @@ export class BatchParts implements Parts {
    */
   inputHash: string | null = null;
   /**
-   * The request ids of the rows in `refused`, by inbox row id. `noteRun` searches them for the
-   * idempotency key of an event that has run.
+   * The request id of each refused inbox row, by row id. When an event with the same id runs later
+   * in the batch, `noteRun` uses this map to find the refused row and treat it as a duplicate.
    */
   #refusedIds: Map<number, string> | null = null;
 
   /**
-   * Adds a receipt (the stored reply to a request) that is kept after the call has ended. Its
-   * expiry time `until` is a placeholder, which `StoredEntity` replaces when it writes the receipt.
+   * Adds a receipt (the stored reply to a request) that outlives the call, so that a later
+   * duplicate is recognised. `until: 0` is a placeholder: `StoredEntity` computes the expiry time
+   * when it writes the receipt.
    */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });
@@ -60,9 +60,9 @@ export class BatchParts implements Parts {
   }
 
   /**
-   * Records that the event with this request id has run. An inbox row with the same idempotency key
-   * that this batch has refused earlier is now just a duplicate. So it is deleted, and does not
-   * become a dead letter.
+   * Records that the event with this request id has run. This batch may have refused an earlier
+   * inbox row with the same idempotency key. That row then counts as a duplicate, so it is deleted
+   * instead of becoming a dead letter.
    */
   noteRun(id: string): void {
     if (!isOnce(id)) return;

@@ -34,9 +34,9 @@ export class Batch implements Settlement {
    */
   readonly #traces: (readonly [Work, boolean])[] = [];
   /**
-   * True if the batch must store its refused calls even though the record is unchanged. Refusals
-   * normally wait in memory for the entity's next write (see `refusals.ts`), but too many have
-   * piled up there.
+   * True if the batch must make a write just to store its refused calls. A refusal is remembered so
+   * that a retry of the call is refused too. It normally waits in memory for the entity's next
+   * write, but here too many are waiting already (see `refusals.ts`).
    */
   readonly #storesRefusals: boolean;
 
@@ -157,9 +157,10 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Reports the inbox messages that the batch has refused (dead letters). Pass `no` as `delivered`
-   * if the write has stored the refusals. Pass `maybe` if the write's outcome is unknown, because
-   * the messages may then still be in the inbox, and run again.
+   * Reports the inbox messages that the batch has refused (dead letters). `delivered` goes into
+   * each reported error:
+   * - `no`: the write has stored the refusals.
+   * - `maybe`: the write's outcome is unknown, so the messages may still be in the inbox, and run.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;
@@ -170,8 +171,9 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the effects of the record that was just stored, and sends any replies that result from
-   * them. `waiting` has the entries that still wait for a reply, as `commit` returned them.
+   * Called after the write. Runs the machine's effects (its actions and invocations), which were
+   * held back until the new state was stored, and sends any resulting replies. `waiting` is the
+   * result of `commit`: the entries that still wait for a reply.
    */
   act(queue: Queue, waiting: readonly Entry[]): void {
     sendReplies(queue, this.execution?.act() ?? []);

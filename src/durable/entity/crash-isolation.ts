@@ -8,22 +8,22 @@ import type { Clock, Timer } from '../../ports.ts';
 import { Deferred } from '../support/deferred.ts';
 
 /**
- * How many suspects may run together. The index is the number of attempts (runs of its unfinished
- * work) that a suspect has already had. After two attempts it runs in a group of up to 1,024, after
- * three in a group of up to 32, and from then on alone.
+ * How many suspects (entities whose work may have crashed a process) may run together. The index is
+ * how often a suspect's unfinished work has been attempted. After two attempts it runs in a group
+ * of up to 1,024, after three in a group of up to 32, and from then on alone.
  */
 const GROUP_SIZES = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, 1_024, 32, 1, 1] as const;
 
 /**
- * An entity is halted after this many attempts at its unfinished work. The last two attempts run
- * alone (see `GROUP_SIZES`), so by then a process has died twice while no other suspect was
- * running.
+ * Once a process has died during this many attempts at an entity's unfinished work, the entity is
+ * halted, or the inbox message to blame is refused. The last two attempts run alone (see
+ * `GROUP_SIZES`), so that other entities are unlikely to have caused those crashes.
  */
 export const MAX_ATTEMPTS = GROUP_SIZES.length;
 
 /**
- * An entity stops being a suspect if the process survives this long after the entity's unfinished
- * work has started again. Its slot then goes to the suspects that wait to run.
+ * If the process survives this long after it has resumed an entity's unfinished work, that entity
+ * is cleared of having caused the crash. Other suspected entities can then run in its place.
  */
 const SURVIVAL_MS = 3_000;
 
@@ -37,18 +37,19 @@ interface Slot {
  * process) run at once on a node.
  */
 export class CrashIsolation {
-  /** The suspects that wait to run, in arrival order. */
+  /** One request for each suspected entity that waits for its turn to run, in arrival order. */
   readonly #waiting = new Set<Slot>();
   /**
-   * The share of the semaphore's capacity that is in use, from 0 to 1. A suspect that may run in a
-   * group of 32, for example, takes 1/32. The `GROUP_SIZES` are powers of two, so the sum has no
+   * The share of the semaphore's capacity that is in use, from 0 to 1. For example, an entity that
+   * may run in a group of 32 takes 1/32. The `GROUP_SIZES` are powers of two, so the sum has no
    * rounding errors.
    */
   #taken = 0;
 
   /**
-   * Requests a slot for a suspect. `onFirstWaiter` is called if that suspect has to wait and the
-   * queue was empty, so that a backlog causes one warning, and not one for each entity.
+   * Acquires `slot.share` of the semaphore, and resolves `slot.admitted` when the entity may run.
+   * `onFirstWaiter` is called if the entity has to wait and no other is waiting. A backlog thus
+   * causes one warning, and not one for each entity.
    */
   enter(slot: Slot, onFirstWaiter: () => void): void {
     if (slot.share === 0) return slot.admitted.resolve();
@@ -78,16 +79,17 @@ interface Activity {
   /** True while work that a dead process left unfinished is still in progress. */
   readonly hasRecoveredWork: boolean;
   /**
-   * The names of those unfinished invocations that a timeout has stopped, or that wait for a
-   * permit.
+   * The names of the invocations that a dead process left unfinished and that are not running now:
+   * a timeout has stopped them, or they wait for a concurrency permit.
    */
   readonly postponedCode: readonly string[];
   readonly isFinished: boolean;
 }
 
 /**
- * A wildcard in `CrashCounter.#awaited` that matches the name of any invocation. A reloaded entity
- * uses it, because the store says only that some invocation was postponed, and not which.
+ * A wildcard in `CrashCounter.#awaited` that matches the name of any invocation. It is needed after
+ * an entity is reloaded: the stored row says that some invocation is still suspected of a crash,
+ * but not which one.
  */
 const ANY_CODE = '';
 
@@ -105,21 +107,21 @@ export class CrashCounter {
   isUntried = true;
   /** The number of the current attempt, counting from 1. It is 0 while no attempt is under way. */
   attempts = 0;
-  /** The number of attempts during which the process died; 0 if the entity is not a suspect. */
+  /** How often a process has died during this entity's work; 0 if the entity is not suspected. */
   deaths = 0;
   readonly #isolation: CrashIsolation;
   readonly #clock: Clock;
   readonly #passed: () => void;
   /**
-   * The names of the unfinished invocations that are postponed: a timeout has stopped them, or they
-   * wait for a permit. Any of them may still crash the process, so starting one counts as a new
-   * attempt.
+   * The names of the invocations that a dead process left unfinished, and that a timeout has
+   * stopped or that wait for a concurrency permit. Any of them may still crash the process, so
+   * starting one counts as a new attempt.
    */
   #awaited: readonly string[] = [];
   /**
-   * True if the current attempt began because a postponed invocation started again. If that
-   * invocation is postponed once more, it has run without killing the process, so it is not added
-   * to `#awaited` again.
+   * True if the current attempt is the restart of an invocation from `#awaited`. If a timeout stops
+   * that invocation again, or it waits for a permit again, it has run without killing the process.
+   * So it is not put back into `#awaited`.
    */
   #isRetry = false;
   #slot: Slot | null = null;
@@ -133,17 +135,17 @@ export class CrashCounter {
   }
 
   /**
-   * True if no other suspect may run at the same time as this one. Each of its events then gets its
-   * own write, so that the store shows which event was running when the process crashed.
+   * True if this entity runs while no other entity that is suspected of a crash does. Each of its
+   * events then gets its own write, so that after a crash the store shows which event was running.
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;
   }
 
   /**
-   * Initialises the state from the number of attempts that was read from the store. A negative
-   * number means that the unfinished work was postponed, so the next attempt begins when any
-   * invocation starts.
+   * Initialises the counter from the row's column `attempts`. A negative number, such as -2, means
+   * that the process died twice and that the suspected invocation was not running at the last
+   * write. The next attempt then begins when any invocation starts.
    */
   found(count: number): void {
     this.deaths = Math.abs(count);
@@ -152,10 +154,10 @@ export class CrashCounter {
   }
 
   /**
-   * Begins an attempt at the unfinished work. It waits for a slot in `CrashIsolation`, and then
-   * calls `count`, which must store the new number of attempts. `onFirstWaiter` is called if this
-   * entity has to wait and no other does. Call this method only while `deaths` is below
-   * `MAX_ATTEMPTS`.
+   * Begins an attempt at the work that a dead process left unfinished. It waits until
+   * `CrashIsolation` lets the entity run, and then calls `count`, which must store the new number
+   * of attempts. `onFirstWaiter` is called if this entity has to wait and no other does. Call this
+   * method only while `deaths` is below `MAX_ATTEMPTS`.
    */
   async begin(
     count: (attempts: number) => Promise<void>,
@@ -185,8 +187,9 @@ export class CrashCounter {
   }
 
   /**
-   * Whether one of the invocations named in `starting` is unfinished work that had been postponed
-   * (see `#awaited`). If so, the entity must begin a new attempt before that invocation starts.
+   * Whether the invocations named in `starting` include one that may have crashed an earlier
+   * process (see `#awaited`). If so, the entity must store a new attempt before that invocation
+   * starts.
    */
   retries(activity: Activity, starting: readonly string[]): boolean {
     this.#await(activity);
@@ -204,10 +207,12 @@ export class CrashCounter {
   }
 
   /**
-   * Called when inbox messages have run without a crash. They cannot have caused the earlier
-   * crashes, so the number of attempts goes back to 1. But if the entity already runs alone, a
-   * later message may be the one that kills the process. Such an entity gets `MAX_ATTEMPTS - 1`,
-   * with which it runs alone after the next crash, too.
+   * Called when inbox messages have run without a crash. The earlier crashes should not count
+   * against the next messages, so the number of attempts goes back to 1.
+   *
+   * The exception is an entity that has crashed so often that it runs alone. One of its later
+   * messages may be the cause, so it gets `MAX_ATTEMPTS - 1`, and runs alone after the next crash
+   * too.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
@@ -215,10 +220,11 @@ export class CrashCounter {
   }
 
   /**
-   * The number of attempts to store in the next write. It is positive while the current attempt
-   * goes on, negative while the work is postponed, and 0 once the entity is no longer a suspect.
-   * `hasRows` is true if more inbox rows are queued. The attempt goes on then, because one of those
-   * rows may still crash the process.
+   * The value for the column `attempts` in the next write:
+   * - Positive: work that may crash the process is in progress. Queued inbox rows (`hasRows`) count
+   *   as such work.
+   * - Negative: such work is not running now, but may start again (see `#awaited`).
+   * - 0: the entity is not suspected of a crash.
    */
   count(activity: Activity | null, hasRows: boolean): number {
     if (this.deaths === 0) return 0;
@@ -228,9 +234,8 @@ export class CrashCounter {
   }
 
   /**
-   * Called after a write has stored the number that `count()` returned. Zero means that the entity
-   * is no longer a suspect, and a negative number that its work is postponed. Both end the current
-   * attempt.
+   * Called after a write has stored the result of `count()`. A positive number means that the
+   * current attempt goes on. Any other number ends it, and 0 also clears the entity of suspicion.
    */
   stored(count: number): void {
     if (count > 0) return;
@@ -238,7 +243,7 @@ export class CrashCounter {
     if (count === 0) this.found(0);
   }
 
-  /** Ends the current attempt, and frees its slot for the next suspects. */
+  /** Ends the current attempt, so that `CrashIsolation` can let other waiting entities run. */
   clear(): void {
     if (this.#slot === null) return;
     this.#isolation.leave(this.#slot);

@@ -56,17 +56,17 @@ export class Dispatcher {
   /** The entries of the entity's queue whose events the machine has accepted in this batch. */
   readonly taken: Entry[] = [];
   /**
-   * True if discarding the machine and restoring it from its record would lose or repeat work, such
-   * as unstored changes or running invocations. Normally the machine is restored whenever an event
-   * makes it throw. With this flag, `Execution.take` only refuses that event and keeps the machine,
-   * provided that the event had no effect before the error.
+   * True if the running machine has unstored changes, running invocations or other work that a
+   * restore from the record would lose or repeat. Normally, a machine that throws on an event is
+   * discarded and restored. With this flag, it is kept and only the event is refused, provided that
+   * the event had no effect before the error.
    */
   readonly mustGoOn: boolean;
   /** The entity's running machine. Null while the entity does not exist. */
   execution: Execution | null;
   /**
-   * True if the write also stores changes that no accepted event (`taken`) caused, such as a fired
-   * delay, a finished invocation or a reply from another entity.
+   * True if the machine has unstored changes that did not come from this batch's events, but from a
+   * fired delay, a finished invocation or another entity's reply, for example.
    */
   hasOwnWork: boolean;
   /** True if the machine threw while it handled the reply to an `askEntity`. */
@@ -109,8 +109,9 @@ export class Dispatcher {
     }
     const refusal = callId === null ? null : this.#record.answerTo(callId);
     if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
-    // `delivered` is `yes` if an earlier write has stored this event. The checks above would then
-    // have found its receipt, unless `forget` has deleted the entity since that write.
+    // `delivered === 'yes'` means that an earlier write has stored this event, so the checks above
+    // should have found it as a duplicate. As they did not, `forget` must have deleted the entity
+    // since that write.
     return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
   }
 
@@ -259,11 +260,12 @@ export class Dispatcher {
   }
 
   /**
-   * Under the policy `always_creates`, a first event creates the entity even if the machine does
-   * not use it: the machine has no transition for it, or has finished as it started. This method
-   * decides what the sender of such an event gets. It returns `refusal` if the sender seems to
-   * expect a transition: some state handles this event type, or `isMeantToRun` is true. It returns
-   * null if the event was only meant to create the entity.
+   * Decides what the sender of an entity's first event gets if the machine did not use that event:
+   * it has no transition for it, or finished as it started. Under the policy `always_creates`, such
+   * an event still creates the entity.
+   * - Returns `refusal` if the sender seems to expect a transition: some state handles this event
+   *   type, or `isMeantToRun` is true.
+   * - Returns null (success) if the event was only meant to create the entity.
    */
   #unusedFirstEvent(
     execution: Execution,
@@ -284,9 +286,11 @@ export class Dispatcher {
 }
 
 /**
- * Whether the sender expected the machine to handle the event, and did not send it only to create
- * the entity. That is assumed if the event has a payload. It is also assumed if the sender is an
- * `askEntity` invocation, which would otherwise get the entity's output and take it for the reply.
+ * Whether the sender of an entity's first event expected a transition, rather than just the
+ * creation of the entity. That is assumed in two cases:
+ * - The event has a payload.
+ * - The sender is an `askEntity` invocation. Without a refusal, it would get the entity's output
+ *   and mistake that for the reply.
  */
 function isMeantToRun(event: EventObject, ask: Ask | undefined): boolean {
   if (ask === undefined) return Object.keys(event).length > 1;

@@ -13,8 +13,8 @@ import { type Alarms, HORIZON_MS } from './alarms.ts';
  */
 const POLL_MS = HORIZON_MS / 2;
 /**
- * The maximum number of due entities that the shared poll reads. If it finds this many, it may have
- * missed a kind, so every kind then polls for itself.
+ * The row limit of the one query that looks for due entities of all kinds. A full result may have
+ * missed some kinds, so each kind then runs its own query.
  */
 const SAMPLE = 100;
 

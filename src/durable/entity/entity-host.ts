@@ -15,7 +15,10 @@ import type { IdleCache } from './idle-cache.ts';
 import type { EntityKind } from './kind.ts';
 import type { Refusals } from './refusals.ts';
 
-/** An entity's identity, and the lease and epoch under which this node owns its shard. */
+/**
+ * An entity's identity, and the lease and fencing token (`epoch`) under which this node owns the
+ * entity's shard.
+ */
 export interface EntityAssignment {
   readonly kind: EntityKind;
   readonly key: string;
@@ -42,14 +45,12 @@ export interface EntityHost {
   readonly refusals: Refusals;
   /** The registry of the machines that this node runs. */
   readonly inventory: Inventory | null;
-  /**
-   * Receives the XState inspection events of entities. It is set only if the option `inspect` is.
-   */
+  /** Receives the XState inspection events of entities. Undefined without the option `inspect`. */
   readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Notifies the receivers of messages in the inbox. It is also called if the outcome of the write
-   * that inserts the messages is unknown.
+   * Called after a write has inserted messages into the inbox, to notify their receivers. It is
+   * also called if the write's outcome is unknown, since the messages may have been stored.
    */
   posted(rows: readonly SentRow[]): void;
   /** Called when a read or write finds that this node no longer owns the entity's shard. */

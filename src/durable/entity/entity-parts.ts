@@ -1,4 +1,4 @@
-/** What the handlers of an entity's lifecycle states share. */
+/** The parts of an `Entity` that it shares with the handlers of its states (see `lifecycle.ts`). */
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import type { Queue } from './queue.ts';
 import type { StoredEntity } from './stored-entity.ts';
@@ -10,7 +10,7 @@ export interface EntityParts {
   readonly record: StoredEntity;
   /** True while the entity's shard is being handed over to another node. */
   isLeaving(): boolean;
-  /** Makes an idle entity run its lifecycle again. */
+  /** Makes an idle entity check for work again, such as queued requests or unstored changes. */
   readonly wake: () => void;
   /** Unloads the entity at once, without a write. */
   drop(): void;

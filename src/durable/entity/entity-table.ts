@@ -42,9 +42,9 @@ export interface TableHost extends EntityHost {
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
   /**
-   * Called after each inbox poll. `kinds` are the kinds that have messages in this store's inbox.
-   * `forwarding` are those of them that live in another store, and have a batch of messages on its
-   * way there.
+   * Called after each inbox poll. `kinds` are the kinds that have undelivered messages in this
+   * store. `forwarding` is the subset whose entities live in another store, and for which a batch
+   * of messages is being forwarded to that store.
    */
   waiting(kinds: readonly string[], forwarding: readonly string[]): void;
 }
@@ -167,9 +167,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Stops serving a kind when no other node can take it over. It waits up to `graceMs` for running
-   * promises, and then unloads the kind's entities. This node keeps the shards until another node
-   * serves the kind.
+   * Stops serving a kind, in the shards that no other node has taken over. It waits up to `graceMs`
+   * for running promise actors, and then unloads the kind's entities. This node still owns those
+   * shards until another node serves the kind.
    */
   async withdraw(kind: string, graceMs: number): Promise<void> {
     const { clock } = this.#host;
@@ -246,8 +246,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * The generation id of an entity that is known to be active without a read: it is loaded, and
-   * this node's lease is valid, so no other node writes it. Null for any other entity.
+   * If the entity is loaded and active, returns its generation id, which tells it from a deleted
+   * entity with the same key. That needs no read while this node's lease is valid, because no other
+   * node can write the entity. Returns null in all other cases.
    */
   activeGeneration(kind: string, key: string): string | null {
     const assignment = this.#assignmentOf(kind, key);
@@ -256,8 +257,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Waits until the entity's stored row has a compare-and-swap tag other than `tag`, and returns
-   * that state. Returns null if that does not happen within `timeoutMs`.
+   * Waits until the entity's stored state changes, and returns the new state. `tag` identifies the
+   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`.
    */
   async next(
     kind: string,
@@ -300,8 +301,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * The entity's shard, with the lease and epoch under which this node owns it. Null unless this
-   * node serves the entity now.
+   * The entity's shard, with the lease and fencing token (`epoch`) under which this node owns it.
+   * Null unless this node serves the entity now.
    */
   #assignmentOf(name: string, key: string): EntityAssignment | null {
     const kind = this.#kinds.get(name);
@@ -418,8 +419,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Called when this node keeps a shard that it had begun to give up. Its entities were told to
-   * finish their last write and unload. This unloads those that did not finish in time.
+   * Called when this node keeps a shard that it had begun to hand over. The hand-over has asked the
+   * shard's entities to finish their last write and unload. Any that have not finished yet are
+   * unloaded here, without a write.
    */
   #endLeaving(kind: string, shard: number): void {
     for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
@@ -429,9 +431,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // Make the shard's unloaded entities that wait for a permit of `limit()` queue again. They may
-    // have lost their places while the shard was not served. So forget their tickets here, and let
-    // the backlog scan find them in the store and wake them.
+    // Unloaded entities whose steps wait for a permit of `limit()` may have lost their places in
+    // the queue while the shard was not served. So drop all of the shard's places. `BacklogScan`
+    // then finds these entities in the store and wakes them, and they queue again.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);

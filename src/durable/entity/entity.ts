@@ -27,8 +27,9 @@ import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, OutdatedError, StoredEntity } from './stored-entity.ts';
 
 /**
- * After effects have run, another write must record that they are done. The entity waits this long
- * in case another event causes a write anyway. Otherwise it makes an extra write.
+ * A record lists the machine's pending actions, so another write must mark them as done after they
+ * have run. The entity waits this long for an event that causes a write anyway. If none arrives, it
+ * makes an extra write.
  */
 const RECORD_EFFECTS_MS = 50;
 /**
@@ -40,7 +41,10 @@ const PENDING_POLL_MS = 1_000;
 /** What an entity needs of the `EntityTable` that holds it. */
 export interface EntityOwner {
   gateOf(assignment: EntityAssignment): AttemptGate;
-  /** Resolves when `maxAwake` has a slot for the entity. Null if it need not wait. */
+  /**
+   * Resolves when the kind's limit on loaded entities (`maxAwake`) allows this one to load. Null if
+   * it may load at once.
+   */
   admit(entity: Entity): Promise<void> | null;
   /**
    * Called when the entity becomes idle. Returns true if other entities are waiting to be loaded,
@@ -53,8 +57,9 @@ export interface EntityOwner {
    */
   gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void;
   /**
-   * Removes and returns the ticket (the place in the queue for permits) that a step kept while the
-   * entity was unloaded. `path` identifies the step among the entity's actors.
+   * A step that waits for a concurrency permit keeps its place in the queue (its `Ticket`) while
+   * the entity is unloaded. This hands the ticket back to the restored step. `path` identifies the
+   * step among the entity's actors.
    */
   claim(assignment: EntityAssignment, path: string): Ticket | undefined;
   changed(assignment: EntityAssignment, record: StoredEntity): void;
@@ -63,8 +68,8 @@ export interface EntityOwner {
 export class Entity {
   readonly assignment: EntityAssignment;
   /**
-   * True if the application has called the entity since it was loaded. Such an entity is likely to
-   * get more calls, so it is not unloaded early to make room for entities with overdue stored work.
+   * True if the application has called the entity since it was loaded. More calls are then likely,
+   * so the entity is not unloaded early when a backlog of other entities waits to be woken.
    */
   wasAsked = false;
   readonly #host: EntityHost;
@@ -77,8 +82,8 @@ export class Entity {
   readonly #halting: Halting;
   readonly #runner: Runner;
   /**
-   * This timer has two jobs. After effects have run, it triggers the extra write that marks them as
-   * done (see `RECORD_EFFECTS_MS`). It also checks whether the idle entity can be unloaded.
+   * This timer has two jobs. After the machine's actions have run, it triggers the write that marks
+   * them as done (see `RECORD_EFFECTS_MS`). It also checks whether the idle entity can be unloaded.
    */
   readonly #alarm: Alarm;
   #state: State = 'asleep';
@@ -120,9 +125,7 @@ export class Entity {
     this.#usedAt = host.clock.now();
   }
 
-  /**
-   * True while the entity waits for a `maxAwake` slot, or for the store to recover from a failure.
-   */
+  /** True while the entity waits for room under `maxAwake`, or to retry after a failure. */
   get isHeldUp(): boolean {
     const { isInDoubt, isRetrying } = this.#record;
     return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
@@ -132,7 +135,10 @@ export class Entity {
     return this.#leaving !== null;
   }
 
-  /** The generation id, if the machine is in memory and its stored record is active; else null. */
+  /**
+   * The id that tells this entity from a deleted one with the same key. Null unless the machine is
+   * in memory and its stored status is `active`.
+   */
   get activeGeneration(): string | null {
     const isActive = this.#record.row?.columns.status === 'active' && !this.isHeldUp;
     return isActive ? (this.#execution?.generation ?? null) : null;
@@ -161,10 +167,10 @@ export class Entity {
   }
 
   /**
-   * Whether the entity has running code that keeps it in memory. A step that only waits for a
-   * permit counts only if the kind has `maxAwake`. With `maxAwake`, unloading the entity could
-   * cause a deadlock: it gets the permit and waits for a slot, while the entities in all slots wait
-   * for that permit.
+   * Whether running invocations keep the entity in memory. An entity whose steps only wait for a
+   * concurrency permit can normally be unloaded, but not if the kind has `maxAwake`. That could
+   * deadlock: the unloaded entity gets the permit but has no room to load, while all loaded
+   * entities wait for that permit.
    */
   get #isBusy(): boolean {
     const execution = this.#execution;
@@ -308,9 +314,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#runner.discard();
-    // Drop the queued inbox rows and read them again, because `OutdatedError` can mean that one of
-    // them is gone from the inbox. The next read would not drop them by itself, unless the record
-    // has changed too.
+    // `OutdatedError` can mean that one of the queued rows has been deleted from the inbox. So drop
+    // them all, and read the inbox again. The next read would drop them by itself only if the
+    // entity's record had changed too.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -328,9 +334,9 @@ export class Entity {
     this.#failures += 1;
     await pause(clock, backoffMs(this.#failures - 1));
     this.#queue.expire(clock.now(), this.#record.failure);
-    // Unload the entity instead of retrying, if it has never been read, no caller waits, and the
-    // store is not known to have work for it. If such work turns up, the node loads the entity
-    // again.
+    // Unload the entity instead of retrying if nothing needs it: no read has succeeded yet, no
+    // caller waits, and no stored work is known. If stored work turns up later, the node loads the
+    // entity again.
     const isNeedless = this.#queue.readUpTo < 0 && !this.#mustRead && !this.#queue.hasCallers;
     if (isNeedless) this.drop();
     return 'elapsed';
@@ -345,8 +351,8 @@ export class Entity {
     // `at` is the time at which this read begins. A delay may fire only after an inbox read that
     // began at or after its deadline, so that messages which arrived in time run first.
     //
-    // If a delay is already due, `at` is at least its deadline. Timers follow the monotonic clock,
-    // so the wall clock may still be before that deadline, and the delay would then need another
+    // Timers follow the monotonic clock, so a delay's timer can fire while the wall clock is still
+    // before the deadline. `at` is then raised to that deadline, or the delay would need a second
     // read.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const ids = idsToRead(this.#parts, this.#execution);
@@ -397,9 +403,9 @@ export class Entity {
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#recovery.isAttempting) return false;
     if (this.#isBusy || this.#runner.delegated.areOpen(now)) return false;
-    // Write once more before unloading, if the record is out of date. Finished effects that it
-    // still lists would run again at the next load. Expired receipts (stored replies) would stay in
-    // it until the next write, which may be years away.
+    // Write once more before unloading, if the record is out of date. It may list actions as
+    // pending that have already run, and those would run again at the next load. Or it may hold
+    // expired replies, which would stay until the next write, possibly for years.
     if (execution?.hasUnrecordedEffects || execution?.asks.areUntidy(now)) {
       execution.markDirty();
       return false;

@@ -28,8 +28,8 @@ export interface Expected {
 /**
  * A precondition for an event. The value `false` never matches, so the event cannot run.
  *
- * The web handler uses `false` to fetch a stored reply without running the event. It does so when
- * its access rules refuse a request, which may be the retry of a request that has already run.
+ * The web handler passes `false` when its access rules refuse a request. That request may be the
+ * retry of one that has already run, and then still gets the stored reply.
  */
 export type Expectation = Expected | false;
 
@@ -44,9 +44,9 @@ export function holds(
   const { life, status, value, context, wholeContext } = expected;
   if (life !== undefined && life !== (execution?.generation ?? null)) return false;
   const snapshot = fieldsOf(execution?.root.getSnapshot());
-  // Compare the values by their encoding as a message, which is the form in which the caller has
-  // seen them. Objects with a different key order thus differ. That is intended, because the order
-  // may carry meaning, such as the order of players.
+  // Compare the values in their serialised form, because that is what the caller has seen. Objects
+  // with a different key order thus differ. That is intended, because the order may carry meaning,
+  // such as the order of players.
   const bytesOf = (part: unknown) => codec.writeAsMessage(part);
   const isSame = (seen: unknown, present: unknown) =>
     seen === present || Buffer.compare(bytesOf(seen), bytesOf(execution?.shown(present))) === 0;

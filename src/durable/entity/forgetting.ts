@@ -21,8 +21,8 @@ export function isExpired({ record, assignment, host }: EntityParts): boolean {
 }
 
 /**
- * The handler of the state `forgetting`. It calls `onDeleted` once the deletion is stored, and
- * before any caller gets a reply.
+ * Deletes the entity from the store (the lifecycle state `forgetting`). It calls `onDeleted` once
+ * the deletion is stored, and before any caller gets a reply.
  */
 export async function forget(
   parts: EntityParts,

@@ -34,12 +34,15 @@ export class Halting {
     this.#recovery = recovery;
   }
 
-  /** The handler of the state `halting`: marks the row, and reports the halt. */
+  /**
+   * The handler of the state `halting`. It stores the status `halted` or `unreadable` and the error
+   * message in the entity's row, and reports the error.
+   */
   async mark(): Promise<Result<'halting'>> {
     const { record, queue, host } = this.#parts;
     const { reason: status, cause } = this.cause ?? unreachable();
-    // Build the reason to store. For `halted`, it includes the messages of the error's causes. For
-    // `unreadable`, the error's own message already explains the cause.
+    // Build the error message to store. For the status `halted`, include the messages of the
+    // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
     const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
@@ -48,8 +51,9 @@ export class Halting {
     // itself once some version of the machine can read it, but a halted one must wait for a
     // `retry`.
     if (!isMarked && (status === 'halted' || record.halted === null)) {
-      // The last argument clears the row's due time, but only for `halted`. An unreadable record
-      // stays due, because the next version of the application may be able to read it.
+      // The last argument clears the row's due time (when to wake the entity), but only for
+      // `halted`. An unreadable entity keeps it, because the next version of the application may be
+      // able to read the record.
       await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
       if (!queue.isRetrying) host.halted(record.id, cause);
     }

@@ -22,15 +22,15 @@ import type { Waking } from './waking.ts';
 const MIN_INTERVAL_MS = 500;
 const MAX_INTERVAL_MS = 15_000;
 /**
- * Polls may take at most this fraction of the time, so slow polls are spaced further apart. For
- * example, polls are slow during a backup, because the database then keeps deleted inbox rows,
- * which each poll has to skip.
+ * Inbox polls may take at most this fraction of the node's time, so slow polls are spaced further
+ * apart. Polls are slow during a backup, for example: the database then retains deleted inbox rows,
+ * and each poll has to skip them.
  */
 const POLLING_SHARE = 1 / 5;
 /**
- * How often a poll also reads the parked inbox rows. These are the rows of halted or unreadable
- * entities, which ordinary polls skip. They must be read now and then, because a `retry` may have
- * resumed their entity meanwhile.
+ * How often a poll also reads the inbox rows of halted or unreadable entities. Ordinary polls skip
+ * these "parked" rows. They must be read now and then, because an operator's `retry` may have
+ * resumed their entity.
  */
 const SWEEP_MS = 60_000;
 /** The maximum number of keys that one statement of a poll returns. */

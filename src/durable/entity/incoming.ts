@@ -41,18 +41,23 @@ export interface Incoming {
    */
   readonly hash: string | null;
   /**
-   * Identifies one call of the application, across its automatic retries. A refusal is stored under
-   * this id, so that a retry of the refused call is refused, too. Null for an inbox row.
+   * Identifies one call by the application, and stays the same across automatic retries. A refusal
+   * is stored under this id, so that a retry of the refused call is refused, too. Null for an inbox
+   * row.
    */
   readonly callId: string | null;
   /** The id of the request that stays open until the machine replies; null if nobody waits. */
   readonly askId: string | null;
   /** Who caused the event, as recorded in the entity's history. */
   readonly by: string | null;
-  /** The state that a web request has read, and that must be unchanged for the event to run. */
+  /**
+   * For a web request, the entity state against which its access rules were checked. The event runs
+   * only if that state is unchanged.
+   */
   readonly expect: Expectation | undefined;
   /**
-   * The event's id and encoded form, which the record keeps if a state defers the event.
+   * Returns the event's id and encoded form. If the machine's current state defers the event, these
+   * are stored in the entity's record until the event can run.
    *
    * @throws NotStorableError
    */
@@ -142,8 +147,9 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
     if (message?.type === 'create') {
-      // Treat the row as malformed if its input cannot be hashed. The hash is needed later to
-      // recognise a repeated `create`, and would then throw after the machine has started.
+      // Hash the input only to check that it can be hashed; if not, the row is malformed.
+      // `Dispatcher` needs the hash to recognise a repeated `create`, but computes it after the
+      // machine has started, which is too late to throw.
       inputHashOf(fieldsOf(event).input, host);
     } else {
       checkEvent(event);
@@ -198,8 +204,8 @@ function fromMessage(
         ? (counters.probe?.begin('entity', kind.name, message.trace, kindOf(event)) ?? undefined)
         : undefined,
     open: (execution) => {
-      // `fromRow` has decoded the event without a running machine. Decode it again through the
-      // execution, which binds each `replyTo` in it to this execution, so that replies are sent.
+      // `fromRow` has decoded the event without a running machine, so a `replyTo` in it cannot send
+      // a reply. Decode the event again, to bind each `replyTo` to the running machine.
       const own = message ? (execution.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
       if (back && execution.asks.get(idOf(back))?.answer !== null) {
@@ -227,8 +233,10 @@ export function inputHashOf(input: unknown, { form }: Pick<Host, 'form'>): strin
 
 /**
  * The id by which a duplicate of the request is recognised, or null. For an inbox row it comes from
- * the column `once`. chartmesh writes the finished id there, such as `=pay-7`. A user who inserts a
- * row with plain SQL (it has no `body`) writes only the idempotency key, `pay-7`.
+ * the column `once`, which has two forms:
+ * - In a row that chartmesh wrote, it is the id itself, such as `=pay-7`.
+ * - In a row that a user inserted with plain SQL (it has no `body`), it is the bare idempotency
+ *   key, such as `pay-7`.
  */
 export function requestIdOf(request: Request): string | null {
   if (request.type === 'event' || request.type === 'forget') return request.id;

@@ -133,17 +133,19 @@ function onlyIn(own: Fields = {}, other: Fields = {}): readonly FieldValue[] {
 const signedLeases = new WeakMap<StoreSession, WeakMap<EntityKind, Set<LeaseId>>>();
 
 /**
- * Called after the store has lost committed writes. Those may have included a kind's schema
- * signature (its version and index names), so make the next write of each kind store it again.
+ * Makes the next write of each kind store the kind's version and index names again (see
+ * `leasesWithSignature`). Called after the store has lost committed writes, which may have included
+ * that information.
  */
 export function forgetNotes(store: StoreSession): void {
   signedLeases.delete(store);
 }
 
 /**
- * A node stores a kind's schema signature (its version and index names) with its first write under
- * each lease. Queries use these signatures to tell whether they could miss records. This returns
- * the set of leases under which the signature is already stored, and the caller adds to that set.
+ * Returns the leases under which this node has already stored the kind's signature: its version and
+ * index names. A node stores the signature with its first write under each lease, and the caller
+ * then adds that lease to the set. From the signatures, a query can tell whether it might miss
+ * records, such as those written before an index was added.
  */
 export function leasesWithSignature(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);

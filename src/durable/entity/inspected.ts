@@ -14,8 +14,8 @@ import { edgesIn } from '../../xstate/inspection.ts';
 /** The fields of a machine's config that may hold application data, and so are redacted. */
 const DATA_FIELDS = ['context', 'input', 'output', 'params', 'event'];
 /**
- * The fields of a machine's config whose keys are user-defined names. Those keys are not compared
- * with `DATA_FIELDS`, so that a state named `input` is not mistaken for data.
+ * The fields of a machine's config whose keys are user-defined names of states, events or delays.
+ * Those keys never trigger redaction, so a state named `input` is not mistaken for data.
  */
 const NAMED_FIELDS = ['states', 'on', 'after'];
 /** Matches the types of the internal events that carry an error in their field `data`. */

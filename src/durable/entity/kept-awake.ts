@@ -1,7 +1,8 @@
 /**
- * Marks an entity, in the column `fields`, if its key has ever been in `keepAwake`. Removing a key
- * from that option does not stop its entity, whose delays keep firing. The mark lets nodes and
- * `check` warn about an entity that was left running in this way.
+ * The option `keepAwake` lists the keys of entities that start by themselves and stay loaded.
+ * Removing a key from it does not stop the entity, whose delays keep firing. So each such entity
+ * gets a permanent mark in its column `fields`, which lets nodes and `check` warn that it was left
+ * running.
  */
 import type { Envelope } from '../record/envelope.ts';
 import type { Fields } from '../store/search.ts';

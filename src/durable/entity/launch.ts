@@ -33,9 +33,9 @@ export function launch(
   const { clock, random, form, node, counters, inventory } = host;
   const { wasHalted, wake, delegated, answered } = given;
   const id = `${kind.name}/${key}`;
-  // Apply the repair only to the record that it was planned for: the repair's `stamp` is the hash
-  // of that record. Once the repaired record is stored, its hash no longer matches the stamp, so
-  // the repair is not applied a second time.
+  // A repair (an operator's change to the context) applies only to the record that it was planned
+  // for, whose hash is the repair's `stamp`. Once the repaired record is stored, the hash differs,
+  // so the repair is not applied twice.
   const repair =
     given.repair && given.repair.stamp === stampOf({ row }, kind, host) ? given.repair : null;
   const last = envelope && {

@@ -20,8 +20,8 @@ export interface RunFacts {
    */
   readonly startsByItself: boolean;
   /**
-   * True once the action `runDelays` has fired the delays that were due before the first queued
-   * entry.
+   * True if the previous choice of `nextAction` was `runDelays`, which fires the due delays. This
+   * keeps it from being chosen twice in a row.
    */
   readonly hasRunDelays: boolean;
   /**
@@ -73,13 +73,13 @@ export interface EntryFacts {
    */
   readonly needsOwnWrite: boolean;
   /**
-   * True if the action `flush` has already run once for this entry. That action writes the
-   * machine's unstored changes ahead of an entry that must not share a write with them.
+   * True if this entry has already waited for one `flush`. A flush writes the machine's unstored
+   * changes first, so that the entry can have a write of its own.
    */
   readonly hasWaited: boolean;
 }
 
-/** The actions that only prepare the machine. Another action is chosen after each of them. */
+/** The results of `nextAction` that only prepare the machine. It is called again after each. */
 type Preparation = 'restore' | 'start' | 'runDelays';
 
 export type RunAction =
@@ -90,7 +90,7 @@ export type RunAction =
   | 'reload'
   | 'read'
   | 'forget'
-  /** Halt the entity, because the machine has failed in work that no queued event caused. */
+  /** Halt the entity: the machine has failed without a queued event, as when a delay fired. */
   | 'halt'
   | 'restart'
   /** Store what the machine has done without an event from the queue, if anything. */
@@ -104,9 +104,9 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // A halted entity reaches this function only because a `retry` has let it run. `isHalted` means
-  // that this `retry` is no longer under way, because its caller has given up. So drop the machine:
-  // it may contain that caller's changes to the state (a repair), which must not take effect.
+  // A halted entity gets here only during a `retry` command. If `isHalted` is true, the caller of
+  // that command has given up. Drop the machine, because it may contain changes to the context that
+  // came with the command (a repair), and those must not take effect.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';

@@ -25,9 +25,9 @@ export interface EventRequest {
    */
   readonly id: string;
   /**
-   * The id of this one call, under which a refusal is remembered. Without an idempotency key it
-   * equals `id`. With one it differs, because a refusal that was remembered under the shared `id`
-   * would also refuse every later call with that key.
+   * The id of this one call. If the entity refuses the call, it remembers the refusal under this
+   * id. Calls with the same idempotency key share `id` but not `callId`, so that one refusal does
+   * not apply to all later calls with that key. Without such a key, both ids are equal.
    */
   readonly callId: string;
   /**
@@ -45,9 +45,10 @@ export interface EventRequest {
   /** Who caused the event, as recorded in the entity's history. */
   readonly by?: string | undefined;
   /**
-   * The state that the entity must have for the event to run. Only web requests set this field, so
-   * its presence marks a request as one from the web. For such a request, `by` is added to the
-   * event, and a finished entity always replies with a refusal, never with its output.
+   * A precondition: the state that the entity must be in for the event to run. Only web requests
+   * have this field, so it also identifies them. They differ from other requests in two ways:
+   * - `by` is added to the event.
+   * - A finished entity always replies with a refusal, never with its output.
    */
   readonly expect?: Expectation | undefined;
   readonly timeoutMs: number;
@@ -88,7 +89,10 @@ export type Request =
   | { readonly type: 'row'; readonly row: InboxRow }
   /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
-  /** An ordinary actor's reply to a request whose `replyTo` the entity had passed on to it. */
+  /**
+   * A reply from an actor that is not an entity. The entity had forwarded the `replyTo` of request
+   * `id` to that actor.
+   */
   | { readonly type: 'answer'; readonly id: string; readonly reply: Reply };
 
 /** The caller that waits for the outcome of a request. */
@@ -137,16 +141,16 @@ export class Entry {
    */
   needsOwnWrite = false;
   /**
-   * True if this entry has already waited once for a separate write of the machine's unstored
-   * changes. A `forget`, a `retry` and an entry with `needsOwnWrite` wait like this, because they
-   * must not share a write with other changes.
+   * True if this entry has already waited for one write of the machine's unstored changes. Those
+   * changes are written first if the entry needs a write to itself: a `forget`, a `retry`, or an
+   * entry with `needsOwnWrite`.
    */
   hasWaited = false;
   /** For a `retry` command: true once the entity has started to execute the command. */
   hasBegun = false;
   /**
-   * For a `retry` command: the running machine in which it has reset the retry counts of the steps.
-   * Null if it has not done so. If the machine is replaced, the reset is repeated.
+   * For a `retry` command with `resetsAttempts`: the machine instance whose steps have had their
+   * retry counts reset, or null. If that instance is discarded, the reset is repeated in the next.
    */
   resetIn: Execution | null = null;
   isNotified = false;
@@ -184,9 +188,9 @@ export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
   /**
-   * The sequence number (`order`) of the last entry that arrived before the entity's latest
-   * successful read began; -1 before the first read. That read has confirmed the state in memory
-   * for these entries, so they can be answered without asking the store again.
+   * The sequence number (`order`) of the newest entry when the last successful read of the store
+   * began; -1 before the first read. Entries up to this number arrived before that read, so the
+   * state in memory is recent enough to answer them without another read.
    */
   readUpTo = -1;
   /**
@@ -269,10 +273,9 @@ export class Queue {
   }
 
   /**
-   * Called before each read of the store. Returns true if the next entry is the placeholder for the
-   * inbox, which means that the read must include the inbox. In that case it also clears
-   * `#expectsRows`: this read may miss rows that arrive from now on, so the next call of
-   * `expectRows` must queue another read.
+   * Called before each read of the store. Returns true if the read must include the inbox, because
+   * the first entry is the placeholder for unread inbox rows. The read may miss rows that arrive
+   * later, so this clears `#expectsRows`, which lets `expectRows` queue another read.
    */
   beginsWithInbox(): boolean {
     const isNext = this.#entries[0]?.request.type === 'inbox';
@@ -319,9 +322,9 @@ export class Queue {
    */
   delaysPrecede(entry: Entry | undefined): number {
     if (entry?.request.type === 'row') return entry.request.row.at;
-    // A delay may fire only after an inbox read that began at or after its deadline. If this call
-    // was already queued at the last inbox read, it waits only for the delays that this read allows
-    // to fire. Otherwise a stream of new delays could starve the call.
+    // Before a delay fires, the inbox must be read at or after its deadline, in case a message
+    // arrived in time. An entry that was already queued at the last inbox read waits only for the
+    // delays that were due at that read. Otherwise a stream of new delays could starve it.
     const wasQueued = entry !== undefined && entry.order <= this.#inboxRead.order;
     return wasQueued ? this.#inboxRead.at : Number.POSITIVE_INFINITY;
   }
@@ -349,9 +352,9 @@ export class Queue {
   }
 
   /**
-   * Requeues all requests after a read has found that the stored record is no longer the one in
-   * memory. The new record may come with other inbox rows, stored replies and refusals, so every
-   * request is decided again.
+   * Called when a read finds that the stored record differs from the one in memory. Decisions that
+   * were based on the old record may be wrong, so this queues the unanswered requests again, clears
+   * their refusals, and has the inbox read again.
    */
   outdate(): void {
     for (const entry of this.#entries) {

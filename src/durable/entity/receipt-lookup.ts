@@ -17,7 +17,10 @@ export const DUPLICATE_WINDOW_MS = 60_000;
 
 const NO_IDS: readonly string[] = [];
 
-/** The ids of the receipts to look up for the requests that the next write can hold. */
+/**
+ * Returns the ids of the stored replies (receipts) to look up before queued requests run. It covers
+ * as many requests from the head of the queue as fit in one write.
+ */
 export function idsToRead(parts: EntityParts, execution: Execution | null): readonly string[] {
   const ids: string[] = [];
   for (let index = 0; index <= DURABLE.maxEventsInWrite; index += 1) {
@@ -29,8 +32,9 @@ export function idsToRead(parts: EntityParts, execution: Execution | null): read
 }
 
 /**
- * Whether the entry stands for unread inbox rows, or may have a receipt that was not looked up yet.
- * `execution` matters only for events.
+ * Whether the store must be read before this entry can run. Either the entry is a placeholder for
+ * unread inbox rows, or a stored reply to it may exist and has not been looked up. `execution` is
+ * used only if the entry is an event.
  */
 export function needsRead(entry: Entry, parts: EntityParts, execution: Execution | null): boolean {
   if (entry.request.type === 'inbox') return true;

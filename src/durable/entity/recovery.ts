@@ -21,17 +21,20 @@ export class Recovery {
     this.#crashes = new CrashCounter(parts.host.crashIsolation, parts.host.clock, parts.wake);
   }
 
-  /** True if the entity runs while no other suspect does. */
+  /** True if the entity is suspected of crashing the process, and is the only suspect that runs. */
   get isAlone(): boolean {
     return this.#crashes.isAlone;
   }
 
-  /** True while an attempt at recovered work is under way. */
+  /** True while the entity is retrying work that an earlier process left unfinished. */
   get isAttempting(): boolean {
     return this.#crashes.attempts > 0;
   }
 
-  /** Called after each read. Returns true if the entity must call `isolate` before it runs. */
+  /**
+   * Called after each read of the store. Returns true if the entity has work that may have crashed
+   * an earlier process, and so must call `isolate` before it runs.
+   */
   mustIsolate(): boolean {
     if (!this.#crashes.isUntried) return false;
     this.#crashes.found(this.#parts.record.attempts);
@@ -45,12 +48,15 @@ export class Recovery {
     this.#crashes.progressed();
   }
 
-  /** Called after a write has stored this number of attempts. */
+  /** Called after a write has stored this value in the row's column `attempts`. */
   stored(attempts: number): void {
     this.#crashes.stored(attempts);
   }
 
-  /** Frees the entity's slot for other suspects, because the entity is unloaded. */
+  /**
+   * Called when the entity is unloaded. Only a limited number of entities that are suspected of a
+   * crash may run at once, so this makes room for another.
+   */
   stop(): void {
     this.#crashes.clear();
   }
@@ -69,8 +75,8 @@ export class Recovery {
   }
 
   /**
-   * Whether the record's only unfinished work is steps that were still waiting for a permit. Those
-   * ran no code, so they cannot have crashed the previous process.
+   * Whether the record's only unfinished work is steps that were still waiting for a permit of
+   * `limit()`. Those ran no code, so they cannot have crashed the previous process.
    */
   #wasOnlyQueued(): boolean {
     const due = this.#parts.record.row?.due;

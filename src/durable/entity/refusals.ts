@@ -18,7 +18,8 @@ import type { Entry } from './queue.ts';
 const MAX_REFUSALS = 100_000;
 /**
  * Maximum number of refusals in memory for one entity, since one write must store them all. An
- * entity normally stores them at `WRITE_THRESHOLD`, so it gets this far only if it cannot write.
+ * entity normally stores them once it has `WRITE_THRESHOLD`, so it reaches this limit only if it
+ * cannot write.
  */
 const MAX_PER_ENTITY = 10_000;
 /** Once an entity has this many refusals in memory, it makes a write just to store them. */
@@ -78,9 +79,9 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // Remember a refusal only if `callId` was generated for this one call. Otherwise
-    // (`isPersistent`) the call is a message from a node of an old release, with storage format 1.
-    // Such a node resends a refused message on purpose, so each try needs a new decision.
+    // A persistent `callId` marks a message from a node of an old release (storage format 1). Such
+    // a node resends a refused message on purpose, under the same id. Do not remember the refusal,
+    // so that the message can be accepted next time.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

@@ -25,9 +25,10 @@ import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts'
 const EMPTY = new Uint8Array();
 
 /**
- * Builds the replies, receipts and feed entries to store in the write that deletes an entity.
- * `isErased` is true for a call of `forget`: the receipts then keep their ids, but lose the values
- * that the machine replied. It is false when the option `forgetAfterMs` deletes the entity.
+ * Builds the replies, receipts (stored replies for retries) and feed entries to store in the write
+ * that deletes an entity. `isErased` says why it is deleted:
+ * - True: a call of `forget`. The receipts keep their request ids, but lose the replied values.
+ * - False: the option `forgetAfterMs`.
  */
 export function removalOf(
   assignment: EntityAssignment,

@@ -72,7 +72,10 @@ export interface RepairPlan {
    */
   readonly stamp: string;
   readonly differences: readonly Difference[];
-  /** The further changes that the migration of an unreadable entity makes after the repair. */
+  /**
+   * For an entity whose migration fails without the repair: the changes that the migration makes
+   * once the repair is applied.
+   */
   readonly migration?: readonly Difference[];
   /**
    * All work that the repair may affect: unfinished invocations, pending actions, undelivered
@@ -85,8 +88,8 @@ export interface RepairPlan {
    */
   readonly moreEvents: number;
   /**
-   * The names in the request's `inputs` and `newKeys` that match no unfinished work, such as typos.
-   * A name in `newKeys` is also listed if its work has no idempotency key.
+   * The names in the request's `inputs` and `newKeys` that match no item of unfinished work, such
+   * as typos. A name in `newKeys` is also listed if its item has no idempotency key to replace.
    */
   readonly unknownNames: readonly string[];
 }
@@ -174,8 +177,9 @@ export function repaired(
 }
 
 /**
- * Returns the context of a record and the values of its unfinished work. The functions that apply a
- * repair also list that work, so they are reused here with an empty repair (`none`).
+ * Returns a record's context and its unfinished work, such as the inputs of invocations.
+ * `withContext` and `withWaiting` list that work while they apply a repair, so this calls them with
+ * an empty repair (`none`).
  */
 function valuesOf(record: EntityRecord, { name }: EntityKind) {
   const { context } = record.root;

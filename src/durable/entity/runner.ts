@@ -39,11 +39,14 @@ const MAX_FAILED_EVENTS = 8;
 /** What a `Runner` needs of its `Entity`. */
 export interface RunnerOwner {
   readonly gate: AttemptGate;
-  /** Returns the ticket that the step at `path` kept while the entity was unloaded. */
+  /**
+   * Returns the ticket of the step at `path`: its place in the queue for a permit of `limit()`,
+   * which was kept while the entity was unloaded.
+   */
   readonly claim: (path: string) => Ticket | undefined;
   /** Called after each successful write. */
   stored(): void;
-  /** Called when effects have run that the stored record still lists as pending. */
+  /** Called when effects have run, but the stored record still lists them as pending. */
   acted(): void;
 }
 
@@ -192,11 +195,12 @@ export class Runner {
     }
     const { row, isStopped } = this.#record;
     const isDue = (row?.due ?? Number.POSITIVE_INFINITY) <= this.#host.clock.wallNow();
-    // If the row is due, or is marked as halted or unreadable, force a write even if the machine
-    // has nothing to do. Only writing a new record clears the due time or the mark.
+    // Force a write if the row's wake-up time (`due`) has passed, or if the row is marked as halted
+    // or unreadable. Only writing a new record clears that time or mark, even if the machine has
+    // nothing to do.
     //
-    // Steps that still wait for permits need no write. Their row only seems due, because `due`
-    // marks that wait with a negative number (see `due-times.ts`).
+    // The exception is an entity whose steps still wait for a permit of `limit()`. Its `due` is
+    // negative to mark that wait (see `due-times.ts`), and so only looks like a past time.
     const isStillQueued = isQueuedDue(row?.due) && this.#execution.hasRunningCode;
     if ((isDue && !isStillQueued) || isStopped) this.#execution.markDirty();
     return null;
@@ -239,12 +243,12 @@ export class Runner {
   }
 
   /**
-   * Handles a `retry` command with the option `restarts`. To restart the running invocations, it
-   * discards the machine, which is then restored from its record. It first stores which actions
+   * Handles a `retry` command with the option `restarts`. It restarts the running invocations by
+   * discarding the machine, which is then restored from its record. First it stores which actions
    * have run, or the restored machine would repeat them.
    *
-   * Actions that run after a write can change the state again and need another write, without end.
-   * So changes of state are stored only while the caller of `retry` is still waiting.
+   * Each write can trigger actions that change the state and need yet another write. To keep this
+   * from going on forever, state changes are stored only until the caller of `retry` gives up.
    */
   #runToRestart(execution: Execution): Result<'running'> {
     const mustStore = execution.isDirty ? this.#queue.isRetrying : execution.hasUnrecordedEffects;
@@ -300,8 +304,8 @@ export class Runner {
       this.#discardBatch();
       return 'recovered';
     }
-    // Store a new entity only if its machine has accepted an event or has work of its own to store.
-    // Otherwise discard the machine.
+    // Store a new entity only if its machine has accepted an event, or has changes that no event
+    // caused (`hasOwnWork`). Otherwise discard the machine.
     const isWanted = record.exists || dispatcher.taken.length > 0 || dispatcher.hasOwnWork;
     if (!isWanted) this.discard();
     const execution = this.#execution;
@@ -366,10 +370,10 @@ export class Runner {
   }
 
   /**
-   * Handles a `retry` command for an entity that is not halted. The first call begins any work that
-   * the command needs, and leaves the command queued: it repeats a failed start, or restarts the
-   * running invocations. Once no such work is left, the reply says whether the command had an
-   * effect.
+   * Handles a `retry` command for an entity that is not halted. This may take two calls:
+   * - If the entity failed to start, or its invocations are to be restarted, the first call
+   *   triggers that and leaves the command queued.
+   * - The last call removes the command, and replies whether it had an effect.
    */
   #endRetry(entry: Entry): 'again' {
     const failure = this.#startFailure;
@@ -449,9 +453,9 @@ export class Runner {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // Report the dead letters if the write was stored (`record.tag` has changed) although the
-      // entity now has a new owner. The write has removed the refused messages from the inbox, so
-      // the new owner cannot report them.
+      // The entity has moved to another node, but the write was stored (`record.tag` has changed).
+      // It removed the refused messages from the inbox, so the new owner will never see them.
+      // Report them as dead letters here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
       // and no node would ever report them, so report them now.

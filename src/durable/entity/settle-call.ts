@@ -13,8 +13,8 @@ import { refusedCalls } from './refusals.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 /**
- * Either the outcome that a caller gets after the write, or the id of its request. The id means
- * that the caller gets the machine's reply to that request, which may come later.
+ * What a caller gets once the write is stored. An `Outcome` is passed on as it is. A string is a
+ * request id: the caller gets the machine's reply to that request, which may come later.
  */
 export type Verdict = Outcome | string;
 
@@ -30,8 +30,8 @@ export function settleCall(
     case 'duplicate': {
       const verdict = repeatedVerdict(settlement, request, decision.earlier, decision.wasRefused);
       // A retried ask to a finished entity must get the entity's output, as its first try did. But
-      // the receipt holds only the refusal reason `finished`. So apply the ask again: the finished
-      // machine refuses it once more, and `refuse` replies with the output.
+      // the stored reply holds only the refusal reason `finished`. So run the ask again: the
+      // finished machine refuses it once more, and `refuse` replies with the output.
       const needsOutput =
         isFinishedFailure(verdict) &&
         answersWithOutput(settlement, request) &&
@@ -44,9 +44,8 @@ export function settleCall(
     case 'forgotten':
       return failed('forgotten', 'yes', undefined);
     case 'created':
-      // Add the request to `asks`, so that its reply is stored as a receipt. The receipt outlives a
-      // `forget`, and keeps a late duplicate of this request from creating the deleted entity
-      // again.
+      // Track the request in `asks`, so that its reply is stored. The stored reply outlives a
+      // `forget`, and keeps a late duplicate of this request from creating the entity again.
       decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
     case 'exists':
@@ -77,9 +76,9 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // Store the reply if this ask created the entity, so that a retry does not create it again. That
-  // is the case if the ask is pending in `asks`: the new entity finished before it could take the
-  // event. An entity that had finished earlier would not have added the ask to `asks`.
+  // If the ask is pending in `asks`, it has just created the entity, whose machine finished before
+  // it could take the event. (An entity that had finished earlier does not add to `asks`.) Store
+  // the reply, so that a retry does not create the entity again.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -87,10 +86,9 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // Store the refusal as a receipt if the request is a message that an old release (storage format
-  // 1) left in another entity's record. That entity resends the message until it has recorded the
-  // outcome, and each repeat must get the same one. Such a message is recognised by a persistent id
-  // (see `request-id.ts`) without an event hash.
+  // A persistent id (see `request-id.ts`) without an event hash marks a message from another
+  // entity, written by an old release (storage format 1). The sender resends such a message until
+  // it has recorded the outcome. Store the refusal, so that each copy gets the same one.
   if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -107,10 +105,9 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty `answer` means that a `forget` has erased the stored reply. Fail an automatic retry in
-  // that case: its caller still waits for the real reply, and would mistake the empty one for
-  // `undefined`. If the erased reply was a refusal, fail with its reason, which survives the
-  // `forget` in the receipt's field `print`.
+  // An empty `answer` means that a `forget` has erased the stored reply. The caller of an automatic
+  // retry still waits for the real reply, and would mistake the empty one for `undefined`, so fail
+  // the call. If the erased reply was a refusal, `print` still holds its reason.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);

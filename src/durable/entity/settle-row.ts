@@ -68,10 +68,10 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
-  // A kind of the deprecated form, without `defineKind`, has the policy `answers_with_output`: a
-  // finished entity answers with its output instead of a refusal. An `askEntity` invocation always
-  // gets the refusal, because it would mistake the output for a reply to its event, which never
-  // ran.
+  // With the policy `answers_with_output`, a finished entity replies with its output instead of a
+  // refusal. Kinds that are declared in the deprecated way, without `defineKind`, have this policy.
+  // An `askEntity` still gets the refusal, because it would mistake the output for a reply to its
+  // event, which never ran.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&

@@ -17,9 +17,10 @@ export interface Settlement {
 }
 
 /**
- * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused. An
- * `askEntity` compares that with the entity that it asked. If they are the same, its event had no
- * effect. Otherwise the asked entity had accepted the event, and for example forwarded it.
+ * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused, so
+ * that an `askEntity` can tell two cases apart:
+ * - The entity that it asked has refused, so the event had no effect.
+ * - Another entity has refused, after the asked one accepted the event and, say, forwarded it.
  */
 export function replyOfRefusal(
   { entity, host }: Settlement,

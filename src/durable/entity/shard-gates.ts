@@ -1,6 +1,6 @@
 /**
- * The `AttemptGate` of each of this node's shards, which decides whether attempts of steps may
- * start there. The gates of a kind that is stopping stay closed.
+ * Holds one `AttemptGate` for each of this node's shards. The gate decides whether the shard's
+ * steps may start new attempts. While a kind is stopping, none of its steps may.
  */
 import type { Clock } from '../../ports.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
@@ -30,8 +30,8 @@ export class ShardGates {
   }
 
   /**
-   * Lets the steps of a shard start attempts again, after its hand-over was cancelled. Does nothing
-   * while the kind is stopping.
+   * Lets the steps of a shard start attempts again, after the shard's move to another node was
+   * cancelled. Does nothing while the kind is stopping.
    */
   reopen(kind: string, shard: number): void {
     if (!this.#stopping.has(kind)) this.#gates.get(kind)?.get(shard)?.open();

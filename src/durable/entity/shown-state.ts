@@ -30,8 +30,8 @@ export interface ShownState {
   /** The entity's snapshot. Undefined for an entity that does not exist. */
   readonly state: unknown;
   /**
-   * The entity's generation id, which tells it from a deleted entity with the same key. Null if the
-   * entity does not exist.
+   * An id that distinguishes this entity from an earlier, deleted one with the same key. Null if
+   * the entity does not exist.
    */
   readonly generation: string | null;
   /**

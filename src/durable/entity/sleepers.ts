@@ -1,7 +1,7 @@
 /**
- * Tracks the unloaded entities whose steps wait for a permit. Such an entity leaves only its
- * tickets (its places in the queues) in memory. A ticket that gets its permit wakes the entity, and
- * the restored step claims it.
+ * Tracks the unloaded entities whose steps wait for a permit of `limit()`. Only the steps' tickets
+ * (their places in the queues for permits) stay in memory. When a ticket gets its permit, the
+ * entity is loaded again, and its step takes the ticket back.
  *
  * Tickets are not stored. If they are lost, `BacklogScan` finds the entities in the store again.
  */
@@ -67,8 +67,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // First release the waiting tickets, and then those that hold a permit. In the opposite order,
-    // a freed permit could go to a waiting ticket of this same entity.
+    // Leave the queues for permits first, and only then give back the permits already granted. In
+    // the opposite order, a freed permit could go to another step of this same entity.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }
@@ -96,7 +96,10 @@ export class Sleepers {
     this.#sleepers.set(kind, shard, key, new Sleeper(this.#host, kind, key, steps));
   }
 
-  /** Stops tracking an entity, and releases the tickets that no step has claimed. */
+  /**
+   * Stops tracking an entity. Its places in the queues for permits (tickets) are given up, except
+   * for those that its restored steps have taken back with `claim`.
+   */
   remove(kind: string, shard: number, key: string): void {
     this.#sleepers.delete(kind, shard, key)?.end();
   }

@@ -28,9 +28,9 @@ export type SortOptions = Readonly<
 >;
 
 /**
- * The value that marks a field as having no row in the table `chartmesh_field`, so that `list` does
- * not find the entity by this field. The field still appears in the entity's own column `fields`.
- * For example, a sort has this value if its `by` returns null.
+ * A special value for an index or a sort, such as a sort whose `by` returns null. It is stored in
+ * the entity's own column `fields`, but gets no row in the table `chartmesh_field`. So `list` does
+ * not find the entity by that index or sort.
  */
 export const NO_ROW = '';
 

@@ -15,13 +15,13 @@ import type { EntityKind } from './kind.ts';
 const NO_FEEDS: readonly string[] = [];
 
 /**
- * The names of the feeds that an entity writes to: those that its kind declares, plus those in
- * `begun`. `begun` is the entity's column `feeds`, such as `audit/billing`, which lists the feeds
- * that it has written to before. So during a deploy, a node whose code does not declare a feed yet
- * still writes to it.
+ * The names of the feeds that an entity writes to: those that its kind declares, plus those that it
+ * has written to before. `begun` lists the latter, such as `audit/billing`, and comes from the
+ * row's column `feeds`. So during a deploy, a node that does not declare a feed yet still writes to
+ * it.
  *
- * A feed is ended by removing its name from that column. The entity's owner notices the removal,
- * because it changes the row's compare-and-swap tag.
+ * `dropFeed` removes a name from that column. It also changes the row's compare-and-swap tag, so
+ * the entity's owner notices the removal.
  */
 export function feedsOf(kind: EntityKind, begun: string | undefined): readonly string[] {
   if (begun === undefined) return kind.feeds;

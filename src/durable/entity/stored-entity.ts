@@ -108,9 +108,9 @@ export class StoredEntity {
    */
   isClosed = false;
   /**
-   * If true, a failed statement is retried with backoff instead of throwing. An error would make
-   * the entity drop its machine and reload its record, so it sets this while it has results of
-   * steps that are not stored yet. Retrying a write is safe, because it is a compare-and-swap.
+   * If true, a failed statement is retried with backoff instead of throwing. The entity sets this
+   * from the start of a step's attempt until its outcome is stored. An error would make it drop its
+   * machine, and run the step again. Retrying a write is safe, because it is a compare-and-swap.
    */
   retriesFailures = false;
   /** True while a failed statement is being retried. */
@@ -260,9 +260,9 @@ export class StoredEntity {
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // A finished entity with deferred events must not expire yet, or it could come back to life.
-    // Those events pass through its inbox on their way to becoming dead letters, and an inbox row
-    // for a deleted entity would create that entity again.
+    // Do not let a finished entity expire while it has deferred events. Those events go back into
+    // its inbox before they become dead letters. If the entity were deleted by then, an inbox row
+    // would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
@@ -326,9 +326,9 @@ export class StoredEntity {
   }
 
   /**
-   * Rewrites the row without changing its record, in order to update `columns` or to commit
-   * `parts`, such as receipts and deletions from the inbox. `isNeverDue` also clears the time at
-   * which the entity is to be woken.
+   * Rewrites the row without changing the machine's stored state. Use it to update `columns`, or to
+   * commit `parts`, such as stored replies and deletions from the inbox. `isNeverDue` also clears
+   * the entity's wake-up time (`due`).
    */
   async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
     const row = this.#sameRow();
@@ -547,9 +547,9 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Store the reason in `print` too, so that a retry gets the same refusal even after the
-      // entity is deleted. Deletion clears a receipt's `answer`, but keeps its `print`, which
-      // otherwise holds the event's hash.
+      // Deleting an entity clears the `answer` of its stored replies, but keeps `print`, which
+      // normally holds the event's hash. Put the reason there too, so that a retry gets the same
+      // refusal even after a deletion.
       return { id, print: reason, until, answer: bytes };
     });
   }
@@ -578,9 +578,9 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
 }
 
 /**
- * Returns a request id as it is stored. Only the id of a message from an old release (storage
- * format 1) changes: it may be too long for a database index, so it loses its prefix up to the last
- * `/`, which names the sender.
+ * Returns the form in which a request id is stored. Most ids stay as they are. The id of a message
+ * from an old release (storage format 1) may be too long for a database index. It is stored without
+ * its prefix, which names the sender and ends at the last `/`.
  */
 function storedId(id: string): string {
   return typeOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;

@@ -108,8 +108,8 @@ export class Waking {
 
   /**
    * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`, so
-   * that more can be woken. Entities that wait for a failed store or for a `maxAwake` slot keep
-   * counting: waking more would not help, because those would wait for the same thing.
+   * that more can be woken. An entity still counts if it waits for the store to recover, or for
+   * room under `maxAwake`. Any further entities would only wait for the same thing.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;

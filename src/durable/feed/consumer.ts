@@ -24,10 +24,7 @@ const MIN_BACKOFF_MS = 10;
  * because scans only slow the holder down. They are still needed, in case the holder stops.
  */
 const STANDBY_POLL_MS = 2_000;
-/**
- * The longest delay between two scans for transitions to retry. It applies as long as any failed
- * transition is waiting.
- */
+/** While any failed transition awaits its retry, the scan for retries runs at least this often. */
 const RETRY_POLL_MS = 5_000;
 /**
  * A retryable store failure is reported once it has lasted this long. A shorter failure only delays
@@ -49,8 +46,9 @@ export class Consumer {
   readonly #retries: ScanLoop;
   #backoffMs = MIN_BACKOFF_MS;
   /**
-   * When each scan began to fail. The key is `true` for the scan of retries, and `false` for the
-   * regular scan. The time becomes Infinity once the failure has been reported.
+   * When each of the two scans began to get store errors. The key is `true` for the scan that
+   * retries failed transitions, and `false` for the regular scan. The time becomes Infinity once
+   * the error has been reported.
    */
   readonly #failingSince = new Map<boolean, number>();
   #reports = { until: 0, count: 0 };
@@ -83,9 +81,8 @@ export class Consumer {
   }
 
   /**
-   * Called when the poll that all feeds share has found waiting transitions for this feed. It wakes
-   * the scan for retries if those transitions have failed before (`isParked`), and otherwise the
-   * regular scan.
+   * Called when the shared poll (see `feed-poll.ts`) has found waiting transitions for this feed.
+   * `isParked` is true if they await a retry, which has a separate scan.
    */
   wake(isParked: boolean): void {
     (isParked ? this.#retries : this.#fresh).wake();

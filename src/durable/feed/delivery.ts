@@ -23,8 +23,8 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   readonly isLocking: boolean;
   isStopped(): boolean;
   /**
-   * True while this consumer must take the feed's lock for each transaction. That is the case for a
-   * while after a handler's row locks have conflicted with those of another transaction.
+   * True while this consumer must lock the whole feed in each transaction, so that consumers take
+   * turns. It stays true for `FEEDS.exclusiveMs` after a handler has timed out on a row lock.
    */
   isExclusive(): boolean;
   /**
@@ -84,9 +84,9 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // Leave the remaining transitions to the next scan, to keep them in order. If the error comes
-      // from a database failover that lost earlier commits, delivered transitions are back in the
-      // inbox, and the remaining ones would overtake them.
+      // Leave the remaining transitions to the next scan, to keep them in order. The error may come
+      // from a database failover that lost recent commits. Transitions that were already delivered
+      // would then be back in the inbox, and must be delivered again first.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -123,11 +123,11 @@ export class Delivery {
   }
 
   /**
-   * Takes the lock on the whole feed if `isExclusive` is true, which it is for a while after a
-   * handler has timed out on a row lock. The feed's lock makes consumers take turns, instead of
-   * competing for the same rows. Returns false if another consumer holds it.
+   * After a handler has timed out on a row lock, consumers take turns for a while (`isExclusive`),
+   * instead of competing for the same rows. During that time, this method locks the whole feed. It
+   * returns false if another consumer holds that lock.
    *
-   * The retry of a failed transition runs without the feed's lock, so that it cannot block other
+   * The retry of a failed transition does not lock the feed, so that it cannot block other
    * consumers if it hangs.
    */
   async #lockFeedIfExclusive(transaction: FeedTransaction): Promise<boolean> {

@@ -39,10 +39,7 @@ interface Registration {
 export class Feeds {
   /** The registered handlers, by queue name (`kind/feed`). */
   readonly wanted = new Map<string, Registration>();
-  /**
-   * The objects that run the handlers, one for each store from which the node currently serves
-   * kinds.
-   */
+  /** The runners of the handlers: one for each store that holds entities which this node serves. */
   readonly stores = new Set<StoreFeeds>();
 
   /** Registers the handler of a feed, and starts consuming it. @throws InvalidEntityOptionError */
@@ -86,8 +83,8 @@ export class Feeds {
   }
 
   /**
-   * Reports an error for each registered handler. Called when the node starts as a guest, which
-   * cannot run feeds.
+   * Reports an error for each registered handler. Called when the process starts as a guest: a
+   * client of the cluster that is not a node, and so cannot run feeds.
    */
   refuse(troubled: FeedsHost['troubled']): void {
     for (const queue of this.wanted.keys()) {
@@ -239,8 +236,8 @@ export class StoreFeeds {
       const isDeclared = this.#kinds.get(kind)?.feeds.includes(feed);
       if (isDeclared === undefined || !unconsumed.includes(queue) || this.#reported.has(queue))
         continue;
-      // Do not report a feed whose backlog is recent. Nor report one with failed transitions: it
-      // evidently has a consumer, which reports the failures on its own node.
+      // Skip a feed whose backlog is recent. Also skip a declared feed with failed transitions
+      // (`heldUp`): some node must be running its handler, and that node reports the failures.
       if (oldestMs < FEEDS.untakenMs || (isDeclared && heldUp > 0)) continue;
       this.#reported.add(queue);
       const detail = `${waiting} wait, the oldest for ${Math.round(oldestMs / 1_000)} s`;

@@ -1,7 +1,7 @@
 /**
- * Tracks the `post()` calls in a feed handler's transaction. A post issues its statement late,
- * after waiting for earlier posts and perhaps for a reply from another node. So the commit must
- * wait for the post, even if the handler does not await it.
+ * Tracks the `post()` calls in a feed handler's transaction. `post()` does not run its SQL at once:
+ * it first waits for earlier posts, and perhaps for a reply from another node. So the commit must
+ * wait for each call, even if the handler does not await it.
  */
 import type { Transaction } from '../store/transaction.ts';
 

@@ -1,8 +1,8 @@
 /**
  * When a repair changes the context, this module updates the inputs that unfinished invocations
  * computed from it. An input may also depend on the event that started the invocation, which is not
- * stored. Such an input cannot be recomputed, so it gets a `Doubt` until the operator decides it in
- * the repair.
+ * stored. Such an input cannot be recomputed, so the repair's plan flags it (see `Doubt`), and the
+ * operator must confirm or correct it.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyStateMachine } from 'xstate';
@@ -37,8 +37,9 @@ export interface RepairItem {
   /** The names by which the operator may refer to this item in `Repair.inputs`. */
   readonly names: readonly string[];
   /**
-   * Which value of the item the repair changes. For a child machine or `fromTransition` logic it is
-   * `context`, because those do not keep their input.
+   * Which value of the item the repair changes, such as an action's `params` or an event's
+   * `fields`. It is `context` for a child machine or `fromTransition` logic, which do not store
+   * their input.
    */
   readonly part: 'input' | 'context' | 'params' | 'fields' | 'output';
   readonly from: unknown;
@@ -102,9 +103,9 @@ export function withContext(
     const name = prefix + (uses.get(src) === 1 ? src : id);
     const given = names.find((each) => Object.hasOwn(inputs, each));
     const key = keyOf(snapshot, names, decisions);
-    // An `askEntity` that has sent its request keeps its input, unless the repair gives it a new
-    // idempotency key. The request's id comes from that key, so under the old key the invocation
-    // would get the reply that was computed for the old input.
+    // Do not change the input of an `askEntity` that has sent its request, unless the repair also
+    // gives it a new idempotency key. Under the old key, the request would count as a duplicate,
+    // and get the reply that was computed for the old input.
     const { asked, ...unasked } = snapshot;
     const isSent = asked !== undefined && !key?.isNew;
     const to =
@@ -185,9 +186,10 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // For a promise or a step (`isCode`), the recomputed input can be trusted if the old context
-    // reproduces the stored input. A child machine keeps its context, which is right only if the
-    // repair does not change the child's input.
+    // Decide whether the result is certain:
+    // - A promise or a step (`isCode`) gets the new input. That is certain if the input function,
+    //   given the old context, reproduces the stored input.
+    // - A child machine is left as it is. That is certain if both contexts give it the same input.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {

@@ -1,9 +1,8 @@
 /**
- * Applies a repair to the values in a record that belong to no actor: pending actions, undelivered
- * events and the output. An earlier transition computed those values, and the record does not say
- * whether it used the context. So when a repair changes the context, each such value may be out of
- * date. The repair's plan flags it with a `Doubt`, until the operator says in the repair's `inputs`
- * what the value should be.
+ * Applies a repair to a record's pending actions, undelivered events and output. An earlier
+ * transition computed their values, perhaps from the context. So if a repair changes the context,
+ * each of them may be out of date. The repair's plan flags such a value (see `Doubt`) until the
+ * operator confirms or corrects it in the repair's `inputs`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { EventObject } from 'xstate';

@@ -7,8 +7,8 @@ export interface Policies {
   /**
    * What happens when an event arrives for a key that has no entity yet.
    * - `needs_transition`: the entity is created only if the machine has a transition for the event.
-   * - `always_creates`: a `send` or a message creates the entity even without a transition. Any
-   *   event creates it if the machine finishes as it starts.
+   * - `always_creates`: a `send` or a message creates the entity even without a transition. If the
+   *   machine finishes as soon as it starts, an `ask` also creates the entity.
    */
   readonly firstEvent: 'needs_transition' | 'always_creates';
   /**

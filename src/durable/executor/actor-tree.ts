@@ -15,9 +15,9 @@ import {
 export class ActorTree {
   readonly root: AnyActorRef;
   /**
-   * Stubs for actors that have ended but are still referenced by a stored value. A stub has the
-   * actor's last snapshot, and drops all events. The stubs are keyed by
-   * `ActorPlaceholder.identity`. The map is created on first use, since most entities have none.
+   * Stand-ins for actors that have ended, but that a stored value such as the context still refers
+   * to. A stand-in has the actor's last snapshot, and drops all events. The key is
+   * `ActorPlaceholder.identity`. The map is created on first use, since most entities need none.
    */
   #standIns: Map<string, AnyActorRef> | null = null;
 
@@ -32,8 +32,8 @@ export class ActorTree {
   }
 
   /**
-   * Returns the actor that a placeholder from a record stands for. An actor that has ended gets a
-   * stub, which drops events.
+   * Resolves a placeholder, which is how a decoded record refers to an actor. If that actor has
+   * ended, the result is a stand-in that has its last snapshot and drops all events.
    */
   readonly at = (placeholder: ActorPlaceholder): AnyActorRef =>
     (placeholder.path && this.find(placeholder.path)) ?? this.#standIn(placeholder);
@@ -51,7 +51,7 @@ export class ActorTree {
 
   /**
    * Returns a stored value with its actor references restored. A record cannot hold actors, so it
-   * has a placeholder for each reference, which is replaced here by the actor or its stub.
+   * has placeholders for them. Each becomes the live actor, or a stand-in if the actor has ended.
    */
   restored<T>(value: T): T {
     return withActors(value, this.at, this.warn);
@@ -71,9 +71,10 @@ export class ActorTree {
   }
 
   /**
-   * Says how a record refers to the actor. The result has the actor's `path` from the root, or
-   * `path: null` if the actor has ended. The whole result is null for an actor that never belonged
-   * to this entity.
+   * Finds an actor, so that a reference to it can be stored. Returns one of:
+   * - `{ path }`, with the path from the root, if the actor is part of the entity.
+   * - `{ path: null }` if it was part of the entity and has ended.
+   * - null if it never belonged to this entity.
    */
   locate(actor: AnyActorRef): { readonly path: ActorPath | null } | null {
     const path = this.pathOf(actor);

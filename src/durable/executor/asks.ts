@@ -9,15 +9,17 @@ import { isPersistent } from '../record/request-id.ts';
 import { ExpiringMap } from '../support/expiring-map.ts';
 
 /**
- * Maximum number of receipts in a record. Beyond it, the oldest move to the table of answers, where
- * each new call must then be looked up until they expire. Only a burst of calls gets that far,
- * because a caller's next event acknowledges its earlier receipts, which deletes them.
+ * Maximum number of receipts (replies stored for retries) in a record. The oldest ones beyond that
+ * move to a separate table. Until they expire, each new call costs a lookup in that table. Only a
+ * burst of calls reaches the limit, because a caller's next event acknowledges the replies that it
+ * has received, which deletes their receipts.
  */
 const MAX_RECEIPTS = 1_024;
 const MAX_RECEIPT_BYTES = 1_048_576;
 /**
- * If expired receipts take more bytes than this, the entity makes an extra write to remove them
- * before it is unloaded. They would otherwise stay until its next write, perhaps for years.
+ * If expired receipts (replies stored for retries) take more bytes than this, the entity makes an
+ * extra write to remove them before it is unloaded. They would otherwise stay in the record until
+ * its next write, perhaps for years.
  */
 const UNTIDY_BYTES = 200;
 /** The approximate number of bytes that a receipt takes in a record, not counting its reply. */
@@ -72,9 +74,9 @@ export class Asks {
   #answered: Answered[] = [];
   #answeredBytes = 0;
   /**
-   * The pending requests that only the last record's effects can still answer. For example, an
-   * action that has yet to run has the request's `replyTo` in its event, but the machine's state
-   * does not keep it. `effectsRan` ends those that the effects leave unanswered.
+   * The pending requests whose `replyTo` is no longer in the machine's state, but is still held by
+   * an effect that has yet to run, such as an action whose event carries it. If the effects do not
+   * reply, `effectsRan` replies `undefined`.
    */
   #ending: Ask[] = [];
 
@@ -94,8 +96,8 @@ export class Asks {
   }
 
   /**
-   * The wall-clock time until which the table of answers may hold receipts that did not fit in the
-   * record.
+   * Receipts (replies stored for retries) that do not fit in the record move to a separate table.
+   * This is the wall-clock time at which the last of those expires.
    */
   get spilledUntil(): number {
     return this.#spilledUntil;
@@ -117,9 +119,10 @@ export class Asks {
   }
 
   /**
-   * Forgets a request, and keeps no receipt for it. This is for a request whose event had no
-   * effect, or that the machine has forwarded to another entity, which replies to the sender
-   * directly.
+   * Forgets a request without storing a reply for its retries. There are two uses:
+   * - The request's event had no effect.
+   * - The machine has forwarded the request to another entity, which replies to the sender
+   *   directly.
    */
   drop(id: string): void {
     this.#asks.delete(id);
@@ -150,7 +153,9 @@ export class Asks {
     }
   }
 
-  /** Whether expired receipts take so much room that removing them is worth a write. */
+  /**
+   * Whether expired replies take so much room in the record that removing them is worth a write.
+   */
   areUntidy(now: number): boolean {
     const old = this.#asks.values().filter(({ answer, until }) => answer !== null && until <= now);
     return bytesOf(old) + old.length * RECEIPT_BYTES > UNTIDY_BYTES;
@@ -198,9 +203,10 @@ export class Asks {
   }
 
   /**
-   * Replies `undefined` to the requests that only the last record's effects could have answered, if
-   * those effects have not done so. Call it after the effects have run. Returns these requests,
-   * whose callers can get the reply at once, because their events are already stored.
+   * Call this after the last record's effects have run. A request whose `replyTo` only those
+   * effects held can then get no reply from the machine. If it is still unanswered, it gets the
+   * reply `undefined`. Returns the requests that end in this way. Their callers can get the reply
+   * without another write, because their events are already stored.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -215,12 +221,12 @@ function isAnswered(ask: Ask): ask is Ask & Receipt {
 }
 
 /**
- * Whether to keep waiting for the machine's reply to a pending request.
+ * Whether to keep waiting for the reply to a pending request.
  *
  * - An ordinary call is kept until it expires (`until`).
- * - A request with an idempotency key, or from another entity, is kept indefinitely, unless the
- *   machine has passed its `replyTo` on (`isLent`). Whoever got the `replyTo` then has a grace
- *   period to reply, and the request is dropped that long after `until`.
+ * - A request with an idempotency key, or from another entity, is kept indefinitely.
+ * - The exception is such a request whose `replyTo` the machine has passed on (`isLent`). It is
+ *   dropped at `until` plus a grace period, in which the new holder of the `replyTo` may reply.
  *
  * `delegatedUntil` is `now` minus that grace period.
  */

@@ -2,11 +2,11 @@
  * The events that the states of one entity have deferred. They are part of its record, and run in
  * their order as soon as no active state defers them.
  *
- * A deferred event may be refused when it finally runs. The store can make a dead letter only from
- * an inbox row, so the event is then sent to the entity's own inbox. The record keeps the refusal
- * under the event's id. When that row arrives, the entity refuses it without running it, and
- * removes the refusal from the record. So a dead letter that is resent later runs like any other
- * message.
+ * A deferred event may be refused when it finally runs, and must then become a dead letter. The
+ * store can make a dead letter only from an inbox row, so this takes two writes:
+ * 1. The entity sends the event to its own inbox, and saves the refusal in its record.
+ * 2. When that row arrives, the entity refuses it without running it, and deletes the saved
+ *    refusal. If the dead letter is resent later, it therefore runs like any other message.
  */
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
@@ -56,9 +56,9 @@ interface Execution {
 
 export class DeferredEvents {
   /**
-   * True if running a deferred event has made this execution invalid, for example because the
-   * machine threw on it. The execution that replaces this one refuses that event without running
-   * it.
+   * True if a deferred event has failed so that the in-memory machine (`Execution`) must be
+   * discarded, for example because the machine threw on it. The entity is then restored from its
+   * record, and refuses that event without running it again.
    */
   hasFailed = false;
   readonly #execution: Execution;
@@ -111,18 +111,18 @@ export class DeferredEvents {
     const cause = overflowOf(waiting);
     if (cause) return { reason: 'too_many_deferred', cause };
     this.#waiting = waiting;
-    // The caller of `send` waits only until its event is stored, which happens with the next write,
-    // so reply now. Store no receipt (the reply kept for duplicates) yet: a receipt would mark the
-    // idempotency key as used, although the event has not run.
+    // If the event came from a `send` with an idempotency key, reply now: that caller waits only
+    // until the event is stored, which the next write does. Do not store the reply for duplicates
+    // yet. That would mark the key as used, although the event has not run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
   }
 
   /**
-   * If a deferred event has the idempotency key `once`, returns the receipt (the stored reply) to
-   * give to a duplicate of that event. The store has no receipt yet, because a receipt is written
-   * only when the event runs.
+   * Returns the reply for a duplicate of the deferred event with the idempotency key `once`, or
+   * undefined if no deferred event has that key. Duplicates normally get a reply from the store,
+   * but that reply is written only when the event runs.
    */
   receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
     const waiting = this.#waiting.find((each) => each.once === once);
@@ -132,9 +132,9 @@ export class DeferredEvents {
   }
 
   /**
-   * Removes and returns the refusal that the record keeps for the deferred event `id`; null if
-   * there is none. The store can make a dead letter only from an inbox row, so the entity sends a
-   * refused event to its own inbox. This method is called when that row arrives.
+   * Removes and returns the saved reason for refusing the deferred event `id`; null if there is
+   * none. An entity sends each refused deferred event to its own inbox, because only an inbox row
+   * can become a dead letter. This method is called when that row arrives.
    */
   takeRefusal(id: string): Refusal | null {
     const refused = this.#refused.find((each) => each.id === id);
@@ -222,8 +222,9 @@ export class DeferredEvents {
     this.#refused = [...this.#refused, refused];
     const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
     execution.addMessage({ kind: self.kind, key: self.key, once, body });
-    // Stop tracking the requests from other entities whose `replyTo` this event carries. They get
-    // their replies when the inbox row becomes a dead letter.
+    // The event may carry the `replyTo` of requests from other entities. Decode it only to find
+    // those requests and stop tracking them. They get their replies when the inbox row becomes a
+    // dead letter.
     const replyTo = (request: StoredRequest) => {
       execution.nested.settle(request.id);
       return request;

@@ -20,15 +20,15 @@ interface Waiting extends Delay {
    */
   readonly at: number;
   /**
-   * True once the event may be delivered. Even for a delay of 0 ms, `add` leaves it false until a
-   * timer has fired. So a loop of 0 ms delays yields to the event loop, and lets other work run.
+   * True once the event may be delivered. Even a delay of 0 ms has to wait for a timer to set this.
+   * A machine that loops through 0 ms delays therefore cannot block the event loop.
    */
   hasRung: boolean;
 }
 
 /**
- * An `after` delay that has already fired, while the machine is still in its state. It is stored as
- * a `SpentDelay`, so that a restore does not start it again.
+ * An `after` delay that has fired without making the machine leave the state that defines it. It is
+ * stored as a `SpentDelay`, so that a restore does not start it again.
  */
 export interface Spent {
   readonly id: string;

@@ -39,8 +39,8 @@ export class EffectQueue {
   }
 
   /**
-   * Queues the effects of a restored record in their stored order. Restoring the actors has already
-   * queued some of them, in a different order, so those are removed from the queue first.
+   * Queues the effects of a restored record in their stored order. Some are in the queue already,
+   * because restoring an invoked actor queues its start. Those are moved to their stored position.
    */
   repeat(effects: readonly Effect[]): void {
     this.#held = [...this.#held.filter((effect) => !effects.includes(effect)), ...effects];

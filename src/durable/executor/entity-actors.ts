@@ -1,6 +1,6 @@
 /**
- * The actors of one entity. Transitions run synchronously in memory, as in plain XState. Their
- * effects wait here until the execution has stored the new state.
+ * The actors of one entity. Transitions run synchronously in memory, as in plain XState. Their side
+ * effects, such as actions, wait here until the entity's new state is stored.
  */
 
 import { type AnyActorRef, createActor, type EventObject } from 'xstate';
@@ -66,9 +66,9 @@ export interface ActorsHost {
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
-   * Collects the transitions for the entity's history and feeds. Null if the entity has neither,
-   * and never had. An entity that once had one keeps numbering its transitions, so that a gap in
-   * the numbers shows if some are missing.
+   * Collects the transitions for the entity's history and feeds. Null if the entity has never had
+   * either. If they are turned off later, the entity keeps numbering its transitions, so that a gap
+   * in the numbers reveals the ones that were not logged.
    */
   readonly steps: StepLog | null;
   /** Called when a delay fires, with the time since its deadline. */
@@ -96,9 +96,9 @@ export interface ActorsOwner {
   moved(): void;
   threw(error: unknown): void;
   /**
-   * Asks the owner to refuse an event on which the root machine has thrown, before the event had
-   * any effect. If it returns true, only the event fails, and the machine keeps its previous state.
-   * If it returns false, the machine itself fails.
+   * Called when the root machine has thrown on an event that has had no effect yet. Returns true if
+   * only the event should fail, and the machine should keep its previous state. Returns false if
+   * the machine itself should fail.
    */
   refuses(error: unknown): boolean;
   /** Adds a message for another entity to the next write. */
@@ -123,11 +123,11 @@ class MachineClock {
   }
 
   /**
-   * The wall-clock time, but not earlier than the deadline of the last delay that has fired
-   * (`firedAt`). So a `cron` schedule does not fire twice if this node's clock is behind.
+   * The wall-clock time, but never earlier than `firedAt`, the deadline of the last delay that has
+   * fired. Otherwise a `cron` schedule could fire twice if this node's clock is behind.
    *
-   * A `firedAt` that is more than `maxSetBackMs` ahead is taken to be wrong and is ignored, so that
-   * it does not suspend the schedule.
+   * If `firedAt` is more than `maxSetBackMs` in the future, it is ignored as the result of a wrong
+   * clock. It would otherwise suspend the schedule for that long.
    */
   now(): number {
     const date = this.wallNow();
@@ -200,7 +200,7 @@ export class EntityActors implements EffectHost {
   }
 
   /**
-   * Starts the actors. `machine` and `stored` must be those that the constructor got.
+   * Starts the actors. Pass the same `machine` and `stored` as to the constructor.
    *
    * @throws UnreadableRecordError
    */
@@ -395,9 +395,9 @@ export class EntityActors implements EffectHost {
     this.isRestoring = true;
     tree.root.start();
     this.isRestoring = false;
-    // Queue the effects in the order in which the record lists them, which is the order in which
-    // they were caused. This includes the effects that start the invocations: `root.start()` has
-    // already queued those, but in the order of the actor tree.
+    // Queue the effects in the record's order, which is the order in which the machine caused them.
+    // `root.start()` has already queued the starts of the invocations, but in the order of the
+    // actor tree, so those are reordered too.
     const { held } = this.effects;
     const repeating = { host: this, actions, tree, held };
     this.effects.repeat(stored.effects.flatMap((effect) => effectOf(effect, repeating) ?? []));

@@ -40,8 +40,8 @@ import { startWork } from './restore.ts';
 import type { StepLog, Steps } from './step-log.ts';
 
 /**
- * A batch takes no more events once its write has this many effects and messages. A statement of
- * that size takes about 20 ms.
+ * Several events share one write (a batch). The batch takes no more events once it has this many
+ * effects and messages. A SQL statement of that size takes about 20 ms.
  */
 const FULL_PARTS = 1_000;
 /** A batch also takes no more events once its write has this many bytes of messages and replies. */
@@ -65,16 +65,16 @@ export interface ExecutionHost extends ActorsHost {
    */
   readonly delegationMs: number;
   /**
-   * The deferred events that made the machine fail when they finally ran: the refusal of each, by
-   * event id. Such a failure discards the execution. The host keeps this map, so that the next
-   * execution refuses those events without running them again.
+   * The deferred events that made the machine fail when they finally ran. Maps each event's id to
+   * the reason. Such a failure discards the `Execution`, so the map is kept outside it. The next
+   * `Execution` can then refuse those events without running them again.
    */
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
   trace(): string | undefined;
   /**
-   * Called when an actor outside the entity has received the `replyTo`. That actor may reply until
-   * the wall-clock time `until`.
+   * Called when the machine has passed a request's `replyTo` to an actor outside the entity. That
+   * actor may reply until the wall-clock time `until`.
    */
   delegated(replyTo: EntityReplyTo, until: number): void;
   /**
@@ -145,7 +145,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    * record that they are done.
    */
   hasUnrecordedEffects = false;
-  /** True once a record of this execution has been stored, and its effects have started. */
+  /** True once `act` has run, which happens after this execution's first write is stored. */
   hasActed = false;
   /**
    * True if this execution was restored from a record with pending actions, and has not run them
@@ -164,15 +164,15 @@ export class Execution implements ActorsOwner, AnswerHost {
   #messages: Outgoing[] = [];
   #messageBytes = 0;
   /**
-   * True if the last record lists actions, or any other effect that is not the start of invoked
-   * code. Once these have run, a further write must remove them from the record.
+   * True if the last record lists an effect other than the start of an invocation, such as an
+   * action. Once that effect has run, another write must remove it from the record.
    */
   #hasActions = false;
   #hasMoved = false;
   /**
-   * Non-null while `take` runs an event with the argument `mustGoOn`. If the machine throws before
-   * the event has had any effect, the method `refuses` saves the error in `thrown`. Only the event
-   * is then refused, and the execution stays valid.
+   * Non-null during a call of `take` with `mustGoOn` set. If the machine throws before the event
+   * has had any effect, `refuses()` saves the error in `thrown`. `take` then refuses just that
+   * event, and this execution stays valid.
    */
   #taking: { thrown: Refusal | null } | null = null;
 
@@ -193,9 +193,10 @@ export class Execution implements ActorsOwner, AnswerHost {
       throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
     const stored = reconciliation?.record ?? null;
     // `pausedMs` is how long the entity may have had no owner: from its last write until this node
-    // got the shard. A caller may have been unable to retry for that long, so `Asks` keeps the
-    // receipts (the stored replies for retries) that much longer. Counting until now would extend
-    // them at every load, so the receipts of an entity that is often unloaded would never expire.
+    // got the shard. Callers may have been unable to retry for that long, so `Asks` keeps the
+    // replies for their retries that much longer. The period does not end at the present time,
+    // because every load would then extend it. The replies of an entity that is often reloaded
+    // would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.nested = new NestedRequests(stored?.nested);
@@ -215,10 +216,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (request: StoredRequest) => {
-      // The request id alone is not enough as a key, because two `replyTo` objects with the same id
-      // can differ. One that was forwarded after its request got a reply has no return address
-      // (`back`). Sharing one object would make the other `replyTo` lose its address, or this one
-      // gain an address.
+      // The key also says whether there is a return address (`back`), because two `replyTo` objects
+      // with the same id can differ in that. A `replyTo` loses its address if it is forwarded after
+      // its request was answered. Merging the two would give one of them the wrong `back`.
       const name = `${request.back === null} ${request.id}`;
       const found = known.get(name) ?? this.replyTo(request);
       known.set(name, found);
@@ -228,9 +228,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Starts the delays and invocations that a migration adds, and warns about those that it drops. A
-   * start or a drop forces a write of the migrated record, so that the next load does not repeat
-   * the start or the warning.
+   * Starts the delays and invocations that a migration adds, and warns about those that it drops.
+   * In both cases the migrated record must be written, so that the next load does not repeat the
+   * start or the warning.
    */
   #follow({ starts, incompatibilities }: Reconciliation): void {
     try {
@@ -279,18 +279,18 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the entity must stay in memory because code is running. An entity whose steps only wait
-   * for permits may be unloaded, provided that they are few enough to be restored cheaply
-   * (`PERMITS.maxSleepingSteps`).
+   * Whether the entity must stay in memory because code is running. Steps that only wait for a
+   * concurrency permit do not keep it in memory, unless there are so many that restoring them would
+   * be expensive (`PERMITS.maxSleepingSteps`).
    */
   get needsMemory(): boolean {
     return this.hasRunningCode && !maySleepQueued(this.#actors.tree);
   }
 
   /**
-   * Called before the entity is unloaded while its steps wait for permits. Takes their places in
-   * the queues away from the steps and returns them, with the deadline of the next delay, for the
-   * node to keep in memory. Returns null if no step is waiting.
+   * Called before an entity is unloaded while its steps wait for concurrency permits. Detaches the
+   * steps' places in the permit queues, so that the node can hold them until the entity is loaded
+   * again. Returns these places and the deadline of the next delay, or null if no step is waiting.
    */
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
@@ -310,7 +310,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.openAttempts > 0;
   }
 
-  /** Aborts the running attempts, and queues their steps for the next owner. */
+  /** Aborts the running attempts of steps, so that the shard's next owner can run them again. */
   handOverAttempts(): void {
     for (const step of this.#actors.tree.running(isAttempting)) {
       step.send({ type: STEP_EVENT.handedOver });
@@ -341,9 +341,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether the work that an earlier process left unfinished is still in progress, and so could
-   * crash this process, too. Follow-up work also counts, such as a promise that the machine invokes
-   * after a restored promise has failed.
+   * Whether the entity is still busy with work that an earlier process left unfinished. That work
+   * may have crashed the earlier process, and could crash this one too. Follow-up work also counts,
+   * such as a promise that the machine invokes after a restored promise has failed.
    */
   get hasRecoveredWork(): boolean {
     // Actions that have run count as unfinished until a record says that they are done, since a
@@ -354,16 +354,18 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Whether actions restored from the record have yet to run, or restored code is still running.
+   * Whether the restored record's pending actions have yet to run, or one of its invocations (a
+   * promise, a step and so on) is still running.
    */
   get hasRecoveredEffects(): boolean {
     return this.hasRecoveredActions || !this.#recoveredWithStatus('active').every(isQueued);
   }
 
   /**
-   * The names of the invoked code that an earlier process left unfinished, and that is not running
-   * now but may run again. Either the machine has stopped it, for example after a timeout, or it is
-   * a step that waits for a permit.
+   * The names of the invocations that an earlier process left unfinished, and that run no code now
+   * but may do so later:
+   * - Those that the machine has stopped, for example after a timeout. It may invoke them again.
+   * - Steps that wait for a concurrency permit.
    */
   get postponedCode(): readonly string[] {
     return [
@@ -378,9 +380,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Treats the invoked code that starts after the next write as if an earlier process had left it
-   * unfinished. `crash-isolation.ts`, which looks for the entity that keeps crashing the process,
-   * watches only such work. It can then blame this entity if that code causes another crash.
+   * Marks the invocations that start after the next write as suspects for a crash, like those that
+   * an earlier process left unfinished. `crash-isolation.ts` looks for the entity that keeps
+   * crashing the process, and watches only such work. So if one of these invocations causes another
+   * crash, this entity gets the blame.
    */
   treatStartsAsRecovered(): void {
     this.#recovered = this.#starting;
@@ -428,12 +431,13 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs an event. Returns null on success, and otherwise the refusal.
+   * Runs an event. Returns null on success, and otherwise the reason for refusing the event.
    *
    * If the machine throws, this execution normally becomes invalid. The entity then restores a new
-   * one from the record, which also undoes mutations of the context. Set `mustGoOn` if such a
-   * restore would repeat or lose work. If the machine then throws before the event has had any
-   * effect, only the event is refused, and the execution stays valid.
+   * one from the record, which also undoes mutations of the context.
+   *
+   * Set `mustGoOn` if such a restore would repeat or lose work. An error then leaves the execution
+   * valid and fails only the event, provided that the event has had no effect yet.
    */
   take(event: EventObject, work: Work | undefined, mustGoOn: boolean): Refusal | null {
     const { root } = this;
@@ -488,9 +492,10 @@ export class Execution implements ActorsOwner, AnswerHost {
 
   /**
    * Delivers a reply to the `askEntity` invocation that waits for it. The reply is dropped if the
-   * machine has left the invoking state. The caller passes a `refusal` if handling this reply has
-   * repeatedly crashed the process. The machine then does not get the reply, and this execution
-   * becomes invalid.
+   * machine has left the invoking state.
+   *
+   * `refusal` is set if handling this reply has repeatedly crashed the process. The machine then
+   * does not get the reply, and this execution becomes invalid.
    */
   receiveReply(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [caller] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
@@ -507,9 +512,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
     const { stored: deferred, areDue } = this.deferred;
-    // A finished entity replies to its pending requests with its output. Hold that back while it
-    // has actions to run, because they may still reply through a `replyTo` in the context. Another
-    // record is written after those actions, and the remaining requests get the output then.
+    // A finished entity replies to its pending requests with its output, but not while it has
+    // actions to run. An action may still send its own reply, through a `replyTo` in the context.
+    // Another record is written after the actions, and the remaining requests get the output then.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
     const output = isOver ? this.output : null;
     let stored = NO_ASKS;
@@ -690,9 +695,9 @@ export class Execution implements ActorsOwner, AnswerHost {
     const reply = this.#replyOf(value);
     if (isDelegated) this.#host.answered(id, reply);
     else if (ask) this.close(ask, reply);
-    // The request is not in `asks`. Either its `replyTo` arrived in an inner field of a message,
-    // such as `event.order.replyTo`, or this entity has already forwarded the request. Register it
-    // now, so that the next write sends the reply.
+    // This entity does not track the request in `asks`. Either the `replyTo` arrived nested in an
+    // event, as in `event.order.replyTo`, or the request has already been forwarded. Add the
+    // request now, so that the next write sends the reply.
     else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
   }
 
@@ -729,10 +734,11 @@ function isQueued(actor: AnyActorRef): boolean {
 }
 
 /**
- * The id under which other entities know a forwarded request: `<generation id>/<original id>`. The
- * original id is URI-encoded to escape `=` and `#`. An entity that receives an id with these
- * characters would store its reply long after the call (see `request-id.ts`), which a forwarded
- * request does not need.
+ * The id under which other entities know a forwarded request: `<generation id>/<original id>`.
+ *
+ * The original id is URI-encoded to escape `=` and `#`. In a request id, these characters tell the
+ * receiver to keep the reply long after the call, for deduplication (see `request-id.ts`). A
+ * forwarded request does not need that.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

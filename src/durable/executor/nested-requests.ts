@@ -14,7 +14,10 @@ import { type Held, HOLDER } from './asks.ts';
 import { isOfInvocation } from './logic/ask-logic.ts';
 
 export class NestedRequests {
-  /** True if the entity has dropped a nested request without a reply since it was loaded. */
+  /**
+   * True if, since it was loaded, the entity has discarded a nested `replyTo` (such as
+   * `event.order.replyTo`) without replying.
+   */
   hasDropped = false;
   /** The calling entities as `kind/key`, by request id. */
   #callers: Map<string, string> | null;
@@ -48,9 +51,9 @@ export class NestedRequests {
   }
 
   /**
-   * Returns the pending nested requests to store in a record. A request is dropped, with a warning,
-   * if the entity can no longer answer it: either the entity no longer holds its `replyTo`, or
-   * holds it only in the state of a finished machine.
+   * Returns the pending nested requests to store in a record. It drops, with a warning, those that
+   * the entity cannot answer any more. That is so if the machine has discarded the request's
+   * `replyTo`, or has finished and has no pending effect that holds the `replyTo`.
    */
   store(held: Held, isFinished: boolean, warn: (error: unknown) => void): EntityRecord['nested'] {
     if (this.#callers === null) return undefined;

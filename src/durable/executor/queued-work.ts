@@ -15,9 +15,8 @@ import { latestAttempts } from './logic/step-attempt.ts';
 /** The part of an unloaded entity that stays in memory while its steps wait for permits. */
 export interface QueuedSteps {
   /**
-   * The tickets (places in the queues for permits) of the waiting steps, each with the step's path
-   * in the entity. A step that is held back because its shard is moving has no ticket, and so is
-   * not listed.
+   * The waiting steps, each with its path in the entity and its place in the queue for a permit
+   * (`ticket`). A step that waits because its shard is moving is in no queue, and is not listed.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -25,9 +24,11 @@ export interface QueuedSteps {
 }
 
 /**
- * Computes the column `due`, which tells a new owner when to load the entity. Returns null if the
- * entity has no unfinished work, which means no active promise, callback, observable or step, and
- * no pending action (`hasOtherWork`). `due-times.ts` explains the other values.
+ * Computes the column `due` for an entity with unfinished work. The column tells the shard's next
+ * owner when to load the entity, and `due-times.ts` explains its values.
+ *
+ * Unfinished work is an active promise, callback, observable or step, or else a pending action
+ * (`hasOtherWork`). Returns null if there is none.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);

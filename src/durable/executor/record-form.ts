@@ -27,9 +27,9 @@ import { openWorkOf } from './shown-work.ts';
 import { endedStateOf, type Storage, trimmedChildren, trimmedEffect } from './storable.ts';
 
 /**
- * A stored value may refer to a running or ended actor of the entity, to a `replyTo`, or to
- * something outside the entity. Such a reference is stored as an array that starts with one of
- * these numbers.
+ * The type tags of stored references. A reference is stored as an array that starts with its tag.
+ * It refers to a running or ended actor of the entity, to a `replyTo`, or to something outside the
+ * entity.
  */
 const KIND = { actor: 0, ended: 1, replyTo: 2, outside: 3 } as const;
 
@@ -113,14 +113,14 @@ export class RecordForm {
    */
   #resolver = NO_RESOLVER;
   /**
-   * While a value is decoded, each actor in it becomes a placeholder, which stands for the actor
-   * until that has been restored. This map holds the one placeholder of each actor.
+   * The placeholders of the value that is being decoded, one per actor. An actor reference decodes
+   * to a placeholder, because the actor itself is restored only later.
    */
   readonly #actors = new Map<string, ActorPlaceholder>();
   /**
-   * Called for each `replyTo` that the codec meets while writing. It gets that `replyTo`'s request,
-   * and returns the request to encode in its place. `writeEvent`, for example, uses it to give a
-   * forwarded request its new id and return address.
+   * A hook that is called with the request of each `replyTo` that is being encoded. It returns the
+   * request to encode instead. For example, `writeEvent` uses it to give a forwarded request its
+   * new id and return address.
    */
   #met: (request: StoredRequest) => StoredRequest = (request) => request;
   /**
@@ -141,13 +141,13 @@ export class RecordForm {
   }
 
   /**
-   * Encodes a record. The result is a slice of a shared buffer, so copy it at once into the
-   * envelope (the record plus its metadata, as the store keeps it).
+   * Encodes a record. The result is a slice of a shared buffer, so copy it at once, as
+   * `EnvelopeCodec.write` does.
    *
    * `storedBytes` is the size of the entity's previous record. An earlier release may have stored a
-   * record above today's size limit, and the limit is then raised to that size.
+   * record that exceeds the size limit. For such an entity, the limit is raised to `storedBytes`.
    *
-   * @throws NotStorableError if no record can hold the state
+   * @throws NotStorableError if the state cannot be encoded or is too large
    */
   write(record: Unwritten, resolver: ReferenceResolver, storedBytes = 0): Uint8Array {
     const isLarger = storedBytes > RECORD_LIMITS.maxBytes;
@@ -239,9 +239,9 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Drop each request that has both an idempotency key and a reply. (`print`, the hash of the
-      // event, is set only for a request with a key.) Format 1 has also written those replies to
-      // the table of stored replies, so a retry still finds them.
+      // Drop the answered requests that have an idempotency key (only those with a key have a
+      // `print`, the event's hash). Format 1 also wrote their replies to the table of stored
+      // replies, so a retry still finds them.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
@@ -306,8 +306,8 @@ export class RecordForm {
   }
 
   /**
-   * Decodes a reply. Empty bytes decode as the reply `undefined`. They remain of a stored reply
-   * after the application has erased the entity with `forget`.
+   * Decodes a reply. Empty bytes decode as the reply `undefined`, because deleting an entity with
+   * `forget` empties its stored replies.
    *
    * @throws MalformedError
    */

@@ -38,10 +38,9 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (stored[key] !== undefined) snapshot[key] = tree.restored(stored[key]);
   }
   if (isMarked(stored.output) || isMarked(stored.error)) {
-    // The actor has ended, and its output or error is marked as incomplete, because parts of it
-    // could not be stored. Make `getSnapshot` return a view that warns when the application reads
-    // that value. XState persists the original snapshot and not the view, so later records keep the
-    // mark.
+    // The actor has ended, and parts of its output or error could not be stored. Make `getSnapshot`
+    // return a view that warns when the application reads the incomplete value. XState persists the
+    // original snapshot, not the view, so later records still mark the value as incomplete.
     const view = unmarked(snapshot, actor.id, tree.warn);
     actor.getSnapshot = () => view;
   }
@@ -50,10 +49,9 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // A child's id may be a number, such as 7, but its key in `children` is the string '7'. The
-    // record therefore also holds the number, as `child.id`. Give the actor that numeric id again,
-    // unless it no longer matches the key, because a new machine version has changed the child's
-    // id.
+    // Restore a numeric id. The child with the id 7 has the key '7' in `children`, so the record
+    // keeps the number in `child.id`. If that number differs from the key, a new machine version
+    // has renamed the child, and the number is ignored.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -129,9 +127,8 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // The remaining kinds of effects always belong to an invoked child, whose path is `stored.at`. So
-  // an empty path does not mean the root actor here. Older releases (storage format 1) stored it to
-  // say that the child has ended.
+  // The remaining effects (`start` and `tell`) belong to an invoked child, never to the root. So an
+  // empty path does not mean the root here: in storage format 1, it means that the child has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {

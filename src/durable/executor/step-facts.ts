@@ -118,8 +118,8 @@ class Copier {
   constructor(isSecret: IsSecret | null, maxBytes: number) {
     this.#isSecret = isSecret;
     this.#walk = new Walk({
-      // Stay three levels below the codec's depth limit. The entry and its list of events add two
-      // levels, and an encoded reference adds one.
+      // Stay three levels below the codec's depth limit, because encoding adds up to three: the
+      // outer array, the array of emitted events, and the array that represents an actor reference.
       maxDepth: MAX_PAYLOAD_DEPTH - 3,
       // Limit the number of values to copy. Each takes at least one byte, so more than `maxBytes`
       // of them never fit. Without a limit, an object that refers to the same parts many times

@@ -1,7 +1,8 @@
 /**
- * Collects the root machine's transitions since the last record, for the history and the feeds.
- * They get their sequence numbers only when they are written, because a failure before the write
- * discards the running machine together with its log.
+ * Collects the root machine's transitions since the last write, for the history and the feeds.
+ * ("Step" in this file means a transition, not the work of `step()`.) Transitions get their
+ * sequence numbers only when they are written, because a failure before the write discards the
+ * running machine together with this log.
  */
 import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -56,8 +57,8 @@ export class StepLog implements StepWatch {
   #steps: Step[] = [];
   #bytes = 0;
   /**
-   * The latest transition, which is encoded only when the next one begins or the log is read.
-   * XState emits events after the transition has returned, so they could not be included earlier.
+   * The latest transition, not yet encoded. XState emits a transition's events only after the
+   * transition has returned. So encoding waits until the next one begins or the log is read.
    */
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
@@ -72,8 +73,8 @@ export class StepLog implements StepWatch {
   }
 
   /**
-   * Announces that `by` has sent this event, which is about to run. The event's own transition is
-   * logged with that sender. Further transitions that it causes are logged without one.
+   * Records that `by` is the sender of `event`, which is about to run. Only the transition for this
+   * event is logged with that sender. Later transitions that result from it have none.
    */
   expect(event: EventObject, by: string | null): void {
     this.#sent = { event, by };

@@ -1,8 +1,9 @@
 /**
- * Handles values that a record cannot hold. Contexts, inputs, delayed events and the entity's
- * output are stored whole or refused. The results of children and the events of actions are seldom
- * read again, and must not halt an entity. So they are trimmed: stored without their unstorable
- * parts, and with a marker that causes a warning if they are read later.
+ * Handles values that a record cannot hold, such as functions. There are two rules:
+ * - Contexts, inputs, delayed events and the entity's output are stored whole, or the write fails.
+ * - The results of children and the events of actions are trimmed: they are stored without their
+ *   unstorable parts, and with a marker that causes a warning if they are read later. They are
+ *   seldom read again, and must not halt an entity.
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
@@ -39,7 +40,7 @@ export interface Storage {
   isKnown(value: object): boolean;
 }
 
-/** Returns the actor with the unstorable parts removed from its descendants' outputs and errors. */
+/** Returns a copy of the stored actor in which its descendants' outputs and errors are storable. */
 export function trimmedChildren(actor: StoredActor, storage: Storage): StoredActor {
   const children = Object.entries(actor.children ?? {}).map(([id, child]) => {
     const snapshot = trimmedChildren(child.snapshot, storage);
@@ -90,9 +91,8 @@ export function endedStateOf(actor: AnyActorRef): EndedState {
   const fields = Object.entries({ value, tags, context, output, error, sources })
     .filter(([, field]) => field !== undefined)
     .map(([key, field]) => [key, kept(field, PLAIN_DATA)]);
-  // Store the status `active` as `stopped`. XState does not stop the children of an actor that has
-  // failed, so such a child can still be `active` here. It would never run again after a restore,
-  // though.
+  // Store `active` as `stopped`, since this child will never run again after a restore. It can
+  // still be `active` here, because XState does not stop the children of an actor that has failed.
   const state = { status: status === 'active' ? 'stopped' : status, ...Object.fromEntries(fields) };
   endedStates.set(snapshot, state);
   return state;

@@ -1,7 +1,7 @@
 /**
  * The column `due` normally holds the time of an entity's next delay. This module defines its
- * special values, which describe unfinished work. All of them read as times in the past, so a
- * release that does not know them simply resumes the entity at once.
+ * special values, which describe unfinished work. As timestamps, they all lie in the past. So an
+ * older release of chartmesh that does not know them resumes the entity at once.
  */
 
 /**
@@ -41,9 +41,10 @@ export function advancedDue(advancedAt: number): number {
 }
 
 /**
- * Whether an entity has a good reason for staying in one state since before the time `since`, and
- * so does not count as stuck. Its `due` value shows the two good reasons: it waits for a permit of
- * `limit()`, or its work has made progress at or after `since`.
+ * Whether an entity that has not changed state since the time `since` is merely slow, and so must
+ * not be reported as stuck. Its `due` value must show one of two things:
+ * - It waits for a permit of `limit()`.
+ * - Its work has made progress at or after `since`.
  */
 export function isExcused(due: number | null, since: number): boolean {
   return due !== null && due < 0 && (isQueuedDue(due) || due >= advancedDue(since));

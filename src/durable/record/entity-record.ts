@@ -46,15 +46,15 @@ export interface StepProgress {
   /** When the backoff ends, in milliseconds since 1970. */
   readonly retryAt: number | null;
   /**
-   * The last value that an attempt of the step passed to its `report` function before this record
-   * was written. Missing if there is none.
+   * The latest progress that the step's code had passed to `report()` when this record was written.
+   * Missing if it has reported none.
    */
   readonly progress?: unknown;
 }
 
 /**
- * The stored retry state of a step. If an earlier release of chartmesh rewrites the record, it
- * drops `uncounted` and `hasAdvanced`. Every attempt then counts against the option `retries`.
+ * The stored retry state of a step. Older releases of chartmesh drop `uncounted` and `hasAdvanced`
+ * when they rewrite the record. All attempts so far then count against the option `retries`.
  */
 export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
@@ -140,8 +140,9 @@ export interface StoredAction {
    */
   readonly context: { readonly value: unknown } | null;
   /**
-   * Lets a different build of the application, such as a minified one, recognise an inline action.
-   * Actions from `setup` have no signature. Earlier releases neither write nor read this field.
+   * A fingerprint of an inline action, by which another build of the application, such as a
+   * minified one, can find the action. Named actions from `setup` have none. Earlier releases
+   * neither write nor read this field.
    */
   readonly signature?: ActionSignature;
 }
@@ -216,8 +217,8 @@ export interface StoredRequest {
  * - `refused` is a message that says why there is no value.
  * - `reason` is the code of the refusal. It is missing if the machine did reply, but its value
  *   could not be stored.
- * - `isUnrun` means that the event had no effect. If there is a `value` all the same, the entity
- *   had already finished, and the value is its output.
+ * - `isUnrun` means that the event had no effect. Together with a `value`, it means that the entity
+ *   had already finished, and that the value is the entity's output.
  * - `by` names the entity that refused an `askEntity`.
  */
 export type Answer =
@@ -256,8 +257,8 @@ export interface StoredAsk {
 /** An event that waits until no active state defers it. */
 export interface DeferredEvent {
   /**
-   * The event's id. It is unique within the entity, and stays the same if the event is deferred
-   * again after a failed write.
+   * The event's id, which is unique within the entity. If a write fails and the event is processed
+   * and deferred again, it gets the same id.
    */
   readonly id: string;
   /**
@@ -301,8 +302,8 @@ export interface EntityRecord {
   /** When the record was written, in milliseconds since 1970. */
   readonly at: number;
   /**
-   * The last number that the entity has used to generate an idempotency key or an actor id. It only
-   * grows, so neither repeats.
+   * The counter from which the entity generates idempotency keys and actor ids. It holds the last
+   * number used, and only grows, so that no key or id repeats.
    */
   readonly counter: number;
   /**

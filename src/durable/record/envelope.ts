@@ -9,14 +9,16 @@ import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * The storage format of an envelope. An envelope is encoded as the array `[format, version,
- * inputHash, isOver, state, since, due, record]`. In format 1, the position of `inputHash` holds a
- * copy of the column `halted` instead. An entity with a history or a feed appends the `seq` and
- * `at` of its last transition. docs/formats.md specifies the formats.
+ * The storage format of an entity's record and its metadata (the envelope). docs/formats.md
+ * specifies the formats.
  *
- * Format 3 has the same layout as format 2. It is written only while a record has deferred events,
- * which a release that knows only format 2 would lose. All other records stay in format 2, so that
- * they remain readable after a rollback to such a release.
+ * An envelope is the array `[format, version, inputHash, isOver, state, since, due, record]`. An
+ * entity with a history or a feed appends the `seq` and `at` of its last transition.
+ * - Format 1 is only read. It has a copy of the column `halted` in place of `inputHash`.
+ * - Format 2 is the normal one.
+ * - Format 3 has the layout of format 2, and marks a record with deferred events. A release that
+ *   knows only format 2 would lose those events, so it must not read the record. All other records
+ *   stay in format 2, and so remain readable after a rollback to such a release.
  */
 export type RecordFormat = 2 | 3;
 

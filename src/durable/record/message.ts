@@ -25,10 +25,9 @@ export interface EventMessage {
   /** The trace that the event belongs to, as a W3C `traceparent`; null if none. */
   readonly trace: string | null;
   /**
-   * Set only on a message that an entity sends to itself, to turn an event into a dead letter. A
-   * state had deferred that event (`meta.defer`), and the entity later refused it, but only an
-   * inbox row can become a dead letter. The value is the id of the `RefusedEvent` in the entity's
-   * record, which holds the reason.
+   * Set if this is a deferred event (`meta.defer`) that the entity has refused. Only an inbox row
+   * can become a dead letter, so the entity sends such an event to its own inbox. The value is the
+   * id of the `RefusedEvent` in the entity's record, which holds the reason.
    */
   readonly deferredId?: string;
 }

@@ -20,9 +20,9 @@ export function isOnce(id: string): boolean {
 
 /**
  * Whether the reply to this request must be kept after its call has ended, because the request may
- * be repeated much later. That applies to a request with an idempotency key (`once`), and to a
- * message left by an old release (`format1`). Such replies have their own table, outside the
- * record.
+ * be repeated much later. That applies to a request with an idempotency key, and to a message that
+ * an old release left in its sender's record (storage format 1). Such replies are stored in their
+ * own table, outside the record.
  */
 export function isPersistent(id: string): boolean {
   return typeOfId(id) !== 'call';

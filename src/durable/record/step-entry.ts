@@ -27,8 +27,8 @@ export interface HistoryEntry<
 > {
   readonly key: string;
   /**
-   * The number of the transition within its entity, from 1. A history lacks the numbers of expired
-   * entries, and of transitions that ran while the kind kept no history.
+   * The sequence number of the transition within its entity, starting at 1. A history may have
+   * gaps: entries expire, and none are written while the kind keeps no history.
    */
   readonly seq: number;
   readonly at: Date;
@@ -45,8 +45,8 @@ export interface HistoryEntry<
     | (Question<EventFromLogic<TKind['machine']>> & { readonly type: string })
     | { type: `xstate.${string}` | `chartmesh.${string}` };
   /**
-   * The machine's version at the time of the transition. The fields `from` and `to` have the state
-   * names of that version, which is why they are not typed by the current machine.
+   * The machine's version at the time of the transition. `from` and `to` use the state names of
+   * that version, so their type is not derived from the current machine.
    */
   readonly version: number;
   readonly from: StateValue | null;
@@ -144,8 +144,8 @@ function listIn(bytes: Uint8Array) {
 }
 
 /**
- * The `kind` under which a feed's rows are stored in the inbox. It cannot collide with a kind of
- * entities, whose name has no slash.
+ * The value of the column `kind` for a feed's rows in the inbox. It cannot collide with the name of
+ * an entity kind, because those names contain no slash.
  */
 export function feedKindOf(kind: string, feed: string): string {
   return `${kind}/${feed}`;

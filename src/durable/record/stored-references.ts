@@ -2,8 +2,8 @@ import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 
 /**
- * Extends the codec hooks `foreign`, so that a reference to an entity is stored as just its kind
- * and key. Any node can rebuild the reference from those, with `refTo`.
+ * Wraps `foreign`, the codec's hooks for actor references, so that a reference to an entity is
+ * stored as just its kind and key. Any node can rebuild the reference from those, with `refTo`.
  */
 export function storedReferences(
   foreign: Foreign,

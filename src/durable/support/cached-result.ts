@@ -6,9 +6,9 @@ import type { Clock } from '../../ports.ts';
  */
 const SHARE = 1 / 20;
 /**
- * The default limit on how long a result is cached. Without it, work that was slow by accident,
- * such as through a lock wait, would have its result served for minutes. Normal work stays below
- * the limit: even a count of a million entities is cached for a shorter time.
+ * The default limit on how long a result is cached. Slower work is cached for longer, so without a
+ * limit one accidental delay, such as a lock wait, would keep a stale result for minutes. Normal
+ * work, even a count of a million entities, does not reach the limit.
  */
 const MAX_CACHE_MS = 30_000;
 

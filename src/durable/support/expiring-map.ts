@@ -5,7 +5,8 @@
 const RENEW_AFTER = 64;
 
 /**
- * An insertion-ordered map that lets short-lived entries be garbage-collected early.
+ * An insertion-ordered map for short-lived entries, which lets deleted ones be garbage-collected
+ * early. Despite the name, entries do not expire by themselves.
  *
  * V8 rebuilds a `Map`'s hash table as entries come and go. Once a `Map` is old enough to be in the
  * heap's old generation, its discarded tables keep their entries alive until a full garbage

@@ -148,10 +148,10 @@ export class DryRun {
       );
       return reconciled;
     };
-    // A migration can cause a transition, by starting a child actor that sends to its parent. If
-    // the entity's row names a feed, that feed must get the transition, even if the kind declares
-    // no feed. So always log transitions (`feeds: 1`). For the history, treat every field as secret
-    // (`() => true`), because only running nodes know which fields must be redacted.
+    // A migration can cause a transition, by starting a child actor that sends an event to its
+    // parent. Always log it for feeds (`feeds: 1`): the entity's row may name a feed that this
+    // definition of the kind does not declare. In the history, redact every field (`() => true`),
+    // because only running nodes know which fields are secret.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -163,8 +163,8 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Discard any error that the previous record has left in `#references`. Such an error is noted
-    // when a migration tries to use an actor reference, which is not possible without a node.
+    // Clear any error left over from the previous entity. `#references` saves an error when a
+    // migration tries to use an actor reference, which works only on a node.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, reconcile });
     try {

@@ -11,7 +11,7 @@ import { pause } from '../support/timers.ts';
  * this id reads the leases without renewing any.
  */
 const NOBODY: LeaseId = 0;
-/** The interval for polling the renewal count of a node that may have died. */
+/** How often to check whether a node that may have died is still renewing its lease. */
 const POLL_MS = 250;
 
 export class Owners {
@@ -70,14 +70,14 @@ export class Owners {
 
   #faultOf({ life, serves }: LeaseRow): string | null {
     const { name, version } = this.#kind;
-    // Despite its name, a lease's `version` holds a rank: one number that encodes both the machine
-    // version and the node's storage format (see `ranks.ts`). Rank 0 means that the node takes no
-    // shards of the kind, so it is also used if the lease does not list the kind.
+    // A lease's `version` is not the plain machine version. It is a rank: one number that encodes
+    // both that version and the node's storage format (see `ranks.ts`). Rank 0 means that the node
+    // takes no shards of the kind, which is also true if the lease does not list the kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A node of storage format 1 blocks the migration if it serves this kind, or if it still owns
-    // shards of it. Owning is enough because the migration writes under the owner's lease. The
-    // first write would mark all shards of that lease as format 2, which bars format 1 nodes from
-    // them. That includes the shards of the other kinds that the node still serves.
+    // A node of storage format 1 blocks the migration if it serves this kind, or merely still owns
+    // shards of it. The migration writes under the owner's lease, and its first write would mark
+    // all shards of that lease as format 2. A format 1 node cannot own such shards, so the node
+    // would also be barred from the shards of the other kinds that it still serves.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

@@ -22,9 +22,9 @@ interface Counted<TReason> {
 }
 
 /**
- * A group of entities with the same problem under the new machine version. With the reason
- * `not_started`, they continue, but without the work that the new version would start. With any
- * other reason, they will halt.
+ * A group of entities with the same problem under the new machine version. If the reason is
+ * `not_started`, they keep running, but without a delay or invocation that the new version adds to
+ * their current state. With any other reason, they will halt.
  */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 

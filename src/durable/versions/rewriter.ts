@@ -26,9 +26,9 @@ const MAX_ROUNDS = 20;
 /** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
 /**
- * If a migration makes an entity due within this time, the entity is woken with a message. Its
- * owner looks for due entities only once a minute, each time two minutes ahead. If the owner has
- * already looked at the period into which the new due time falls, it would miss that time.
+ * If a migration gives an entity a due time less than this far ahead, the entity is also woken with
+ * a message. Once a minute, its owner reads the due times of the next two minutes. The owner would
+ * miss a new due time in a period that it has already read.
  */
 const UNSEEN_MS = 120_000;
 

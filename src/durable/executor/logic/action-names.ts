@@ -133,10 +133,10 @@ export class ActionNames {
   }
 
   /**
-   * Calls `find` with the machine that an action's `name` belongs to. For `orders/worker:notify`,
-   * that is the child machine `worker`, and `way` is its machine path, `orders/worker`. The path is
-   * followed from the root on each call. Unlike a table of all paths, that also works for a machine
-   * that is used in several places, or that spawns itself.
+   * Calls `find` with the machine that an action's `name` belongs to, and with the path of that
+   * machine (`way`). For `orders/worker:notify`, these are the child machine `worker` and
+   * `orders/worker`. Each call searches from the root. A table of all paths would not work for a
+   * machine that is used in several places, or that spawns itself.
    */
   #find<T>(
     name: string,
@@ -293,8 +293,8 @@ function matchIn(
   const all = actionsIn(machine);
   const name = all.has(storedName) ? storedName : withCurrentReplyHash(storedName);
   const exact = all.get(name);
-  // Match by name alone in two cases: the record has no signature, because an earlier release wrote
-  // it, or an action in `setup` has exactly this name.
+  // Match by name alone if the record has no signature (a fingerprint of the action's code), which
+  // earlier releases did not store. Also do so if an action in `setup` has exactly this name.
   if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
     return exact && { name, signature: exact.signature, isByPosition: false };
   }

@@ -20,9 +20,9 @@ import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from '.
 
 /**
  * The type of the event that delivers the reply to an `askEntity`. A timeout is stored as a delayed
- * event of this same type, with a refusal as its reply. Older releases of chartmesh lack the option
- * `timeoutMs`, but know both delayed events and this type. So a stored timeout still fires after a
- * downgrade to such a release.
+ * event of this same type, which carries a timeout error in place of a reply. That way, a stored
+ * timeout still fires after a downgrade to a release of chartmesh that lacks the option
+ * `timeoutMs`.
  */
 export const ANSWERED = 'xstate.ask.answered';
 const DEADLINE_ID = 'deadline';
@@ -60,9 +60,9 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // A restored invocation has normally sent its request already, but this one has not. Either a
-      // migration has added it, or the previous version of the machine invoked a promise in its
-      // place. Its request is sent once the restore is over.
+      // The request has not been sent yet. During a restore, put off sending it until the restore
+      // is over. A restored invocation has an unsent request if a migration has added the
+      // invocation, or if the previous version of the machine invoked a promise in its place.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -89,9 +89,10 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // `answer.by` is set when an entity refuses the event, and names that entity. If it names the
-  // asked entity, the event had no effect. If it names another or is absent, the asked entity
-  // accepted the event, and then forwarded it or failed to reply.
+  // Work out whether the asked entity accepted the event, for the error's field `delivered`.
+  // `answer.by` names the entity that refused the event, if any. If that is the asked entity, the
+  // event had no effect. Otherwise the asked entity accepted the event, and then forwarded it or
+  // failed to reply.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);

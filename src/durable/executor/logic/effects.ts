@@ -30,7 +30,8 @@ export function throwIfFailed(event: EventObject & { readonly error?: unknown })
 }
 
 /**
- * An action, a message, or the start or stop of invoked code. It runs once its record is stored.
+ * A side effect of a transition: an action, a message, or the start or stop of invoked code. It
+ * runs only after the entity's new state (its record) is stored.
  */
 export interface Effect {
   run(): void;
@@ -75,8 +76,8 @@ export interface StepWatch {
 }
 
 /**
- * The services that an entity's `Execution` provides to its actors, whose logic is wrapped so that
- * their effects wait for the write of the record.
+ * The services that a running entity provides to its XState actors. The actors' logic is wrapped,
+ * and hands its side effects to this host, which runs them once the entity's record is stored.
  */
 export interface EffectHost {
   /** The entity, as `kind/key`. */
@@ -93,23 +94,23 @@ export interface EffectHost {
    */
   readonly codec: RecordCodec;
   /**
-   * The number of step attempts that have started and whose outcome is not stored yet. These steps
-   * would run again if the execution were discarded now.
+   * The number of `step()` attempts that have started and whose outcome is not stored yet. These
+   * steps would run again if the entity were reloaded from the store at this point.
    */
   openAttempts: number;
   /**
-   * The reason to put in the abort signal of invoked code when it is stopped. It is `cancelled`,
-   * unless the whole execution is being discarded.
+   * The reason to put in the abort signal of a step that is stopped. It is `cancelled`, unless the
+   * entity's whole running machine is being discarded, as after a failed write.
    */
   readonly abortCause: AbortCause;
   /**
-   * True once the execution is about to end, for example because its shard is moving. Events from
-   * running code are then dropped.
+   * True once the entity is about to stop running on this node, for example because its shard is
+   * moving. Events from its invoked code, such as promises and callbacks, are then dropped.
    */
   readonly isInputStopped: boolean;
   /**
-   * Runs the deferred events that no state defers any more. It is called after each event from
-   * invoked code.
+   * Processes the events that were postponed through `meta.defer`, once no active state defers
+   * them. It is called after each event from invoked code, which may have changed the state.
    */
   releaseDeferred(): void;
   /**
@@ -119,7 +120,8 @@ export interface EffectHost {
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
-   * Observes the transitions for the entity's history and feeds. Null if it has never had either.
+   * Collects the transitions for the entity's history and change feeds. Null if the entity has
+   * never had a history or a feed.
    */
   readonly steps: StepWatch | null;
   /**
@@ -149,9 +151,9 @@ export interface EffectHost {
   hold(effect: Effect): void;
   schedule(from: AnyActorRef, delayed: Delayed): void;
   /**
-   * Sends the internal event `GO_ON` to a step or an `askEntity` at the wall-clock time `due`, to
-   * start or resume it. This delay is not stored, because a restore rebuilds it from the actor's
-   * state.
+   * Starts or resumes a step or an `askEntity` at the wall-clock time `due`, by sending it the
+   * internal event `GO_ON`. This timer is not stored, because a restore sets it again from the
+   * actor's state.
    */
   goOnAt(actor: AnyActorRef, due: number): void;
   cancel(from: AnyActorRef, id: string): void;

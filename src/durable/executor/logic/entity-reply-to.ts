@@ -9,8 +9,8 @@ export interface AnswerHost {
    */
   answer(request: StoredRequest, value: unknown, isDelegated: boolean): void;
   /**
-   * Keeps the request open for an actor outside the entity, to which the machine passes the
-   * `replyTo` so that the actor can reply. Returns false if the request is no longer open.
+   * Called when the machine passes a `replyTo` to an actor outside the entity. Keeps the request
+   * open, so that this actor can reply. Returns false if the request is already closed.
    */
   delegate(replyTo: EntityReplyTo): boolean;
 }

@@ -44,8 +44,8 @@ export class HoldingScope {
   readonly #name: string;
   readonly #names: ActionNames;
   /**
-   * The machine, whose chart says which events the actor handles. It is null if there is no
-   * reliable chart: the logic is not a machine, or the application has wrapped its `transition`.
+   * The actor's machine, which is used to warn about events that no state handles. Null if that
+   * cannot be known: the logic is not a machine, or the application has wrapped its `transition`.
    */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
@@ -55,9 +55,9 @@ export class HoldingScope {
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
   /**
-   * The calls that the current transition has made on its scope, such as actions to execute. They
-   * are buffered, so that they can be dropped if the event is refused. Null while no refusal is
-   * possible, and calls then run at once.
+   * Buffers the calls that the current transition makes on its scope, such as actions to execute.
+   * They are dropped if the transition throws and the entity refuses the event. Null if the event
+   * cannot be refused, in which case calls are not buffered.
    */
   #waiting: (() => void)[] | null = null;
 
@@ -166,8 +166,8 @@ export class HoldingScope {
     if (type === 'xstate.spawnChild') this.#noteChild(params);
     const held = { type, info, params, exec: this.#execOf(action) };
     const stopped = type === 'xstate.stopChild' ? stoppedChild(params) : null;
-    // A child that has ended may be restored as a mere stub (see `endedActor`). Do not stop such a
-    // stub: it has no parent, so XState would throw.
+    // After a restore, a reference to an ended child may be a stand-in that only holds the child's
+    // last snapshot (see `endedActor`). Do not stop it: it has no parent, so XState would throw.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
@@ -206,8 +206,8 @@ export class HoldingScope {
       if (!(replyTo instanceof ActorRefBase)) return undefined;
       if (replyTo instanceof EntityRef) return this.#answerEntity(replyTo, answer(info));
       if (replyTo instanceof EntityReplyTo) {
-        // Compute the reply now, during the transition, because it is stored in the same record.
-        // The caller receives it after the write.
+        // Compute the reply during the transition, because it is stored together with the machine's
+        // new state. The caller receives the reply after that write.
         const value = answer(info);
         return () => sendTo(replyTo, value);
       }

@@ -1,5 +1,5 @@
 /**
- * Links an XState actor system to the execution that runs it, and tracks what its actors are doing.
+ * Links an XState actor system to the entity that it runs in, and tracks what its actors are doing.
  * It listens to inspection events, the only way in which XState reports new actors, events and
  * microsteps.
  */
@@ -19,9 +19,9 @@ import type { EffectHost } from './effects.ts';
 export interface Computing {
   readonly name: string;
   /**
-   * True if each microstep of this logic counts towards the limit that detects endless loops. If
-   * false, each event counts once instead. It is false for logic without microsteps, and for a
-   * machine whose option `maxIterations` already limits them.
+   * How this logic counts towards the limit that detects endless loops: once per microstep if true,
+   * and once per event if false. It is false for `fromTransition` logic, which has no microsteps,
+   * and for a machine whose option `maxIterations` already limits them.
    */
   readonly countsMicrosteps: boolean;
   /**
@@ -43,9 +43,9 @@ export class HostedSystem {
    */
   #made: AnyActorRef[] | null = null;
   /**
-   * The nesting depth of `follow`, which wraps transitions and the code that they cause. Above 0,
-   * an event that is sent now comes from the handling of another event. At 0 it comes from a
-   * caller, a delay or running code.
+   * The number of `follow` calls in progress. It shows where a new event comes from. Above 0, the
+   * event was sent while another event was being handled. At 0, it is external: it comes from a
+   * caller, a delay or invoked code.
    */
   #depth = 0;
   /**
@@ -103,8 +103,8 @@ export class HostedSystem {
 
   /**
    * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that this
-   * code sends do not reset `#steps`, as external events do. So actors that send each other events
-   * forever reach the limit of `countStep`.
+   * code sends do not count as external, and so do not reset the transition counter `#steps`. That
+   * lets `countStep` detect actors that send each other events forever.
    */
   follow<T>(run: () => T): T {
     this.#depth += 1;
@@ -142,8 +142,8 @@ export class HostedSystem {
       inspection.type === '@xstate.actor' &&
       parentOf(inspection.actorRef) === this.#self
     ) {
-      // Call `adopt` before `noteEffect`. If `adopt` throws, the event being processed then still
-      // counts as having had no effect, so the entity can refuse it and keep its previous state.
+      // Call `adopt` before `noteEffect`. `adopt` may throw, and the entity can refuse the current
+      // event and keep its previous state only as long as no effect has been noted.
       const child = inspection.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);

@@ -1,8 +1,8 @@
 /**
  * Identifies the actions that are written inline in a state. The name of such an action contains
  * its position and a hash of its source code. Both can change although the action does not, as in a
- * minified build. So a record also stores a signature, by which another build finds the action, or
- * reports that it is ambiguous.
+ * minified build. So a record also stores a signature: hashes of the parts of the code that build
+ * tools keep. Another build uses it to find the action, or to report an ambiguous match.
  */
 import type { ExecutableActionObject } from 'xstate';
 import { answerOf } from '../../../actors/refs/reply.ts';
@@ -145,11 +145,12 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // An equal name is no proof, because all actions from one factory function have the same source
-    // code. So also compare `literals`, a hash that covers the transition's event and guard.
+    // Equal names do not prove that this is the stored action: the name hashes the source code,
+    // which is the same for all functions from one factory. So also compare `literals`, a hash that
+    // covers the transition's event and guard.
     //
-    // `reply()` actions are exempt. Their hash also covers the code that computes the reply, which
-    // a deploy may change.
+    // Skip that comparison for `reply()` actions. Their `literals` also covers the code that
+    // computes the reply, which a deploy may change.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }
@@ -164,9 +165,9 @@ export function matchInline(
   );
   if (action === undefined) return 'ambiguous';
   if (candidates.some(({ exec }) => exec !== action.exec)) {
-    // Different functions have this signature, for example because one factory function has created
-    // them. Only their order tells them apart, so accept the match only if the source code is
-    // unchanged.
+    // Several different functions match the stored hashes, for example because one factory function
+    // has created them. Only their order tells them apart, so accept the match only if the source
+    // code is unchanged.
     return name.endsWith(`:${action.hash}`) ? { action, isByPosition: true } : 'ambiguous';
   }
   const isMinified = stored.variables === null || action.signature.variables === null;

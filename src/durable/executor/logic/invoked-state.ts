@@ -51,8 +51,9 @@ export function sendToSelf({ self, system }: AnyActorScope, event: AnyEventObjec
 }
 
 /**
- * Whether the actor can wait without its entity being in memory. That holds for a step in backoff
- * and for a sent `askEntity`, since a due time or a reply in the store wakes the entity.
+ * Whether the actor can wait without its entity being in memory. That holds for a step that waits
+ * for a retry, and for an `askEntity` that has sent its request. The entity is loaded again when
+ * the retry is due or the reply arrives.
  */
 export function needsNoProcess({ step, asked }: Pick<StoredActor, 'step' | 'asked'>): boolean {
   return step?.status === 'paused' || asked !== undefined;

@@ -120,9 +120,10 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       host.moved();
     const isStep =
       steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
-    // Request a write in three cases: the snapshot has changed; the logic is not a machine, so an
-    // identical snapshot does not prove that nothing changed; or the transition was logged for the
-    // history or a feed (`isStep`).
+    // Request a write of the record in three cases:
+    // - The snapshot has changed.
+    // - The logic is not a machine, so an identical snapshot does not prove that nothing changed.
+    // - The transition was logged for the entity's history or a change feed (`isStep`).
     if (snapshot !== before || machine === null || isStep) host.markDirty();
     if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
     return snapshot;
@@ -168,10 +169,10 @@ function isForMachine(event: EventObject): boolean {
 }
 
 /**
- * Returns the snapshot without its `askEntity` children, so that their requests cannot overtake the
- * messages of the initial state's entry actions. XState calls `start` on the children of the
- * initial state twice: before those actions send their messages, and again afterwards. The first
- * call gets this snapshot, so only the second starts the requests.
+ * Returns the snapshot without its `askEntity` children, to delay their start. XState starts the
+ * children of the initial state twice: before the entry actions send their messages, and again
+ * afterwards. The first start gets this reduced snapshot, so that an `askEntity` request cannot
+ * overtake those messages.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});

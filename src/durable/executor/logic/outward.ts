@@ -23,7 +23,7 @@ export function outward<T>(value: T, root: AnyActorRef, self: object): T {
     throw refusal(path, 'is nested too deeply');
   };
   const walk = new Walk({
-    // The value itself is the first container, and has no step in `path`.
+    // Add 1, because `Walk` counts the outermost value as a level too.
     maxDepth: FIXED.maxDecodeDepth + 1,
     maxValues: Number.POSITIVE_INFINITY,
     cut,

@@ -40,7 +40,7 @@ export class ActorPlaceholder {
   readonly path: ActorPath | null;
   /** The id as the application gave it, which may be a number. */
   readonly givenId: ActorId;
-  /** The last snapshot, from which a stub is built if the actor has ended. */
+  /** The actor's last snapshot. If the actor has ended, `endedActor` builds a stand-in from it. */
   readonly state: EndedState;
   /**
    * Identifies the actor within one record: placeholders with the same identity stand for the same
@@ -83,7 +83,10 @@ export function endedPlaceholder([id, state, number]: readonly unknown[]):
 
 const ended = new WeakMap<object, EndedState>();
 
-/** Creates a stub for an actor that has ended. It has the last snapshot and drops all events. */
+/**
+ * Creates a stand-in for an actor that has ended, but to which a stored value still refers. The
+ * stand-in returns the actor's last snapshot and drops all events.
+ */
 export function endedActor(
   placeholder: ActorPlaceholder,
   root: AnyActorRef,
@@ -129,8 +132,8 @@ export function endedActor(
 }
 
 /**
- * If the actor is a stub that `endedActor` created, returns the stored state from which it was
- * built. Returns undefined for a real actor.
+ * If the actor is a stand-in that `endedActor` created for an ended actor, returns the stored state
+ * from which it was built. Returns undefined for a real actor.
  */
 export function keptStateOf(actor: object): EndedState | undefined {
   return ended.get(actor);
@@ -139,8 +142,9 @@ export function keptStateOf(actor: object): EndedState | undefined {
 type ActorAt = (placeholder: ActorPlaceholder) => unknown;
 
 /**
- * Depth and size are not limited, since a placeholder beyond a limit would reach the machine. The
- * decoder has already bounded a stored value, so only a migration's result can contain a cycle.
+ * Options to visit every part of a value. With a limit on depth or size, a placeholder beyond it
+ * would reach the machine unreplaced. Stored values need no limit, because the decoder has already
+ * enforced one. `cut` is called for a cycle, which only a migration's result can contain.
  */
 const WHOLE_VALUE: WalkOptions = {
   maxDepth: Number.POSITIVE_INFINITY,

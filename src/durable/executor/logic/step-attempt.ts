@@ -21,7 +21,10 @@ export const STEP_EVENT = {
   reported: 'xstate.step.reported',
   succeeded: 'xstate.step.succeeded',
   failed: 'xstate.step.failed',
-  /** The shard is moving, or the permit has expired: the attempt has to queue again. */
+  /**
+   * The attempt has to queue again, because the entity's shard is moving to another node, or
+   * because the attempt's permit to run (under `limit` or `concurrency`) has expired.
+   */
   handedOver: 'xstate.step.handedOver',
   /** Resets the step's retry count, when `retry()` is called with `resetAttempts`. */
   reset: 'xstate.step.reset',
@@ -42,9 +45,9 @@ export function stepName({ src, id }: AnyActorRef): string {
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * If an attempt has waited longer than this for its permit, getting the permit counts as progress
- * (`advancedAt`). An entity without recent progress is reported as stuck, and time spent waiting
- * for a permit should not cause that report.
+ * A wait for a permit (under `limit` or `concurrency`) that is longer than this counts as progress
+ * when it ends, and sets `advancedAt`. Otherwise the time spent waiting could get the entity
+ * reported as stuck.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
@@ -149,8 +152,8 @@ export class StepAttempt implements TicketHolder {
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Close the attempt if the effect above has not started it, as when the write fails. This
-    // cleanup has the type `stop`, because a failed write drops all waiting effects of other types.
+    // Clean up if the effect above has not started the attempt, as when the write fails. This
+    // cleanup is a `stop` effect, because only those still run after a failed write.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -185,9 +188,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Called when the step's actor stops. The attempt is not aborted at once, but after the next
-   * record is stored, which shows that the machine has left the step's state. If the machine is
-   * discarded instead, as after a failed write, the attempt is aborted without a write.
+   * Called when the step's actor stops, as when the machine leaves the step's state. The attempt is
+   * aborted only once that change is stored. If the running machine is discarded instead, as after
+   * a failed write, the attempt is aborted without waiting for a write.
    */
   stopOnceStored(): void {
     this.#hold('stop', () => {

@@ -29,8 +29,8 @@ const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, r
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
   /**
-   * Creates the step's next attempt. It queues in the group that the option `group` computes from
-   * the input.
+   * Creates the step's next attempt. If the attempt has to wait for a permit to run, it queues in
+   * the group that the step's option `group` computes from the input.
    *
    * @throws what the option `group` throws
    */
@@ -61,9 +61,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Puts a restored step that was waiting for a permit back into its queue. Returns true if it
-   * still has to wait, in which case nothing has changed and no write is needed. Returns false if
-   * the step must resume now, because it got its permit or was not waiting for one.
+   * Puts a restored step back into the queue for a permit (under `limit` or `concurrency`), if it
+   * was waiting there. Returns true if the step still has to wait, so that no write is needed.
+   * Returns false if the step must resume, because it got its permit or was not waiting for one.
    */
   const keepsWaiting = (state: CodeState, scope: AnyActorScope): boolean => {
     const { status, queuedAt } = state.step ?? {};
@@ -128,9 +128,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues the step again for the next owner of the shard. If the current attempt has started, it
-   * keeps its number, but does not count against `retries`. If it has not started yet, the next
-   * attempt reuses its number.
+   * Queues the step again, for the node that takes over the entity's shard. If the current attempt
+   * has started, it uses up its attempt number, but does not count against `retries`. If it has not
+   * started, the next attempt reuses its number.
    */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);

@@ -28,9 +28,9 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Returns the original of a snapshot view that `unmarked` has made, or else the snapshot itself. In
- * the original, a field that was stored without its unstorable parts is a `Marked` wrapper, and
- * reading it causes no warning.
+ * Reverses `unmarked`: returns the snapshot from which that function made this view. Any other
+ * snapshot is returned unchanged. In the result, each field that was stored only in part is a
+ * `Marked` wrapper, which can be read without a warning.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;

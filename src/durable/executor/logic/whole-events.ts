@@ -16,7 +16,7 @@ import { EntityReplyTo } from './entity-reply-to.ts';
 /**
  * Marks a received event, and each copy of it that is made by object spread. The value under this
  * symbol is the event's original `replyTo`. `withoutKeptReplyTo` removes a copy's `replyTo` only if
- * it is still the original, since the machine must have set any other on purpose.
+ * it equals that value. A different `replyTo` stays, because the machine has set it on purpose.
  */
 const WHOLE = Symbol('event');
 
@@ -28,9 +28,9 @@ export function markedAsWhole(event: EventObject): EventObject {
 }
 
 /**
- * Removes the `replyTo` from each received event that `value` contains as a whole, so that keeping
- * an event does not keep its request pending. Returns `value` itself if it has no such event.
- * `before` is an earlier value that is already clean; parts shared with it are not searched.
+ * Removes the `replyTo` from each received event inside `value`, so that a machine that keeps a
+ * whole event does not keep the sender's request pending. Returns `value` itself if it contains no
+ * such event. `before` is an earlier value without such events; parts shared with it are skipped.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;

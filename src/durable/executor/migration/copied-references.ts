@@ -50,7 +50,10 @@ function definedFields(value: object): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));
 }
 
-/** Visits the direct parts of one container. `objectsIn` never nests it, so nothing is cut. */
+/**
+ * Options to visit only the direct parts of one container. `objectsIn` descends by itself, so it
+ * never exceeds `maxDepth`.
+ */
 const ONE_LEVEL: WalkOptions = {
   maxDepth: 1,
   maxValues: Number.POSITIVE_INFINITY,

@@ -189,8 +189,9 @@ export function unreadableBytes(cause: unknown): Incompatibility {
 }
 
 /**
- * The record has a state, `path`, that the machine lacks. The suggested fix adds that state to
- * `states` in the last migration. It must use `before`, the state's path before that migration.
+ * The record has a state, `path`, that the machine lacks. The message suggests an entry for
+ * `states` in the last migration. The key of that entry is `before`, the path that the state had
+ * before that migration.
  */
 export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
@@ -265,9 +266,8 @@ const whichOf = (id: string, state: string, candidate: string) =>
   `lead \`states\` to '${candidate}' in a migration, or keep it in '${state}' with the id '${id}' on that invoke`;
 
 /**
- * The result of a running invocation would probably go to the wrong state. The current machine
- * would resume it as the `invoke` of `state`, but its stored input matches the `invoke` of the
- * state `candidate`.
+ * A running invocation would probably deliver its result to the wrong state. It was matched to the
+ * `invoke` in `state`, but its stored input equals the input of the `invoke` in `candidate`.
  */
 export function movedInvocation(
   src: string,

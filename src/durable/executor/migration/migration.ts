@@ -89,9 +89,10 @@ export interface Migration<TMachine = AnyStateMachine> {
 }
 
 /**
- * A `Migration` without type checks, for one that does not lead to the current version. If the
- * machine is at version 3, the migration from 1 to 2 names the states and actors of version 2. That
- * machine is no longer in the code, so only the command `check` can verify the names.
+ * A `Migration` whose names are not type-checked, because it leads to a version other than the
+ * current one. If the machine is at version 3, the migration from 1 to 2 names the states and
+ * actors of version 2. The code has no machine of that version, so only the command `check` can
+ * verify the names.
  */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;

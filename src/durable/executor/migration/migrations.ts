@@ -52,8 +52,9 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
 }
 
 /**
- * The actors or delays to start in an entity that is already in their state, as the migrations list
- * them under `start`. If a later migration renames one, the result has the new name.
+ * The actors or delays that the migrations list under `start`. They are started even in an entity
+ * that has already entered the state that declares them. If a later migration renames one, the
+ * result has the new name.
  */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>

@@ -1,7 +1,7 @@
 /**
- * Finds by its input which `invoke` a stored child belongs to. This is needed when a record is
- * restored with a changed machine that invokes the same actor in several places. The old machine is
- * not stored, but the child's input is, and it often matches only one `invoke`.
+ * Uses the input of a stored child actor to find the `invoke` that it belongs to. This is needed
+ * when a record is restored with a changed machine that invokes the same actor in several places.
+ * The old machine is not stored, but the child's input is, and it often matches only one `invoke`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { StateNode } from '../../../xstate/machines.ts';

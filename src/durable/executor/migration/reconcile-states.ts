@@ -46,9 +46,9 @@ export class Chart {
     definition: StateNode['invoke'][number];
   }[];
   /**
-   * The states in which a transition leads to the state's own history state, such as `form` if
-   * `form.address` has a transition to `form.hist`. Such a transition can trigger the XState quirk
-   * that `#mayOverlap` describes.
+   * Each state that contains a transition to its own history state. For example, `form` is listed
+   * if `form.address` has a transition to `form.hist`. Such a transition can make XState enter two
+   * children of a non-parallel state at once (see `#mayOverlap`).
    */
   readonly #loops: readonly StateNode[];
 
@@ -109,9 +109,12 @@ export class Chart {
    *
    * XState generates a state's id from the machine's id and the state's path, as in `shop.paying`.
    * The machine's id may have changed since, and may have contained dots. So `shop.v1.paying` could
-   * mean the state `v1.paying` of `shop`, or the state `paying` of `shop.v1`. The machine's current
-   * id, or else the first segment, is tried first. If that finds no state, longer and longer
-   * prefixes are tried, until all `ids` lead to existing states that pass the caller's test `suit`.
+   * mean the state `v1.paying` of `shop`, or the state `paying` of `shop.v1`. To get the path,
+   * these prefixes are tried in order:
+   * - The machine's current id, or the first segment if the stored id starts differently. This is
+   *   used if it finds a state for any of the `ids`.
+   * - The first segment, the first two, and so on, until all `ids` lead to states that `suit`
+   *   accepts.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -196,10 +199,10 @@ export class Chart {
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // A non-parallel state normally has only one active child, so a second child is an error. The
-      // exception is a quirk of XState (see `#mayOverlap`). The quirk is ruled out if a migration
-      // has moved the state. It is also ruled out if the first child (`other`) is atomic, because
-      // XState would then have listed only that child in the state value.
+      // A second active child of a non-parallel state is an error, unless XState itself entered
+      // both through the quirk that `#mayOverlap` describes. The quirk cannot be the cause if:
+      // - a migration has moved the state, or
+      // - the first child (`other`) is atomic, since XState would then have stored only that child.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
       if (other !== child && node.type !== 'parallel' && !isOfXState) {
         return twoStates(pathString(other), pathString(child), old);
@@ -266,11 +269,11 @@ export class Chart {
   }
 
   /**
-   * Detects that the parent of a stored history state was probably renamed, and returns an
-   * incompatibility that reports the old parent as unknown. Returns null otherwise. For example,
-   * the record has `form.hist`, which remembers `form.address`. The machine has no `form`, but it
-   * has `wizard.address`, and `wizard.hist` is among the history states that match no stored one
-   * (`free`).
+   * Detects that the parent of a stored history state was probably renamed. For example, the record
+   * has `form.hist`, which remembers `form.address`. The machine has no `form`, but it has
+   * `wizard.address` and `wizard.hist`. `free` lists the history states that match no stored one,
+   * such as `wizard.hist`. Returns an incompatibility that reports `form` as unknown, or null if
+   * there is no sign of a rename.
    */
   #renamedParent({ path, before }: Traced, gone: readonly Traced[], free: readonly StateNode[]) {
     const outer = path?.slice(0, -1);

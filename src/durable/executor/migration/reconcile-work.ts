@@ -55,17 +55,17 @@ export interface MigratedActor {
   /** True for a downgrade: a newer version wrote the record, and may be deployed again. */
   readonly isWayDown: boolean;
   /**
-   * If true, input functions are called to look for invocations that may have been matched to the
-   * wrong `invoke`. The command `check` sets this. A normal load skips that search, because its
-   * findings would not halt the entity.
+   * If true, input functions are also called for children that have kept their id or their state,
+   * to detect a match with the wrong `invoke`. The command `check` sets this. A normal load skips
+   * those calls, because their findings would not halt the entity.
    */
   readonly reportsAmbiguities: boolean;
   report(incompatibility: incompatibilities.Incompatibility): void;
 }
 
 /**
- * A one-to-one matching between stored work (delays or children) and slots in the chart (`after`
- * or `invoke` entries). `free` has the slots that are not matched yet.
+ * A one-to-one matching of stored delays or children (`TWork`) to the `after` or `invoke` entries
+ * of the current chart (`TSlot`). `free` has the entries that are not matched yet.
  */
 class Pairs<TWork, TSlot> {
   readonly slotOf = new Map<TWork, TSlot>();
@@ -80,8 +80,8 @@ class Pairs<TWork, TSlot> {
   }
 
   /**
-   * Matches each unmatched item of `all` to the free slot that `suits` accepts for it, provided
-   * that there is exactly one such slot.
+   * Matches each unmatched delay or child in `all` to an unmatched `after` or `invoke`, if `suits`
+   * accepts exactly one for it.
    */
   pairSingle(all: readonly TWork[], suits: (work: TWork, slot: TSlot) => boolean): void {
     for (const work of all) {
@@ -180,9 +180,9 @@ export function reconcileDelays(
     const slot = pairs.slotOf.get(delay);
     const state = delay.state.path?.join('.') ?? null;
     if (slot) afters.set(delay.type, slot);
-    // The machine no longer has this delay. Halt the entity if the kind's policy for removed work
-    // is `halts`. Also halt it if an active state has an unmatched `after`, which may be this delay
-    // under a new name. Otherwise drop the delay.
+    // The machine lacks this delay. Drop it, except in two cases that halt the entity:
+    // - The kind's policy `removedWork` is `halts`.
+    // - An active state has an unmatched `after`, which may be this delay under a new name.
     else if (actor.removedWork === 'halts' || idle.length > 0) {
       report(incompatibilities.unknownDelay(delay.name, delay.type, state));
     } else report(incompatibilities.droppedDelay(delay.name, state));
@@ -307,11 +307,12 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
 }
 
 /**
- * Handles a machine whose id has changed, and whose root state invokes one actor several times.
- * XState builds the ids of those children from the machine's id, as in `0.order` and `1.order`, so
- * they now name no known state. To find the state of such a child, this looks for active states
- * that invoke the child's actor, but that no stored child of that actor names in its id. If the
- * root is the only such state, the child is assigned to it.
+ * Assigns a stored child to the root state after the machine's id has changed. This is needed if
+ * the root state invokes one actor several times. The ids of those children contain the old machine
+ * id, as in `0.order` and `1.order`, and so name no known state.
+ *
+ * The candidates are the active states that invoke the child's actor, except those that the id of
+ * another such child already names. The child is assigned only if the root is the sole candidate.
  */
 function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -329,11 +330,11 @@ function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Chil
  * keys.
  */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// Whether a child's generated id refers to this `invoke`. XState builds such an id from the index
-// of the `invoke` and the id of its state: `0.order.paying` in the state `paying`, and `0.order` in
-// the root state of the machine `order`. For a bare state id such as `order`, `at.path` is null.
-// Such an id is accepted for the root state even if it is unknown, because the machine's id may
-// have changed.
+// Whether a child's generated id, parsed as `at`, refers to this `invoke`. XState builds the id
+// from the index of the `invoke` and the id of its state: `0.order.paying` in the state `paying`,
+// and `0.order` in the root state of the machine `order`. An id without a state path, such as
+// `0.order`, matches the root state whatever the machine is called, because it may have been
+// renamed.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, slot: Invocation) =>
@@ -378,8 +379,8 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
 }
 
 /**
- * Whether another state than that of `slot` has an `invoke` to which the child could just as well
- * belong. For example, a new version splits `paying` into `paying.card` and `paying.bank`, which
+ * Whether the child could belong to an `invoke` in another state just as well as to the `invoke`
+ * `slot`. For example, a new version splits `paying` into `paying.card` and `paying.bank`, which
  * both invoke `charge`. The child is then not matched to `slot`, so that its result cannot go to
  * the wrong `invoke`.
  */
@@ -449,10 +450,10 @@ function reportAmbiguities(
   const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const candidate = likely[0] ?? candidates[0];
   if (matchesHere || candidate === undefined) return;
-  // Halt the entity only if the child certainly belongs to another `invoke`, and otherwise just
-  // warn. If the child has kept its id or its state, only constant inputs can prove that, because
-  // an input function may return something else by now. A child that matches an explicit `id` of
-  // the `invoke` never causes a halt.
+  // Halt the entity only if the child certainly belongs to another `invoke`; otherwise just warn.
+  // For a child that has kept its id or its state, only constant inputs count as proof, because an
+  // input function may return a different value than it did when the child started. A child whose
+  // id equals the explicit `id` of its `invoke` never causes a halt.
   const isSure = hasStayed
     ? actor.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -524,10 +525,10 @@ function pairInOrder(
     const slot = slots[at];
     if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
   }
-  // A child counts as moved only if the `invoke` at its own position has a constant `input` that
-  // differs from the child's stored input. If that `invoke` has an input function, nothing is
-  // known, because the function is not called here. Such a child is paired by order below, even if
-  // the `input` of another `invoke` equals its own.
+  // Next, pair the children whose `invoke` has moved to another position. A child counts as moved
+  // if the `invoke` at its old position has a constant `input` that differs from the child's. Input
+  // functions are not called here. So if that `invoke` has an input function, the child is paired
+  // by order below, even if the `input` of another `invoke` equals the child's.
   const moved = duplicates.filter(
     (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
   );

@@ -63,7 +63,7 @@ export interface ReconciledKind {
   readonly policies: Pick<Policies, 'removedWork'>;
 }
 
-/** New work that a migration starts in one actor. */
+/** The delays and invocations that a migration starts in the actor at the path `at`. */
 export interface Start {
   readonly at: ActorPath;
   readonly delays: readonly After[];
@@ -99,10 +99,10 @@ export function reconcileRecord(
 }
 
 /**
- * For the error about a record of this `version` that does not load: the entry of the option
- * `migrate` in which the user should fix it. That is the last migration that the record passes
- * through. If there is none, or if it is a function, the user has to raise the kind's version and
- * add an entry (`isNew`).
+ * Chooses the entry of the option `migrate` that an error tells the user to edit when a record of
+ * this `version` does not load. Normally that is the last migration that applies to the record. If
+ * none applies, or if the last one is a function, the user has to raise the kind's version and add
+ * an entry (`isNew`).
  */
 export function entryFor(version: number, kind: ReconciledKind): MigrationEntry {
   const last = kind.version + Math.sign(version - kind.version);
@@ -153,7 +153,10 @@ class Reconciler {
   readonly #incompatibilities = new Map<string, Placed>();
   readonly #starts: Start[] = [];
   readonly #spent: SpentDelay[] = [];
-  /** The reconciled actors by stored path. An actor that is missing here was dropped. */
+  /**
+   * The actors that have been matched to the current machine, keyed by their path in the stored
+   * record. An actor that is missing here was dropped.
+   */
   readonly #actors = new Map<string, ReconciledActor>();
   /**
    * True if a migration has dropped an actor or changed its id. References to actors inside stored
@@ -239,9 +242,10 @@ class Reconciler {
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
     // Through a quirk, XState can enter two children of a non-parallel state and list only one in
-    // the state value. The other may still have delays and invocations, so `hiddenBeside` finds
-    // such unlisted states. Skip that search if a migration is a function, which may have moved the
-    // machine out of them. Any work left in them must then be reported as incompatible.
+    // the state value. `hiddenBeside` finds the unlisted states, so that their delays and
+    // invocations can continue. Skip that search if a migration is a function, which may have moved
+    // the machine out of those states. Their delays and invocations must then be reported as
+    // incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;

@@ -1,7 +1,8 @@
 /**
  * Creates the warnings for an entity that still follows an outdated schedule. There are two cases:
- * a `cron` pattern has changed since the entity's deadline was stored, or the entity's key was
- * removed from the option `keepAwake` while its delays and invocations go on.
+ * - A `cron` pattern has changed since the entity's deadline was stored.
+ * - The entity's key was removed from the option `keepAwake`, but its delays and invocations still
+ *   run.
  */
 import { ScheduleChangedError } from '../../../errors/durable.ts';
 import { scheduleIn } from '../../machine/cron.ts';

@@ -18,9 +18,10 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly handOver: HandOver;
   /**
-   * Reports that the kind may have records of storage format 2, so that this node keeps its shards
-   * from older nodes, which cannot read them (see `ranks.ts`). This applies once a format 2 node
-   * has owned a shard of the kind, which the store notes in the shard's column `marked`.
+   * Called for a kind that may have records of storage format 2, which old releases cannot read.
+   * The listener then keeps the kind's shards away from nodes of those releases (see `ranks.ts`). A
+   * kind may have such records once a node of a new release has owned one of its shards. The store
+   * records that in the shard's column `marked`.
    */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
@@ -61,7 +62,10 @@ export class Balancer {
     this.#nextRebalance.stop();
   }
 
-  /** Reads the shard map again. Called when ownership in the store has changed or is in doubt. */
+  /**
+   * Reads the shard map (the owner and epoch of every shard) from the store again. Called when an
+   * owner has changed, or may have.
+   */
   refreshMap(): void {
     this.#mustRefresh = true;
     if (!this.#isRefreshing) void this.#refreshLoop();
@@ -181,9 +185,9 @@ export class Balancer {
     const { shards, leases, peers, handOver } = this.#needs;
     const all = shards.ofKind(kind);
     if (!all.some(({ state }) => state === 'owned' || state === 'preparing')) return;
-    // This node writes storage format 2 and owns shards of the kind, so the kind may now have
-    // records of that format. Report that now. The next read of the shard map would show it too,
-    // but may be a long time away.
+    // This node owns shards of the kind, so it may write records that old releases cannot read
+    // (storage format 2). Report that at once, so that nodes of those releases get no shards. The
+    // next read of the shard map would report it too, but may be a long time away.
     this.#needs.marked(kind);
     // Do not rebalance while a shard has no owner, because it is not yet known how many shards each
     // node will have.
@@ -193,8 +197,9 @@ export class Balancer {
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
-    // A leaving node hands shards only to other processes. `isReachable` would also accept another
-    // lease of this same process, but that lease is about to end as well.
+    // A leaving node hands shards only to other processes. This process may hold a second lease,
+    // for another store object, and `isReachable` would accept it. But that lease is about to end
+    // as well.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

@@ -9,9 +9,9 @@ import type { Peers } from './peers.ts';
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * Each renewal of this node's lease adds the time since the previous renewal to `Claim.waitedMs`,
- * which is compared with `GRACE_PERIOD_MS`. This is the most that one renewal adds. A longer gap
- * may be an outage of the store, which affects both nodes, and so must not count against the peer.
+ * The most that the time between two of this node's lease renewals adds to its wait for a peer's
+ * lease (`Claim.waitedMs`). A longer gap may be an outage of the store, and so must not count as
+ * evidence that the peer uses a copy of the database.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids. It is far more than the largest cluster has. */
@@ -43,9 +43,9 @@ export class ClonedStoreDetector {
    */
   readonly #seen = new LRUCache<LeaseId, true>(SEEN_BOUND);
   /**
-   * The leases of peers that have reported that they cannot reach their store. Such a peer keeps
-   * announcing its last lease, which may have ended before this node started. So if this node never
-   * sees that lease, that does not prove that the peer uses a copy of the database.
+   * The leases of peers that have reported that they cannot reach their store. These peers are not
+   * suspected of using a copy of the database. Such a peer keeps announcing its last lease, which
+   * may have ended before this node started, and so may never be seen here.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>(SEEN_BOUND);
   readonly #claims = new Map<string, Claim>();

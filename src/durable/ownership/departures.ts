@@ -18,9 +18,9 @@ const MIN_BATCH_SIZE = 4;
 export const BATCH_INTERVAL_MS = 50;
 
 /**
- * Shards whose promises are still running when the grace period ends are handed over anyway, in
- * batches. The last batch should start within this multiple of the grace period, counted from the
- * period's start. So 1.1 allows those batches another 10%.
+ * A hand-over waits a grace period for the entities' running promises. The shards that are still
+ * busy then move anyway, in batches. This factor sets the deadline for starting the last batch: 1.1
+ * means 10% of the grace period after its end.
  */
 const LAST_BATCH_FACTOR = 1.1;
 
@@ -153,9 +153,9 @@ export class Departures {
   }
 
   /**
-   * Whether this node may now give up the shards for which there is no receiving node. Nobody
-   * serves those shards afterwards, so this node keeps them until no other shard is still moving,
-   * and each of them is ready to be given up (`#isReady`).
+   * Whether this node may give up the `waiting` shards, which no other node can take. Nobody serves
+   * them afterwards, so they are given up last: when no shard is still moving to another node, and
+   * none of them has running work to wait for (`#isReady`).
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
@@ -163,9 +163,9 @@ export class Departures {
   }
 
   /**
-   * Picks the first shard of a batch, preferring one whose entities are in use. The reason is the
-   * warm-up: a node that has just joined gets a single shard at first, so that V8 can compile its
-   * code under light load. An idle shard would run no code there.
+   * Picks the first shard of a batch, preferring one that has entities in memory. A node that has
+   * just joined gets only one shard at first, so that V8 can compile its code under light load. An
+   * idle shard would run no code there, and so would not warm the node up.
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
@@ -203,8 +203,9 @@ export class Departures {
 
   /**
    * The number of shards to put in the next batch, out of the `count` that are waiting. It is large
-   * enough for the last batch to start within the grace period, even if each batch takes
-   * `BATCH_INTERVAL_MS`. Once that period is over, `LAST_BATCH_FACTOR` sets the deadline.
+   * enough for the last batch to start by a deadline, even if each batch takes `BATCH_INTERVAL_MS`.
+   * The deadline is the end of the grace period for running promises. Once that has passed, the
+   * deadline is extended by `LAST_BATCH_FACTOR`.
    */
   #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();

@@ -21,7 +21,10 @@ export interface HandOverEvents {
    * read the shard map again, to learn who owns them.
    */
   failed(): void;
-  /** A batch has been transferred or released, or has failed in the store. */
+  /**
+   * Called when a batch of shards has been transferred, has been given up without a new owner, or
+   * has failed in the store.
+   */
   settled(): void;
   /** No more shards are waiting to be handed over. */
   finished(): void;
@@ -94,8 +97,8 @@ export class HandOver {
   }
 
   /**
-   * The lease to which the shard is moving. Null until the shard's batch has started, because the
-   * successor may change before then.
+   * The lease to which the shard is moving. Null while the shard still waits for its turn to move,
+   * because another receiver may be chosen until then.
    */
   successorOf(shard: Shard): LeaseId | null {
     return shard.state === 'handing' ? (this.#departures.get(shard)?.to ?? null) : null;

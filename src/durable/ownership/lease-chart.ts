@@ -19,7 +19,7 @@ export type LeaseEvent =
   | { readonly type: 'leave'; readonly limitMs: number }
   /** This node holds no shard any more. */
   | { readonly type: 'emptied' }
-  /** This node has ended its lease in the store, or the store did not reply. */
+  /** The leaving node's request to end its own lease has returned, with or without success. */
   | { readonly type: 'over' };
 
 export interface LeaseContext {

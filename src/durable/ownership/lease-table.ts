@@ -23,8 +23,8 @@ export class LeaseTable {
   #leases: ReadonlyMap<LeaseId, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
   /**
-   * Leases that are known to have ended. They are remembered because the delayed reply to an
-   * earlier renewal may still list them as active.
+   * Leases that are known to have ended. Each renewal of this node's lease returns all active
+   * leases, and a delayed reply may still list one of these. It must then be ignored.
    */
   #ended: ReadonlySet<LeaseId> = new Set();
   readonly #leaving = new Set<LeaseId>();
@@ -63,8 +63,8 @@ export class LeaseTable {
         const known = before.get(row.life);
         const isAfterGap = gapMs > this.#maxGapMs(row);
         const isUnrenewed = known !== undefined && known.row.beat === row.beat && !isAfterGap;
-        // The leases in the first renewal's reply existed before this node joined, so they never
-        // count as new.
+        // A node that has just joined gets only one shard at first (see `isNew`). The leases in the
+        // first list that this node reads existed before it joined, so they never count as new.
         const newAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
         const sinceMs = isUnrenewed ? known.sinceMs : nowMs;
         return [row.life, { row, sinceMs, newAtMs: known?.newAtMs ?? newAtMs }];
@@ -128,12 +128,12 @@ export class LeaseTable {
   }
 
   /**
-   * This node sees another node's lease `row` only through its own renewals. Returns the longest
-   * gap between two of those renewals that it tolerates. After a longer gap, it starts counting the
-   * time until `row` expires from zero again.
+   * The longest gap between two of this node's own renewals that still counts towards the expiry of
+   * another node's lease, `row`. A longer gap may be an outage of the store, in which that node
+   * could not renew either. The countdown to the expiry then starts again.
    *
-   * The tolerated gap grows with the duration of that lease. Otherwise a node that is often slow
-   * would keep starting from zero, and never see a long lease expire.
+   * The limit grows with the duration of the lease. Otherwise a node that is often slow would keep
+   * restarting the countdown, and never see a long lease expire.
    */
   #maxGapMs(row: LeaseRow): number {
     return this.#timing.gapMs * Math.max(1, leaseMsOf(row) / OWNERSHIP_TIMING.leaseMs);

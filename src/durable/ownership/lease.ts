@@ -15,8 +15,8 @@ export const FIXED_LEASE_MS = 4_000;
 const MARGIN_SHARE = 1 / 8;
 
 /**
- * The lease's duration in ms. Each entry of `serves` (one per kind) repeats the same duration, so
- * any entry will do. If none is stored, the duration is `FIXED_LEASE_MS`.
+ * The lease's duration in ms. `serves` lists the kinds that the holder serves, and each entry
+ * repeats the duration, so any entry will do. If none is stored, it is `FIXED_LEASE_MS`.
  */
 export function leaseMsOf({ serves }: Pick<LeaseRow, 'serves'>): number {
   return serves[0]?.leaseMs ?? FIXED_LEASE_MS;

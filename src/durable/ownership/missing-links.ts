@@ -36,8 +36,8 @@ export class MissingLinks {
   }
 
   /**
-   * Called after each renewal, with all leases of the store. Reports a node once its lease has been
-   * seen for `missingLinkMs` without that node ever having had a link to this one.
+   * Called after each renewal, with all leases of the store. Reports each node that has held a
+   * lease for `missingLinkMs`, but has never had a link to this node.
    */
   read(rows: readonly LeaseRow[], nowMs: number): void {
     const before = this.#watched;

@@ -77,9 +77,8 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // Skip the rapid renewal and the probe below if the peer has no lease, because it is a guest or
-    // has shut down gracefully. Such a peer never ends this node's lease, and has no lease for this
-    // node to end.
+    // A guest has no lease, and neither has a peer that has shut down gracefully. Such a peer never
+    // ends this node's lease, and has none for this node to end. So there is nothing more to do.
     if (isGuest || known.length === 0) return;
     // The peer may still be running and suspect that this node has died. Renew the lease rapidly,
     // so that the peer sees in the store that this node is alive.
@@ -96,7 +95,7 @@ export class OwnershipProtocol {
     if (known !== null) this.#handle(known, from);
   }
 
-  /** Handles a report that a lease has ended, which would free its shards. */
+  /** Handles a report that a lease has ended. Reads the shard map to claim the freed shards. */
   ended(leaseId: LeaseId): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.forget(leaseId);
@@ -128,8 +127,8 @@ export class OwnershipProtocol {
   #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.add(node, leaseId);
-    // Renew this node's lease now, because a renewal also reads all leases with the kinds that they
-    // serve, and so shows the peer's kinds. Skip that for a reply whose lease is already known.
+    // Find out which kinds the peer serves. They are in its lease row, and a node reads the lease
+    // rows by renewing its own lease. Skip this if the `hello` is a reply and the row is known.
     if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
     if (isReply) return balancer.scheduleRebalance();
     this.greet(node, true);

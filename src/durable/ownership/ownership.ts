@@ -1,9 +1,10 @@
 /**
  * Decides which node owns each shard of each entity kind.
  *
- * The store is the authority. Clocks, sessions and messages only decide which node should serve a
- * shard. They never decide whether an entity's record is the newest. If a node wrongly believes
- * that it owns a shard, the store refuses its next read or write, and `refused` is called.
+ * The store is the authority. Timeouts, connections and messages only decide which node should
+ * serve a shard, so a wrong decision cannot make a node work from an outdated record. If a node
+ * wrongly believes that it owns a shard, the store refuses its next read or write, and `refused` is
+ * called.
  */
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
@@ -91,8 +92,9 @@ export class Ownership {
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
   /**
-   * For each kind and shard, the last epoch in a request that made the method `outdated` read the
-   * shard map. It prevents a second read for the same epoch.
+   * A request that carries a newer epoch (fencing token) than this node knows makes it read the
+   * shard map (see `outdated`). This holds the last such epoch for each kind and shard, so that the
+   * same epoch causes only one read.
    */
   readonly #refreshedFor = new ByKind<number, number>();
   #isFirstLease = true;
@@ -242,8 +244,8 @@ export class Ownership {
   }
 
   /**
-   * The storage format (1 for old releases) of the nodes that may own the kind's shards. Null if no
-   * node serves the kind from this store.
+   * The storage format in which the nodes that may own the kind's shards write records: 1 for old
+   * releases of chartmesh, otherwise 2. Null if no node serves the kind from this store.
    */
   formatOf(kind: string): 1 | 2 | null {
     const rows = this.#leases.rows;
@@ -284,8 +286,8 @@ export class Ownership {
    */
   outdated(kind: string, shard: number, epoch: number): void {
     if (epoch <= (this.#shards.get(kind, shard)?.epoch ?? 0)) return;
-    // Read only once per epoch: after the store is restored from a backup, callers may keep sending
-    // an epoch that the map will not reach for a long time.
+    // Read the shard map only once per epoch. Restoring the store from a backup lowers its epochs.
+    // Callers may keep sending the higher epoch from before, and each request would cause a read.
     if (this.#refreshedFor.get(kind, shard) !== epoch) this.#balancer.refreshMap();
     this.#refreshedFor.set(kind, shard, epoch);
   }
@@ -381,10 +383,10 @@ export class Ownership {
   }
 
   /**
-   * Updates the list of served kinds in this node's lease row. Each node reads the lease rows only
-   * when it renews its own lease, which may be a second away. With an outdated list, other nodes
-   * could hand this node shards of a kind that it no longer serves. So this node renews at once,
-   * and sends a `hello` that makes the others renew.
+   * Updates the list of served kinds in this node's lease row, and makes all nodes read it at once.
+   * A node reads the lease rows only when it renews its own lease, so this node renews, and sends a
+   * `hello` that makes the others renew. Otherwise they could use the old list for another second,
+   * and hand this node shards of a kind that it has stopped serving.
    */
   async #register(): Promise<void> {
     if (!(await this.#registration.update())) return;

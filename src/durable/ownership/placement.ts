@@ -51,9 +51,8 @@ export function evenOut(
 }
 
 /**
- * Decides whether a shard stays with its current `owner`. `freeSlots` says how many more shards
- * each lease may have. If the owner has a free slot, this function uses it up and returns the
- * owner. Otherwise it returns null, and the shard needs a new owner.
+ * Returns `owner` if the shard can stay with it, or null if the shard needs a new owner.
+ * `freeSlots` says how many more shards each lease may keep, and is decremented if this one stays.
  */
 function take(freeSlots: Map<LeaseId, number>, owner: LeaseId | null): LeaseId | null {
   const slots = owner === null ? 0 : (freeSlots.get(owner) ?? 0);

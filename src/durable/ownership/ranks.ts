@@ -16,9 +16,9 @@ const FACTOR = 2 ** 60;
 
 /**
  * Computes a node's rank: the scaled machine version that it stores in its lease. Shards go to the
- * nodes with the highest rank, and a node with version 0 takes none. With `isUpgraded`, the node
- * outranks all nodes of storage format 1, which keeps them from records of format 2 that they could
- * not read. Otherwise it ranks below them.
+ * nodes with the highest rank, so a node gives its shards away by passing version 0. With
+ * `isUpgraded`, the node ranks above all nodes of old releases (storage format 1), so they get no
+ * shards whose records they could not read. Otherwise it ranks below them.
  */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
@@ -43,9 +43,12 @@ export function isOld(rank: number): boolean {
 }
 
 /**
- * The leases that may own shards of a kind: those with the kind's newest machine version. If the
- * kind may have records of storage format 2, the nodes of format 1 are excluded first, since they
- * cannot read those. Pass `isMarked` if a format 2 node is known to have owned shards of the kind.
+ * The leases that may own shards of a kind. Normally they are those with the kind's newest machine
+ * version. If old releases (storage format 1) and new ones (format 2) both serve the kind:
+ * - The old nodes are preferred until a new node has owned one of the kind's shards.
+ * - After that they are excluded, since they cannot read the records of format 2.
+ *
+ * Pass `isMarked` if a new node is known to have owned a shard of the kind.
  */
 export function candidatesFor(
   kind: string,
@@ -59,9 +62,9 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // Leave out the format 1 nodes, since the kind may have records of format 2, which they cannot
-    // read. The remaining nodes still have the low rank, `version / FACTOR`. Multiply it by
-    // `FACTOR` twice to get the high rank, which can be compared with that of the other nodes.
+    // Leave out the nodes of old releases, which cannot read the kind's records of format 2. Any
+    // other node that gets here still stores its version as `version / FACTOR`. Convert that to
+    // `version * FACTOR`, so that it can be compared with the nodes that already store this form.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

@@ -19,9 +19,8 @@ const MAX_WAKE_MS = 1_000;
  */
 export class ReachWatch {
   /**
-   * The shortest time without a renewal after which another node may take over. After a new value
-   * is assigned, the timer that reports the lease as running out keeps its old deadline until the
-   * next call of `confirm`.
+   * The lease duration: the shortest time without a renewal after which another node may take over.
+   * Assigning a new value does not reschedule the expiry timer. The next `confirm` does.
    */
   leaseMs: number;
   readonly #clock: Clock;
@@ -80,9 +79,9 @@ export class ReachWatch {
   }
 
   fail(cause: unknown): void {
-    // After a stall (a blocked event loop), the node gets extra time to renew its lease, but only
-    // if no failure is recorded. So check for a stall before recording this failure. It may be a
-    // timeout that the stall itself has caused, and must then not cost the node that extra time.
+    // Check for a stall (a blocked event loop) before recording the failure. A stall gives the node
+    // extra time to renew its lease, but only if no failure is recorded yet. This failure may be a
+    // timeout that the stall itself caused, and must not cost the node that time.
     this.#stalls.check();
     this.#failure ??= { cause };
     this.#report();
@@ -110,9 +109,9 @@ export class ReachWatch {
    * aborts its entities' work. The node could not renew while stalled, but its lease may still be
    * active.
    *
-   * Normally a node aborts one safety margin before its lease expires. The extra time is at most
-   * that margin. So after a stall that ended before the normal time to abort, the extra time still
-   * ends before the lease expires.
+   * The extra time is at most the lease's safety margin. For example, with a lease of 4 s, a node
+   * normally aborts after 3.5 s without a renewal, and gets 0.5 s extra. So if the stall ends
+   * within those 3.5 s, the node still aborts before its lease expires.
    */
   #resumeAfterStall({ sinceMs }: Stall): void {
     if (this.#failure !== null || sinceMs >= this.#deadlineMs) return;
@@ -137,8 +136,8 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // `#report` notifies the listener only when this string changes. A blocked event loop makes the
-  // state `away` with a null cause. If the store then really fails, only the cause changes, so the
-  // string must include whether the cause is null.
+  // `#report` notifies the listener only when this string changes, so it includes whether `cause`
+  // is null. A blocked event loop gives the state `away` without a cause. If the store then really
+  // fails, only the cause changes, and the listener must learn of that too.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

@@ -15,9 +15,9 @@ export interface RegistrationNeeds {
   readonly leases: LeaseTable;
   readonly reach: ReachWatch;
   /**
-   * The ids of this node's own leases, one for each store. At startup, the node takes any other
-   * lease with its name for a leftover of an earlier run. So an id is added here before its lease
-   * is written.
+   * The ids of this node's own leases, one for each store object. At startup, the node ends any
+   * lease that has its name and is not in this set, as a leftover of an earlier run. So an id must
+   * be added here before its lease is written.
    */
   readonly siblings: Set<LeaseId>;
   /** The number of shards of each kind. */
@@ -49,10 +49,11 @@ export class Registration {
 
   /**
    * The kinds to store in the lease row. A kind's shards go to the nodes with the highest
-   * `version`, so that field is scaled to rank this node below or above the nodes of an old release
-   * (see `ranks.ts`). This node ranks above them only if one of them serves the kind, and the kind
-   * may have records of storage format 2, which they cannot read. Without old nodes the value never
-   * changes, which saves rewriting the row.
+   * `version`, so that field is scaled (see `ranks.ts`). Normally it is scaled down, and so never
+   * changes, which saves rewriting the row. It is scaled up to keep the shards from nodes of an old
+   * release, if both of these hold:
+   * - Such a node serves the kind.
+   * - The kind may have records of storage format 2, which that node cannot read.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -42,7 +42,10 @@ export class RenewalLoop {
     this.#alarm = new Alarm(clock, () => void this.#renewOnSchedule());
   }
 
-  /** Renews at once, and then every `renewMs`. A failed renewal is retried after `retryMs`. */
+  /**
+   * Renews at once, and then every `renewMs`. A failed renewal is retried sooner, after `retryMs`,
+   * as long as that can still prevent a takeover (`isUrgent`).
+   */
   start(leaseId: LeaseId): void {
     this.#leaseId = leaseId;
     this.#highestCount = 0;
@@ -69,8 +72,9 @@ export class RenewalLoop {
     const leaseId = this.#leaseId;
     if (leaseId === null) return false;
     const sentAtMs = this.#clock.now();
-    // Note the highest count before sending, and compare the reply with that. Otherwise a later
-    // renewal whose reply arrives first would make this reply look like lost commits.
+    // A reply with a lower renewal count than an earlier one means that the store has lost commits.
+    // Compare with the highest count known before sending, because the reply to a later renewal may
+    // overtake this one and cause a false alarm.
     const knownCount = this.#highestCount;
     try {
       const renewal = await this.#store.renew(leaseId);

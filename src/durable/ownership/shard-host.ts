@@ -1,7 +1,10 @@
 /** The interface through which `Ownership` controls the part of a node that runs the entities. */
 
 export interface ShardHost {
-  /** This node now owns the shard. The host looks up the due work of the shard's entities. */
+  /**
+   * This node has become the shard's owner. The host looks for entities of the shard that have work
+   * to do, such as an expired delay.
+   */
   gained(kind: string, shard: number, epoch: number): void;
   /**
    * This node no longer owns the shard. The host drops the shard's entities from memory, and
@@ -45,9 +48,8 @@ export type StoreReach =
        */
       readonly since: number;
       /**
-       * The error of the first failed attempt to register or renew the lease after the time
-       * `since`. Null if none has failed, and the renewal is merely overdue, as after this process
-       * was frozen.
+       * The first error in registering or renewing the lease since the last success. Null if
+       * nothing has failed and the renewal is merely overdue, as after this process was frozen.
        */
       readonly cause: unknown;
       /**

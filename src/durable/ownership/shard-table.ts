@@ -26,8 +26,8 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface ShardEntry extends Mutable<Shard> {
   /**
-   * When this node learned the owner and epoch, as a number from `nextSequence`. It lets `read`
-   * recognise a shard map that was requested earlier, and so may be outdated.
+   * When this node learned the owner and epoch, by the logical clock `nextSequence`. A query of the
+   * store that began before this time may return an outdated owner.
    */
   learnedAt: number;
   waiting: (() => void)[];
@@ -36,10 +36,10 @@ interface ShardEntry extends Mutable<Shard> {
 /**
  * The shards of all kinds: the last known owner and epoch, and each shard's state on this node.
  *
- * Epochs only grow, so the highest epoch wins, whatever the order of messages and replies. The one
- * exception is a store that has lost writes in a failover. This shows as a lower epoch in a shard
- * map that was requested after this node learned the higher one (see `nextSequence`). The map then
- * wins.
+ * A shard's epoch (fencing token) grows with each change of owner. So the report with the highest
+ * epoch wins, in whatever order messages and replies arrive. The exception is a store that has lost
+ * writes in a failover. If this node learns an epoch, then queries the store and gets a lower one,
+ * it accepts the lower one (see `nextSequence`).
  */
 export class ShardTable {
   readonly #host: ShardHost;
@@ -92,10 +92,9 @@ export class ShardTable {
   }
 
   /**
-   * Increments and returns a logical clock, which shows whether a shard map may be outdated. The
-   * caller takes a number before it requests the map, and passes it to `read` as `requestedAt`. If
-   * this node has learned of an owner since then, `read` keeps that owner unless the map has a
-   * higher epoch.
+   * Increments and returns a logical clock. Take a number before querying the store for the shards'
+   * owners, and pass it to `read` as `requestedAt`. `read` can then tell which owners this node has
+   * learned during the query. It keeps those, unless the query's result has a higher epoch.
    */
   nextSequence(): number {
     this.#sequence += 1;

@@ -62,9 +62,10 @@ export class Suspicion {
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
-    // Do nothing if this node has not reached the store recently. Its event loop may have been
-    // blocked. It may then have noticed the lost connection so late that a live holder has already
-    // stopped renewing rapidly. That holder would look dead, and would lose its lease.
+    // Do nothing if this node has not reached the store recently, because its event loop may have
+    // been blocked. A live holder proves that it is alive by renewing rapidly, but only for a
+    // second after the connection is lost. This node may have missed that second, and would then
+    // end the lease of a live node.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });

@@ -15,9 +15,10 @@ export interface OwnershipTiming {
   /** Other nodes end this node's lease after this time without a renewal. */
   readonly leaseMs: number;
   /**
-   * If this node's own renewals are further apart than this, it restarts its expiry timers for the
-   * other nodes' leases. The store may have been unavailable, so that those nodes could not renew
-   * either. For a lease that is longer than the default, the limit grows in proportion.
+   * The longest gap between two of this node's own renewals that it considers normal. After a
+   * longer gap, it restarts its expiry timers for the other nodes' leases: the store may have been
+   * unavailable, so that they could not renew either. For a lease that is longer than the default,
+   * the limit grows in proportion.
    */
   readonly gapMs: number;
   /**

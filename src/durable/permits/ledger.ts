@@ -33,7 +33,7 @@ export interface Report {
    */
   readonly held: GroupCounts;
   /**
-   * The number of this node's attempts that are about to start or have only just started. They
+   * The number of this node's step attempts that are about to start or have only just started. They
    * already count against the rate limit, but are not included in `starts` yet.
    */
   readonly reserved: number;
@@ -53,14 +53,16 @@ interface Member extends Report {
 export interface Ledger {
   /** The time of the last write, by the store's clock. */
   readonly at: number;
-  /** The nodes that hold or want permits. The one that was served least recently comes first. */
+  /**
+   * The nodes that hold or want permits, in round-robin order: a node that gets a permit moves to
+   * the end.
+   */
   readonly members: readonly Member[];
-  /** The groups that wait for permits, in the order in which they will be served. */
+  /** The groups (such as tenants) that wait for permits, in the order in which they get them. */
   readonly groups: readonly string[];
   /**
-   * The log of recent starts for the rate limit, as pairs of a time and the number of attempts that
-   * started then. It covers the longest `perMs` in use. The oldest come first, and times are
-   * rounded up.
+   * The rate limit's log of recently started step attempts, as pairs of a time (rounded up) and a
+   * count, oldest first. It reaches back as far as the longest window (`rate.perMs`) in use.
    */
   readonly starts: readonly (readonly [at: number, count: number])[];
 }
@@ -111,10 +113,10 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = allocations.filter(({ member }) => member.id !== report.id);
-  // This node only estimates the store's clock, so `time.earliest` may lie before the previous
-  // write (`old.at`). Keep the later of the two, so that the ledger's time does not go backwards.
-  // But if even `time.latest` lies before that write, the store's clock was set back, and the
-  // ledger's time must follow it.
+  // Choose the time of this write. This node knows the store's clock only as a range, so it takes
+  // `time.earliest`, but never goes back before the previous write (`old.at`). The exception is a
+  // range that lies wholly before that write. The store's clock was then set back, and the ledger's
+  // time must follow it.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -151,9 +153,10 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
 
 /**
  * Replaces this node's entry with `report`, and removes the nodes that have not written for their
- * `graceMs`. Returns the new entries, and as `unlogged` the number of started attempts that the
- * rate limit's log still lacks. Those are this node's starts since its last write, plus the
- * `reserved` attempts of each removed node, which may have started before it died.
+ * `graceMs`. Returns the new entries, and the number of step attempts to add to the rate limit's
+ * log (`unlogged`). That number is the sum of:
+ * - The attempts that this node has started since its last write.
+ * - The `reserved` attempts of each removed node, which it may have started before it died.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
   // Cap the time since the last write. Active nodes write regularly, so a longer gap means that the
@@ -190,9 +193,9 @@ function logStarts(
 }
 
 /**
- * Returns `room`, the number of further attempts that may start now without exceeding any rate
- * limit. It also returns `waitMs`, the time until there may be more room, which is when the oldest
- * logged start drops out of a limit's window of `perMs`.
+ * Applies the rate limits to the log of recently started attempts. Returns:
+ * - `room`: how many more attempts may start now.
+ * - `waitMs`: the time until the oldest start leaves a limit's window, which may make more room.
  */
 function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number) {
   let [room, waitMs] = [NO_LIMIT, NO_LIMIT];
@@ -206,8 +209,8 @@ function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number
 }
 
 /**
- * Distributes the free permits, but no more than `most`. It serves the waiting groups round-robin.
- * Within a group, it serves the nodes that want permits round-robin too.
+ * Distributes the free permits, but no more than `most`. The waiting groups (such as tenants) take
+ * turns, round-robin. Within a group, the nodes that want permits take turns too.
  */
 function allocate(members: readonly Member[], rotation: ReadonlySet<string>, most: number) {
   const rules = members.flatMap((member) => member.rules);

@@ -41,11 +41,11 @@ export interface LimitHost extends LedgerHost {
 }
 
 /**
- * The state of an attempt that holds a permit.
+ * The state of a step's attempt that holds a permit.
  * - `granted`: it is about to start.
  * - `revoked`: it may not start, because the other nodes have taken this node for dead.
- * - `starting`: it has just started. The limited service counts a request when it arrives, so the
- *   start is not entered in the rate limit's log until the request has had time to get there.
+ * - `starting`: it has just started, and is not yet in the rate limit's log. The external service
+ *   that the step calls counts a request on arrival, so the log waits for the time in transit.
  * - `running`: it has started, and its start has been counted if there is a rate limit.
  */
 type Phase = 'granted' | 'revoked' | 'starting' | 'running';
@@ -65,9 +65,9 @@ export class SharedPermits extends Permits {
   readonly #alarm: Alarm;
   #starts = 0;
   /**
-   * A summary (see `summaryOf`) of the entry that this node last wrote to the ledger, kept to
-   * detect whether a new write is needed. It is null if the node has no entry, and '' while the
-   * outcome of a write is unknown.
+   * What this node last wrote to the ledger (the limit's shared row), as a string from `summaryOf`.
+   * A different summary means that a new write is needed. It is null if the node has no entry in
+   * the ledger, and '' while the outcome of a write is unknown.
    */
   #stored: string | null = null;
   #heartbeatAt = 0;
@@ -241,9 +241,9 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Called when another node has replaced the ledger first. Schedules a retry of the write. A busy
-   * node always has the newest copy of the ledger, and so could win every time. After a few
-   * conflicts, this node therefore asks the others to pause.
+   * Called when this node's write of the ledger has lost the compare-and-swap. Schedules a retry. A
+   * node that writes constantly always has the newest copy of the ledger, and so could win every
+   * time. After a few conflicts, this node therefore asks the others to pause.
    */
   #lost({ members }: Ledger, roundTripMs: number): void {
     this.#conflicts += 1;
@@ -267,8 +267,8 @@ export class SharedPermits extends Permits {
 
   #grant(groups: readonly string[]): void {
     for (const group of groups) {
-      // The group's queue is empty if its attempt was cancelled during the write. The permit then
-      // stays unused, and the next write gives it back.
+      // No attempt may be left to take the permit, if the waiting one was cancelled while the
+      // ledger was being written. The permit then stays unused, and the next write gives it back.
       const ticket = this.queue.take(group);
       if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
       ticket?.holder.granted();
@@ -298,9 +298,9 @@ export class SharedPermits extends Permits {
 
   /**
    * The number of permits to request for each group (such as a tenant) that has waiting attempts,
-   * at most `most` each. The list follows the queue, and ends once it has `maxWantedGroups` groups
-   * that can get a permit. Groups that are already at their `perGroup` limit cannot, so they are
-   * listed in addition.
+   * at most `most` each. To keep the ledger small, only the first `maxWantedGroups` groups of the
+   * queue are listed. A group that is at its `perGroup` limit is listed but not counted, so that it
+   * cannot crowd out the groups that can get a permit.
    */
   #wants({ members }: Ledger, most: number): GroupCounts {
     const held = heldByGroup(members);

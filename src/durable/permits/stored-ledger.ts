@@ -1,4 +1,7 @@
-/** This node's copy of the ledger of one limit, and its estimate of the store's clock. */
+/**
+ * This node's copy of the ledger of one `limit()`, and its estimate of the store's clock. The
+ * ledger is the row in the store that says which nodes hold and want the limit's permits.
+ */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { PERMITS } from '../../limits.ts';
@@ -23,8 +26,8 @@ interface Copy {
   readonly ledger: Ledger;
   readonly tag: number | null;
   /**
-   * The time that the store's clock showed when it ran the statement. That moment lies between
-   * `sentAt` and `receivedAt`, which are by this node's monotonic clock.
+   * The store's clock when it last read or wrote the row for this node. That moment lies between
+   * `sentAt` and `receivedAt`, which are times on this node's monotonic clock.
    */
   readonly storeTime: number;
   readonly sentAt: number;

@@ -72,7 +72,10 @@ const REPEATED_FOR_MS = 20_000;
  * new owners.
  */
 const POLL_MS = 20;
-/** A long poll replies "no change" after this fraction of the caller's timeout. */
+/**
+ * A long poll for an entity's next state or result replies "no change" after this fraction of the
+ * caller's timeout, so that the reply arrives in time.
+ */
 const WATCH_SHARE = 0.8;
 /** Interval for checking queued requests for timeouts. */
 const SWEEP_MS = 500;
@@ -93,9 +96,9 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A message
-   * that names another `EntityServer` of this node as the owner of shards is also passed to it
-   * directly.
+   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A node has
+   * one `EntityServer` per store object, and shards can move between them. So an `owner` message is
+   * also passed directly to the local server that it names.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -129,8 +132,8 @@ export class EntityServer {
   /** The number of unanswered requests in the queues of entities. */
   #queued = 0;
   /**
-   * How many of the `#queued` requests have their event stored, and only wait for the machine's
-   * reply. The overload limit (`maxWaitingEvents`) counts only the other requests.
+   * The number of `#queued` requests whose event is already stored, and that only wait for the
+   * machine's reply. They do not count towards the overload limit (`maxWaitingEvents`).
    */
   #open = 0;
   #stopped: Promise<void> | null = null;
@@ -405,8 +408,8 @@ export class EntityServer {
   }
 
   /**
-   * Passes a list or a count to a node with a newer version of the kind, which can interpret the
-   * records that this node cannot. Returns null if there is no such node, or if it refuses too.
+   * Forwards a `list` or `count` query to a node with a newer version of the kind, which can read
+   * the records that this node cannot. Returns null if there is no such node, or if it fails too.
    */
   async #forward(
     frame: RequestFrame,
@@ -467,8 +470,8 @@ export class EntityServer {
   }
 
   /**
-   * Starts to take part in the ownership of shards, and waits until each shard of the kind has a
-   * known owner.
+   * Takes a lease and starts claiming shards, then waits until each shard of the kind has a known
+   * owner.
    */
   async start(kind: string): Promise<void> {
     const { clock } = this.#nodeRun.ports;

@@ -61,8 +61,8 @@ export class EntityService {
   readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
   /**
-   * The starts of kinds that wait because this node has no connection to the other nodes of its
-   * store (see `#isHeldBack`). Each callback resumes one start.
+   * Callbacks that each let one kind start being served. The kinds wait while this node has no
+   * connection to the other nodes of its store (see `#isHeldBack`).
    */
   readonly #heldBack: (() => void)[] = [];
 
@@ -165,9 +165,9 @@ export class EntityService {
 
   /**
    * True while this node has no connection to the other nodes that use its store. It then takes no
-   * shards, because events from those nodes could not reach it. It does not even take a lease,
-   * because one of those nodes might have the same node id. This node would mistake that node's
-   * lease for one left over from its own previous run, and would end it.
+   * shards, because events from those nodes could not reach it. It takes no lease either: on taking
+   * one, a node ends other leases with its node id, as leftovers of its previous run. One of the
+   * unreachable nodes might have the same id, and would lose its lease.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -223,9 +223,9 @@ export class EntityService {
   }
 
   /**
-   * Creates the `stop` method of the object that `entities` returns. If the kind was already
-   * stopped after that object was created, the method only waits for that stop. So an old object
-   * cannot stop a kind that the application has started again.
+   * Creates the `stop` method of the object that `entities()` returns. An old object must not stop
+   * a kind that the application has stopped and started again. So if the kind has been stopped
+   * since the object was created, the method only waits for that earlier stop.
    */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
@@ -233,9 +233,9 @@ export class EntityService {
   }
 
   /**
-   * Posts an event through the `Poster`. An error normally rejects the promise. If the
-   * application's transaction (`options.tx`) is a SQLite database, the error is thrown instead.
-   * Such a transaction is synchronous, so it could commit before the application saw a rejection.
+   * Posts an event, which inserts it into the inbox table. An error normally rejects the promise,
+   * but is thrown if the application's transaction (`options.tx`) is a SQLite database. Such a
+   * transaction is synchronous, so it could commit before the application saw a rejection.
    */
   post(
     type: EventMessage['type'],
@@ -284,8 +284,8 @@ export class EntityService {
 
   /**
    * Hands the entities over before the node stops. It also waits for pending `send` calls, because
-   * `send` returns no promise that the application could await. It does so before the hand-over,
-   * and again afterwards for the sends that the entities' last actions have made.
+   * `send` returns no promise that the application could await. It waits twice: before the
+   * hand-over, and after it, for the events that the entities' last actions have sent.
    */
   async #leave(): Promise<void> {
     this.#session?.stopAttempts();

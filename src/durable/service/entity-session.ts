@@ -59,8 +59,8 @@ export class EntitySession {
   /** Kinds that are being handed over to other nodes. */
   readonly #leaving = new Set<string>();
   /**
-   * By store: a promise that resolves when the pending stops of its kinds are done. The next start
-   * of a kind in that store waits for it.
+   * For each store, a promise that resolves when its pending `stop(kind)` calls have finished.
+   * `serve` waits for it before it starts a kind in that store.
    */
   readonly #stops = new Map<EntityStore, Promise<void>>();
   readonly #crashIsolation = new CrashIsolation();
@@ -148,9 +148,9 @@ export class EntitySession {
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
-      // If the kind has its own store, any entities of it that remain in the store of
-      // `Cluster.start` never run, so warn about them. A failure of this background check is
-      // ignored, because node discovery uses that store, too, and reports its failures.
+      // Warn if the kind has its own store, but still has entities in the store of `Cluster.start`.
+      // Those would never run. Ignore a failure of this background check: node discovery also uses
+      // the store of `Cluster.start`, and reports its failures.
       this.#reportLeftEntities(kind.name, store).catch(() => {});
       this.#announce();
       for (const [node, stores] of this.mesh.announcements()) {
@@ -238,8 +238,8 @@ export class EntitySession {
       if (!isStarted || ownership?.leaseId === null) {
         return { reason: 'entities', detail: `${kind} wait for the owners of their shards` };
       }
-      // Shards are handed over only between connected nodes. So a node without a connection to the
-      // current owners gets no shards, and cannot reach the entities on those owners either.
+      // A node without a connection to the kind's current owners can serve nothing. It cannot reach
+      // their entities, and it gets no shards, since shards move only between connected nodes.
       if (ownership?.missingLinks.isAnyMissing && this.#isCutOff(kind)) {
         return {
           reason: 'entities',

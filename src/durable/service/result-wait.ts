@@ -1,6 +1,7 @@
 /**
- * The owner's side of `result()`. It reads the entity's record unless the entity is running here,
- * and then watches this node's writes. The wait neither loads the entity nor keeps it in memory.
+ * Answers `result()` on the node that owns the entity. It reads the entity's record, unless the
+ * entity is running here, and then waits for this node to write the final state. The wait neither
+ * loads the entity nor keeps it in memory.
  */
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -53,8 +54,8 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     }
   }
   if (outcome !== null) watch.cancel();
-  // Prefer a result from `watch` to `outcome`. If the entity finished and was deleted during the
-  // reads above, `outcome` only says that it is missing, but `watch` has seen its result.
+  // The entity may have finished and been deleted during the reads above. `outcome` then only says
+  // that it is missing, while `watch` has seen its result. So the result from `watch` comes first.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }

@@ -11,9 +11,9 @@ import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 
 /**
- * The delays between the notifications that ask a node to poll its inbox. They are repeated because
- * the time of the commit is unknown, and each new post restarts the series. The series can end
- * here, because the notified node polls by itself a second after the last notification.
+ * The delays between the notifications that ask a node to poll its inbox. Several are sent because
+ * the time of the commit is unknown. Each new post starts again at the first delay. Longer delays
+ * are not needed: the node polls by itself a second after the last notification.
  */
 const DELAYS_MS = [10, 40, 160, 640];
 

@@ -57,9 +57,9 @@ export interface PosterHost {
 }
 
 /**
- * The store to which posts for a kind go. `isSure` is false if the kind's entities may be in
- * another store. It is true if the application has registered the kind on this node, or if other
- * nodes are known to serve the kind from this store.
+ * The store to which this node writes the posts for a kind. `isSure` is true if the kind is known
+ * to use that store: it is registered on this node, or other nodes serve it from that store.
+ * Otherwise the store is a guess.
  */
 export interface Home {
   readonly store: EntityStore;
@@ -102,7 +102,10 @@ export class Poster {
    */
   readonly #guessed = new Map<string, string>();
   #form: RecordForm | null = null;
-  /** After a node has not replied, a guest writes directly until then, so no queue builds up. */
+  /**
+   * Until this time, a guest (a client) writes its posts directly to the store. It is set when a
+   * node fails to reply, so that later posts do not each wait for that node.
+   */
   #directUntil = Number.NEGATIVE_INFINITY;
   #open = 0;
   #isStopped = false;
@@ -165,8 +168,8 @@ export class Poster {
   }
 
   /**
-   * Called when a node has announced its kinds and their stores. Reports an error for each kind to
-   * which this node has already posted, if the store that it guessed turns out to be wrong.
+   * Called when a node has announced its kinds and their stores. This node may have guessed a
+   * kind's store in order to post to it. If the guess was wrong, this method reports an error.
    */
   announced(): void {
     const { routes } = this.#host.mesh;
@@ -250,8 +253,9 @@ export class Poster {
   }
 
   /**
-   * The store to which this node can write posts for the kind directly. Null if this node has no
-   * store, or if a node that serves the kind has announced a different store or an unknown one.
+   * The store to which this node can write the kind's posts directly. Null if this node has no
+   * store, or if the kind may be in another one: a node that serves the kind has announced a
+   * different store id, or none.
    */
   #homeOf(kind: string): Home | null {
     const { mesh, storeOf } = this.#host;
@@ -333,8 +337,9 @@ export class Poster {
     // guest also prefers the request, because its database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#nodeRun.isGuest);
-    // If the guest's node has died, the guest writes directly after all. Both writes may happen, so
-    // they must go to the same store, which deduplicates them by `callId`.
+    // A guest (a client) whose request gets no reply falls back to a direct write. The request may
+    // still succeed, so the fallback is safe only if both writes go to the same store, which
+    // deduplicates them by `callId`.
     const hasFallback = asks && answerer !== self && this.#sharesStore(kind);
     if (hasFallback && (await this.#askBriefly(call, args))) return;
     const home = asks && !hasFallback ? null : this.#homeOf(kind);
@@ -345,7 +350,8 @@ export class Poster {
       } catch (error) {
         if (error instanceof EntityError) throw error;
         if (this.#isStopped) throw failure(call, 'stopped', undefined);
-        // The guest's role may be read-only, so wait for a node after all.
+        // The direct write failed, perhaps because this guest's database role is read-only. Ask a
+        // node again, this time for the rest of the timeout.
         if (hasFallback) break;
         if (!(error instanceof StoreError && error.retryable)) throw failure(call, 'store', error);
         call.cause = error;
@@ -386,10 +392,10 @@ export class Poster {
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
-    // `#homeOf` could not compare store ids if the session was not open yet, as on a guest. So
-    // check again whether the kind is served from another store. Skip the check if an earlier
-    // attempt may have inserted the post here (`delivered` is not 'no'), because posting to another
-    // store could then duplicate it.
+    // Give up on this store if the kind is served from another one. `#homeOf` checks that too, but
+    // only if the store was already open, because its id is unknown until then. Stay with this
+    // store if an earlier attempt may have inserted the post (`delivered` is not 'no'): posting
+    // elsewhere could duplicate it.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -415,9 +421,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    // `open` compares `environment`, such as 'staging', with the name in the store, and refuses the
-    // store if they differ. Null means that this node has no `environment`, so the store must have
-    // none either. Undefined skips the check, which only a guest without that option may do.
+    // `open` refuses a store that belongs to another `environment`, such as 'staging'. If this node
+    // has not set that option, null requires a store without an environment. A guest (a client)
+    // passes undefined instead, which skips the check.
     const environment = this.#nodeRun.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);

@@ -55,9 +55,9 @@ export interface RelayHost {
  */
 interface Lane {
   /**
-   * Since when the messages have waited without progress, by `clock.now()`. Each forwarded batch
-   * resets the time. A wait of `REPORT_AFTER_MS` is reported, and the time then becomes Infinity to
-   * prevent a second report.
+   * When the messages began to wait, or when the last batch was forwarded, in `clock.now()` time.
+   * After `REPORT_AFTER_MS` an error is reported, and this is set to Infinity to prevent a second
+   * report.
    */
   waitsSince: number;
   isForwarding: boolean;
@@ -122,12 +122,12 @@ export class Relay {
   }
 
   /**
-   * Reports abandoned batches. `kinds` are the kinds that have a batch on its way to another store.
-   * A batch is abandoned if the application has meanwhile moved its kind back to this store:
-   * nothing forwards it until the kind uses the other store again.
+   * Reports batches of messages that are stuck on their way to another store. `kinds` are the kinds
+   * with a pending batch. A batch is stuck (abandoned) if the application has since moved its kind
+   * to this store, because nothing forwards it until the kind uses the other store again.
    *
-   * Such a batch is not delivered here either. The other store may have received it already, and
-   * its messages would arrive after newer ones.
+   * The batch is not delivered in this store either: the other store may already have received it,
+   * and its messages would arrive after newer ones.
    */
   batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;
@@ -207,10 +207,10 @@ export class Relay {
     const { store, clock, maxBytes } = this.#host;
     const send = (source: string, offset: number, total: number, bytes: Uint8Array) =>
       this.#ask(node, kind, { type: 'relay', source, offset, total, bytes });
-    // Never forward messages to this very store, so first ask for the other store's id with an
-    // empty request. Equal ids are usually temporary: the other node has just started to serve the
-    // kind from this store. The error below causes a retry, and is reported only if the messages
-    // keep waiting, as they do if the other store is a copy of this one.
+    // Ask for the receiving store's id with an empty request, so as never to forward messages to
+    // this same store. Equal ids have two causes:
+    // - The other node has just begun to serve the kind from this store. A retry resolves that.
+    // - Its store is a copy of this one. The retries keep failing, and the error is reported.
     if ((await send(store.id, 0, 0, new Uint8Array())) === store.id) {
       throw new Error('its store has the id of this one: a copy needs a new id in chartmesh_store');
     }

@@ -1,12 +1,12 @@
 /**
- * Keeps the posts that were queued in one transaction from running in the next transaction on the
- * same connection. For example, the application awaits several posts with `Promise.all`. At the
- * first rejection it rolls back and releases its client, while other posts are still queued.
+ * Keeps a post that was queued in one transaction from running in the next transaction on the same
+ * connection. For example, the application awaits several posts with `Promise.all`. At the first
+ * rejection it rolls back and releases its client, while other posts are still queued.
  *
- * A connection runs statements in order, and queued posts send theirs back to back. So one of these
- * statements runs between the rollback and the next `begin`, finds no open transaction, and fails.
- * Every post that was called before that statement was sent then fails with the same error. The
- * posts of the next transaction are not affected, because they are called later, after its `begin`.
+ * Queued posts send their statements back to back, and a connection runs statements in order. So
+ * one post's statement runs between the `rollback` and the next `begin`, and fails because no
+ * transaction is open. This module then fails every `post()` call made before that statement was
+ * sent, with the same error. Calls of the next transaction are made later, and run normally.
  */
 import type { Transaction } from '../store/transaction.ts';
 
@@ -14,10 +14,9 @@ export interface PostScope {
   /** The transaction through which the post must send its statements. */
   readonly tx: Transaction;
   /**
-   * A post must call this after it has awaited anything other than a SQL statement, such as the
-   * reply of another node. The transaction may have ended during that wait, and more of its posts
-   * may have been queued. If the post then fails, all posts of `tx` that were called up to this
-   * moment fail with the same error.
+   * A post must call this after it has awaited anything other than a SQL statement, such as another
+   * node's reply. It marks all `post()` calls made so far on `tx` to fail if this post fails. Calls
+   * made during the wait must be included, because the transaction may have ended meanwhile.
    */
   waited(): void;
 }

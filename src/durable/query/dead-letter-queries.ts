@@ -71,8 +71,8 @@ export async function listDeadLetters(served: Served, args: unknown) {
 
 /**
  * Resends or discards the oldest batch of dead letters. The caller repeats the query until none is
- * left, and passes back `lastId`, the highest id to take. That bound keeps a resent message that is
- * refused again from being resent forever.
+ * left, each time passing back the returned `lastId`. Dead letters with a higher id are skipped.
+ * Otherwise a resent message that is refused again, and so gets a new id, would be resent forever.
  */
 export async function takeDeadLetters(
   { kind, store, posted }: Served,

@@ -10,8 +10,8 @@ import { outdated } from './signatures.ts';
 import { traceFault } from './stored-states.ts';
 
 /**
- * `args` has the name of the `call` and its `filter`. It also has the `version` of the older
- * machine, and the paths of all its `states`.
+ * Runs a `list` or `count` that a node with an older machine version has forwarded. `args` has the
+ * `call` name, its `filter`, that machine's `version`, and the paths of all its `states`.
  *
  * @throws EntityError, InvalidEntityOptionError, StoreError
  */
@@ -29,8 +29,9 @@ export async function answerForwarded(host: ListHost, args: unknown): Promise<un
 }
 
 /**
- * The current paths of the `wanted` states and their descendants. Returns null if any other of the
- * old `states` ends up in one of those paths, because the filter would then select too much.
+ * Maps the `wanted` states of the old machine, and their descendants, to paths in the current one.
+ * Returns null if a migration has merged an unwanted state into one of those paths, because a
+ * filter on them would match too many entities. `states` lists all paths of the old machine.
  */
 function translate(
   wanted: readonly string[],
@@ -41,7 +42,8 @@ function translate(
     stages.reduce((moved, { names }) => movedPath(moved.split('.'), names).join('.'), path);
   const selected = states.filter((path) => isWithin(path, wanted)).map(move);
   if (states.some((path) => !isWithin(path, wanted) && isWithin(move(path), selected))) return null;
-  // A parent selects its children, some of which may no longer exist.
+  // Drop each path whose ancestor is also selected. The ancestor covers it, and a path that the
+  // current machine lacks would make the filter invalid.
   return selected.filter((path) => !selected.some((outer) => path.startsWith(`${outer}.`)));
 }
 

@@ -118,9 +118,9 @@ async function statesNamed(
   if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
-  // The operator may have copied the name from the table of entity counts per state. For a state
-  // that the current machine lacks, that table joins all parallel regions into one name, such as
-  // `order.basket.picking, rider.coming`. Build the same name here, so that it matches.
+  // The current machine has no such state. The operator may have copied the name from the table of
+  // entity counts per state, which joins the parallel regions of such a state into one name, such
+  // as `order.basket.picking, rider.coming`. Build the same name here, so that it matches.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -138,9 +138,9 @@ function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Treat `first` as a parent state also if `value` itself has such a top-level state. `isPath`
-    // can miss that state, because `stored` comes from the `state` column, which truncates very
-    // long states.
+    // Read `wanted` as a full path, without a machine id, if its first part is a top-level state.
+    // Check `value` as well as `isPath`: that flag comes from the `state` column, and misses states
+    // that were too long for it.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

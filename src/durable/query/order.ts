@@ -83,9 +83,9 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
   const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
   const startAfter = (cursor: string): SortEntry => {
-    // The first page has no cursor, so it starts after a made-up entry: at `low`, or at `high` if
-    // descending. That entry's key is empty, so it sorts before all real entries with the same sort
-    // value. Entries with the value `low` are thus included, and those with `high` excluded.
+    // The sort values range from `low` (inclusive) to `high` (exclusive). The first page starts
+    // after a dummy entry at `low`, or at `high` if descending. Its empty key sorts before all real
+    // entries with that value, which is what includes `low` and excludes `high`.
     const bound = { value: descending ? high : low, key: '' };
     if (cursor === '') return bound;
     const value = prefix + cursor.slice(0, SORTABLE_LENGTH);

@@ -100,10 +100,9 @@ export class Selection {
   }
 
   /**
-   * Whether the `state` column is not enough to test a group against the filter, so that each
-   * record must be loaded. That is so if the column is truncated, or if the records must be
-   * migrated first. A group is all entities with the same stored state, machine version and storage
-   * format.
+   * Whether the records of a group must be loaded to test them against the filter. A group is all
+   * entities with the same stored state, machine version and storage format. Normally the `state`
+   * column is enough, but not if it is truncated or the records must be migrated first.
    */
   doubts({ state, version, isOld }: StateGroup): boolean {
     return this.#needsState(isOld) && (isCut(state) || this.needsMigration(version));
@@ -151,9 +150,9 @@ export class Selection {
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // Prefer the versions that are really stored, since perhaps no record needs the migration
-    // function any more. Such a function could move a record to any state, so allowing for it keeps
-    // the store from ruling out records by their state, which makes the search slow.
+    // Some migration cannot be applied to state names alone, as when it is a function. Its records
+    // could end up in any state, so the store could not filter by state and the search would be
+    // slow. Such records may all be gone, though, so look up which versions are really stored.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;

@@ -4,13 +4,15 @@
  * `customer`. A query needs the signatures to know whether it could miss records. For example, a
  * filter on `customer` would miss those that were written before that index was added.
  *
- * Scanning all records for each query would be slow. So with its first write under each lease, a
- * node also stores a row that names its signature, called a note. The notes therefore cover all
- * signatures, and may include some that no record has any more.
+ * Scanning all records for each query would be slow, so the store keeps a list of signatures. A
+ * node adds a row (a note) with its signature at its first write under each lease. The list may
+ * include signatures that no record has any more.
  *
- * The records are scanned once, to find signatures that predate the notes. They are scanned again
- * whenever a query could miss records with a noted signature. If a scan finds no record with some
- * signature, it deletes that signature's notes, except those of leases that could still write.
+ * The records themselves are scanned in two cases:
+ * - Once, to find signatures that are older than the list.
+ * - When a listed signature would make a query fail, to see whether a record still has it.
+ *
+ * A scan deletes the notes of unused signatures, unless their node's lease could still write.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -142,9 +144,10 @@ export function outdated(kind: string, why: string): EntityError {
 }
 
 /**
- * Returns the schema signatures that writers have noted in the store. Returns null if the records
- * must be scanned instead. That is so before the first scan, when the notes may be incomplete, and
- * if `judge` says that the query could miss records with one of the noted signatures.
+ * Returns the schema signatures from the store's list of them (`notes`). Returns null if the
+ * records must be scanned instead, for either reason:
+ * - They have never been scanned, so the list may be incomplete.
+ * - `judge` says that the query could miss records with a listed signature.
  */
 function notedSignatures({ notes }: SignatureNotes, judge: Judge): readonly Signature[] | null {
   const texts = new Set(notes.map(({ shape: signature }) => signature));

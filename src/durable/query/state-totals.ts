@@ -1,9 +1,9 @@
 /**
- * Counts a kind's entities by the state that they have after migration, as lists select them.
+ * Counts a kind's entities by their state after migration, so that the counts agree with `list`.
  *
- * The store's statistics read only the index of states, which has no machine versions. That is
- * enough unless a migration has reused a state name, so that its meaning depends on the version.
- * Entities with such an ambiguous name are counted by the searches that lists use.
+ * The store's own counts come from the index of stored state names, which has no machine versions.
+ * That is enough unless a migration has reused a name, so that it means different states in
+ * different versions. Entities with such a name are counted by version, with a search.
  */
 import type { StateValue } from 'xstate';
 import { LISTS } from '../../limits.ts';
@@ -17,7 +17,7 @@ import { search } from './search-plan.ts';
 import { currentValueOf, type StateSource, valueIn } from './stored-states.ts';
 
 interface MigratedTotal extends StateTotal {
-  /** The state in the current machine. `state` is the stored name. */
+  /** The state after migration to the current machine. The field `state` has it as stored. */
   readonly value: StateValue;
 }
 
@@ -33,7 +33,7 @@ export class StateTotals {
   readonly #kind: StateSource;
   readonly #host: Pick<ListHost, 'store' | 'clock'>;
   readonly #mayHaveOlder: () => Promise<boolean>;
-  /** The current machine version, and those with a migration. */
+  /** The current machine version, and each version that has an entry in the option `migrate`. */
   readonly #versions: readonly number[];
 
   /** `mayHaveOlder` resolves to false if no record has an earlier machine version. */
@@ -80,7 +80,10 @@ export class StateTotals {
     };
   }
 
-  /** The current state that a stored name means. Null if that depends on the record's version. */
+  /**
+   * Translates a stored state name to a state of the current machine. Returns null if the result
+   * depends on which machine version wrote the record.
+   */
   async #onlyValueOf(state: string): Promise<StateValue | null> {
     const among = (versions: readonly number[]) => {
       const values = versions.flatMap((each) => currentValueOf(this.#kind, state, each) ?? []);
@@ -89,7 +92,8 @@ export class StateTotals {
     };
     const value = among(this.#versions);
     if (value !== null || (await this.#mayHaveOlder())) return value;
-    // A migration often stays declared after its last record. It must not slow down every count.
+    // No record has an older version, so ignore those versions. A migration often stays in the code
+    // after all records are migrated, and should not force the slower count by version.
     return among(this.#versions.filter((version) => version >= this.#kind.version));
   }
 
@@ -114,7 +118,10 @@ export class StateTotals {
     return states;
   }
 
-  /** Applies the rule of `Statistics.stays`, which cannot select by version. */
+  /**
+   * Counts the stuck entities in a stored state whose meaning depends on the machine version. It
+   * applies the same rule as the store's `stays` query, which cannot filter by version.
+   */
   async #stuckByVersion(
     state: string,
     names: readonly string[],
@@ -128,7 +135,8 @@ export class StateTotals {
       status: 'active',
       before: Math.ceil(before),
     } as const;
-    // A version without a migration cannot be skipped by name, and its state counts as stored.
+    // The search can exclude only known versions (`#versions`), so it may return rows of others.
+    // Those have no migration, so they count only if their state is wanted as it is stored.
     const takesUnknown = isWanted(valueIn(state));
     let count = 0;
     let after: SinceSearch['after'] = null;
@@ -147,7 +155,10 @@ export class StateTotals {
     return { count, isCut: after !== null };
   }
 
-  /** Selects the stored name `state` among all `names`, except in the `skipped` versions. */
+  /**
+   * The search conditions for entities whose stored state is `state`, except those of the `skipped`
+   * machine versions. `names` lists all of the kind's stored states.
+   */
   #conditions(state: string, names: readonly string[], skipped: readonly number[]): Conditions {
     return {
       kind: this.#kind.name,

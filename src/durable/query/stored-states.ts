@@ -106,8 +106,9 @@ export function positionOf(kind: StateSource, state: string, version: number): P
 }
 
 /**
- * The state of the current machine that a stored state becomes, or null if the machine lacks it. If
- * the migrations cannot be applied to the name alone (see `traceFault`), it is taken as stored.
+ * Translates a stored state to a state of the current machine. Returns null if the machine has no
+ * such state. The migrations are skipped if they cannot be applied to a state name alone, as when
+ * one is a function (see `traceFault`).
  */
 export function currentValueOf(kind: StateSource, state: string, version: number) {
   return positionOf(kind, state, traceFault(kind, version) === null ? version : kind.version).value;

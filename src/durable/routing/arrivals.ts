@@ -74,9 +74,10 @@ export class Arrivals {
   }
 
   /**
-   * Whether an accepted request that has been waiting may still run without breaking the order.
-   * Returns false if another request of its series was lost or returned unprocessed, or if the
-   * caller has already begun to resend its requests in a new series.
+   * Whether a request that was accepted, and then had to wait for its entity, may still run without
+   * breaking the caller's order. It may not if:
+   * - Another request of its series (run of numbered requests) was lost or returned unprocessed.
+   * - The caller has begun to resend its requests in a new series.
    */
   isPresent(known: ChannelState, { series }: Sequence): boolean {
     return known.series === series && known.next !== Number.POSITIVE_INFINITY;

@@ -21,8 +21,9 @@ const MAX_RETRY_MS = 80;
  */
 const DEATHS_BEFORE_QUARANTINE = 2;
 /**
- * The failure reasons for which `delivered: 'no'` in a reply cannot be trusted. The entity's owner
- * may give these without checking whether an earlier send of the request has stored the event.
+ * The failure reasons with which a reply may wrongly say that the event was not stored
+ * (`delivered: 'no'`). The entity's owner may fail a retry for these reasons without checking
+ * whether an earlier attempt stored the event.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
 
@@ -44,13 +45,13 @@ export interface Exchange {
   /** The deadline of the request, in `clock.now()` time. */
   readonly until: number;
   /**
-   * Called with the reply. `hasCopy` is true if the request was also sent earlier without a reply,
-   * so that a node may still process that duplicate.
+   * Called with the reply. `hasCopy` is true if an earlier send of this request got no reply, so a
+   * node may still process that duplicate.
    */
   answered(answer: EntityAnswer, hasCopy: boolean): void;
   /**
-   * Called at the deadline. `cause` is the last reason for the delay that the entity's owner has
-   * reported, if any.
+   * Called when the request times out. `cause` is what the request was waiting for, if the entity's
+   * owner has reported that.
    */
   timedOut(delivered: Delivered, cause: unknown): void;
   /**
@@ -74,8 +75,8 @@ interface Pending {
    */
   hasCopy: boolean;
   /**
-   * Whether the event was stored (`no`, `maybe` or `yes`), as far as the receiving nodes have
-   * reported. Sends without a reply are not reflected here; `deliveredOf` adds them.
+   * Whether the event was stored (`no`, `maybe` or `yes`), according to the receiving nodes'
+   * reports. A send without a reply may also have stored it, which `deliveredOf` allows for.
    */
   delivered: Delivered;
   cause: unknown;
@@ -230,9 +231,9 @@ export class Channel {
       this.#unsent.take();
       for (const pending of this.#open.values()) this.#unsent.push(pending);
     }
-    // Start a new series of request numbers, from 0, whenever nothing is in flight. The receiver
-    // uses the numbers to detect a missing request. If it has restarted, it has forgotten the
-    // current series, and would take a number above 0 for a gap.
+    // Number the requests from 0 again (a new series) whenever none is in flight. The receiver uses
+    // the numbers to detect lost requests. After a restart it expects 0, and would reject a higher
+    // number.
     if (this.#underWay === 0) {
       this.#series += 1;
       this.#index = 0;
@@ -279,9 +280,9 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // A process that replies has not crashed, so remove it from `losses`, the request's list
-          // of suspected crashes. It may be listed there because `routed` stopped waiting for it
-          // when the shard moved.
+          // This process has replied, so the request did not crash it. Remove it from the suspected
+          // crashes (`losses`), to which `routed` adds a process if its shard moves before it
+          // replies.
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -342,8 +343,8 @@ export class Channel {
    */
   #lost(pending: Pending): void {
     const { exchange, delivered, target, losses } = pending;
-    // Count no crash for an event that is already stored. The entity's owner guards against such an
-    // event itself, by counting the attempts to process it in the entity's record.
+    // Do not count a crash if the event is already stored. The entity's owner then prevents a crash
+    // loop itself: it counts each attempt to process the event in the entity's record.
     if (exchange.request.type !== 'ask' || delivered === 'yes') return;
     if (target === null || losses.some(({ uid }) => uid === target.uid)) return;
     pending.losses = [...losses, target];
@@ -396,10 +397,10 @@ export class Channel {
 
 /**
  * Estimates how many of the processes that this node lost contact with have really crashed. If this
- * node is itself cut off, it loses one peer after another although none has crashed. So a loss
- * after the first counts only if this node was in touch with the cluster in between:
- * - it had learned of a newer owner of the shard, or
- * - it had reached a restarted process of a node that it had lost before.
+ * node is itself cut off, it loses one peer after another although none has crashed. So the first
+ * loss always counts, but a later one needs proof that this node still reached the cluster:
+ * - The request went to a newer owner of the shard (a higher epoch).
+ * - Or it went to a node that was lost before and has restarted since.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;
@@ -415,9 +416,9 @@ function deliveredOf({ delivered, isUnderWay, hasCopy }: Pending): Delivered {
 }
 
 /**
- * Corrects `delivered` in a failure reply, such as from `no` to `maybe`, if an earlier send of the
- * request may have stored the event. The replying node cannot know about a send to another node.
- * The argument `delivered` is this node's own status, which covers all sends.
+ * Corrects a failure reply that says that the event was not stored, when an earlier send to another
+ * node may have stored it. The replying node cannot know about that send. The argument `delivered`
+ * is what this node knows from all sends of the request.
  */
 function withDeliveryStatus(
   answer: EntityAnswer,

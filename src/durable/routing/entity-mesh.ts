@@ -34,8 +34,8 @@ export interface MeshHost {
   /** Called when this node can get free permits of the `limit()` with this name. */
   offered(limit: string): void;
   /**
-   * Called when another node asks this one to pause its writes to the row (the ledger) that records
-   * the permits of a `limit()`.
+   * Called when another node asks this one to pause its writes to the database row that records the
+   * permits of a `limit()`.
    */
   pauseRequested(limit: string, pauseMs: number): void;
   received(message: unknown, from: string): void;
@@ -160,8 +160,8 @@ export class EntityMesh implements EndpointHandler {
     } catch (error) {
       this.#waiting.delete(number);
       if (!(error instanceof NotSerializableError)) return false;
-      // The error's path starts with the event's index in the frame, which is an array. Strip that
-      // index, so that the path is relative to the event.
+      // `error.path` locates the bad value in the frame, which is an array: `[10].user.name`. Strip
+      // the leading index, so that the path is relative to the event: `user.name`.
       const path = error.path.replace(/^\[\d+\]\.?/, '');
       throw new NotSerializableError(path, error.reason, error.hint);
     }
@@ -194,8 +194,8 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /**
-   * Asks a node to pause its writes to the row (the ledger) that records the permits of a
-   * `limit()`. The request may be lost.
+   * Asks a node to pause its writes to the database row that records the permits of a `limit()`.
+   * The request may be lost.
    */
   requestPause(node: string, limit: string, pauseMs: number): void {
     const endpoint = this.routes.endpointOf(node);
@@ -339,9 +339,9 @@ function unknownRequest(): EntityAnswer {
 }
 
 /**
- * Sends an ownership message to a guest (a client without entities), and adds the owner's node id.
- * The message itself names the owner only by its lease id. A guest learns which node has a lease
- * only from that node, so without a link to the owner it could not tell which node is meant.
+ * Tells a guest (a client that hosts no entities) who owns some shards. `message` names the owner
+ * only by its lease id, which a guest can map to a node only if it is connected to that node. So
+ * the owner's node id is sent as well.
  */
 function sendOwner(guest: Endpoint, message: unknown, owner: string): void {
   trySend(guest, [FRAME.ownership, 0, message, owner]);

@@ -164,9 +164,9 @@ class Follower {
   }
 
   /**
-   * Gives new subscribers (`#joiners`) their first state. They get the cached state if a read of
-   * the entity confirms it. If not, the long poll is restarted, and fetches the current state for
-   * them. Subscribers that join during the read need another read.
+   * Gives new subscribers (`#joiners`) their first state. This method reads the entity, and emits
+   * the cached state if that is still current. Otherwise it restarts the long poll, which fetches
+   * the current state. Subscribers that join during the read need another read.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;
@@ -176,8 +176,8 @@ class Follower {
       const joiners = [...this.#joiners];
       try {
         const answer = await this.#ask({ type: 'read' }, { signal });
-        // Compare the version, state and delays as well as the record's `tag`. After a deploy, a
-        // node with a new machine version may show an unchanged record as a different state.
+        // An equal `tag` (write id) shows that the record is unchanged, but is not enough. After a
+        // deploy, a new machine version may migrate the same record to another state.
         const isSame =
           answer.type === 'state' &&
           answer.tag === this.#last.tag &&
@@ -200,8 +200,8 @@ class Follower {
     const last = this.#last;
     this.#last = shown;
     const isNew = last === null || isOtherGeneration(shown, last) || !isSameState(shown, last);
-    // Skip a write that changed neither the state nor the delays, such as one that only records
-    // that effects have finished.
+    // Emit nothing if the write changed neither the state nor the pending timers (`delays`). For
+    // example, a write may only record that the entity's side effects have finished.
     if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
     if (shown.state !== undefined || last?.state !== undefined) this.#emit([...this.#sinks], isNew);
   }

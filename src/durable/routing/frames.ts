@@ -106,7 +106,7 @@ export interface QueryRequest {
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * Identifies the sender of the batch: the origin that is stored with the batch, or else the id of
+   * Identifies the database that created the batch: `RelayBatch.origin` if set, or else the id of
    * the sending store. The receiver remembers the last batch number of each source, so that it can
    * ignore a repeated batch.
    */
@@ -157,9 +157,9 @@ export type EntityAnswer =
       readonly type: 'answer';
       readonly value: unknown;
       /**
-       * True if the value is the result of a read, such as a query, and not a machine's reply to an
-       * event. This matters only if the value is too large to send: a read then fails as
-       * `too_large`, with nothing delivered. The flag itself is not sent.
+       * True if `value` is the result of a read, such as a query, and not a machine's reply to an
+       * event. The flag stays on the replying node, where it selects the error for a value that
+       * cannot be sent: `too_large` for a read, and `not_storable` for an event.
        */
       readonly isResult?: boolean;
       /**
@@ -178,8 +178,8 @@ export type EntityAnswer =
       readonly node: string | null;
       readonly epoch: number;
       /**
-       * True if the event may have been stored before the entity moved. The caller must then no
-       * longer report the event as certainly undelivered.
+       * True if the event may have been stored before the entity moved. If the call later fails,
+       * its error must then not say `delivered: 'no'`.
        */
       readonly mayHaveRun?: boolean | undefined;
     }
@@ -191,9 +191,9 @@ export type EntityAnswer =
     };
 
 /**
- * Whether the sender of `request` will resend it after getting `answer`. That happens only with a
- * message from an entity on a node of the older storage format 1 (`isStored`). Such a node retries
- * after any failure whose cause an operator could fix.
+ * Whether the sender of `request` will resend it after getting `answer`. Only entities on nodes of
+ * the older storage format 1 do so (`isStored`). They retry after any failure that an operator
+ * could fix, such as a halted receiver.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;

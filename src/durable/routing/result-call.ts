@@ -129,8 +129,9 @@ export class ResultCall {
 
   #isSameGeneration(generation: unknown): boolean {
     this.#hasOwnerAnswered = true;
-    // Remember the first generation id that an owner reports. An owner of storage format 1 reports
-    // null instead of an id, which counts as the same generation.
+    // The generation id changes when an entity is deleted and created again, so compare it with the
+    // first one reported. An owner on an older release (storage format 1) reports null, which is
+    // accepted as a match.
     this.#generation ??= generation ?? null;
     return generation === null || generation === this.#generation;
   }

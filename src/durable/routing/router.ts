@@ -176,8 +176,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Warns once about each unknown option of a call. Throwing would break existing programs, because
-   * earlier releases silently ignored such options.
+   * Warns once about each unknown option of a call. It does not throw, because programs written for
+   * earlier releases may rely on such options being ignored.
    */
   reportIgnored(call: string, options: unknown, known: readonly string[]): void {
     if (typeof options !== 'object' || options === null) return;
@@ -341,8 +341,8 @@ export class Router implements EntityRouter {
   }
 
   /**
-   * Fails the calls that are pending when the node stops, except for watches of an entity's states.
-   * Those watches wait until the node restarts, as do calls that are made after the stop.
+   * Called when the node stops. Fails all pending calls except subscriptions to an entity's states.
+   * The subscriptions, and any call made after the stop, wait for the node to restart.
    */
   stop(): void {
     this.mesh = null;
@@ -451,8 +451,8 @@ export class Router implements EntityRouter {
 
   /**
    * Returns the channel (ordered queue) for a request. All writes to an entity share one channel,
-   * which keeps them in order. Reads have separate channels. A read is resent while the store is
-   * failing, and on a shared channel that would hold up the writes.
+   * which keeps them in order. Reads have separate channels, because a read is retried for as long
+   * as the store fails, and would block any writes queued behind it.
    */
   #channel(kind: string, key: string, { type }: EntityRequest): Channel {
     // A channel is named like `events/orders/o-1` or `read/orders/o-1`. The name is unambiguous,

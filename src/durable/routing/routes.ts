@@ -105,10 +105,11 @@ export class Routes {
   }
 
   /**
-   * Updates the routes from a message about shard ownership that the node `from` has sent. Such a
-   * message names the owner only by its lease id. A node that forwards the message to a guest adds
-   * the owner's node id, which is passed here as `owner`. Returns the node that has gained shards,
-   * or null if the message names none or that node is unknown.
+   * Updates the cached shard owners from an ownership message of the node `from`. Returns the node
+   * that has gained shards, or null if there is none or it is unknown.
+   *
+   * The message names the owner only by its lease id. If it was forwarded to a guest (a client),
+   * `owner` is the owner's node id.
    */
   received(message: unknown, from: string, owner?: string): string | null {
     const news = readMessage(message);
@@ -143,10 +144,12 @@ export class Routes {
   }
 
   /**
-   * Applies a redirect. The node `asked` has replied that it does not own the shard, and `named` is
-   * the real owner if `asked` knows it. Normally a route is replaced only by one whose epoch is at
-   * least as high. But a route to `asked` or to a disconnected node is replaced whatever its epoch.
-   * Epochs can decrease when a store loses commits, and the outdated route would then keep winning.
+   * Applies a redirect: the node `asked` does not own the shard, and `named` is the owner, if
+   * known.
+   *
+   * Normally the owner with the higher epoch (fencing token) wins. But if the cached owner is
+   * `asked` or is disconnected, it is replaced whatever its epoch. Epochs can go back when a store
+   * loses commits, and the stale entry would then block every update.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

@@ -1,6 +1,6 @@
 /**
- * Decides whether an attempt of a step may start in one shard, so that the shard can move to
- * another node without aborting any attempt. The gate has three states:
+ * Decides whether the steps of one shard may start new attempts. Holding attempts back lets the
+ * shard move to another node without aborting any. There are three states:
  *
  * - `open`: every attempt starts.
  * - `draining`: the shard moves as soon as its running attempts have ended. Some new attempts may
@@ -20,8 +20,8 @@ export class AttemptGate {
   readonly #clock: Pick<Clock, 'now'>;
   readonly #admitted = new Set<Admitted>();
   /**
-   * The callbacks of the steps that wait for the gate to open, in arrival order. The set needs no
-   * size limit, because it has at most one entry for each step of a loaded entity.
+   * The callbacks of the steps that may not start because the shard is about to move, in arrival
+   * order. The set needs no size limit: it has at most one entry for each step of a loaded entity.
    */
   readonly #waiting = new Set<() => void>();
   #state: 'open' | 'draining' | 'closed' = 'open';
@@ -65,7 +65,10 @@ export class AttemptGate {
     return () => void this.#admitted.delete(attempt);
   }
 
-  /** Registers `resume` to be called if the gate reopens because the shard's move is cancelled. */
+  /**
+   * Registers `resume` to be called if the shard's move is cancelled, so that attempts may start
+   * again.
+   */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
   }

@@ -63,8 +63,8 @@ export interface Timers<TTimer> {
 
 export interface AttemptOwner {
   /**
-   * Called with the attempt's result. Each attempt calls either this or `failed`, at most once. An
-   * attempt that was aborted calls neither.
+   * Called with the attempt's result. An attempt calls either `succeeded` or `failed`, at most
+   * once. A timeout calls `failed`, and any other abort calls neither.
    */
   succeeded(output: unknown): void;
   failed(error: unknown): void;

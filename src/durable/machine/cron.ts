@@ -45,9 +45,10 @@ export function cron(
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
-    // The deadline must be exactly the next match. An entity adds the returned delay to its wall
-    // clock, so subtract that clock here, and not `date`. `date` can be later than the wall clock,
-    // because `now` never returns a time before the deadline of a delay that has already fired.
+    // An entity computes the deadline as its wall clock plus the returned delay. So subtract that
+    // clock, which puts the deadline exactly on the match. Subtracting `date` could make it too
+    // early: if the clock is behind a delay that has already fired, `date` is that delay's
+    // deadline.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
   const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };

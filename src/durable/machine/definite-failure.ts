@@ -2,9 +2,9 @@ import { ClusterError } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 
 /**
- * The reasons with which the receiver of an `askEntity` refuses an event in its current state.
- * These are definite failures, although the error is `retryable`: a later state may accept the
- * event.
+ * The error reasons which mean that the receiver of an `askEntity` refused the event in its current
+ * state. The event certainly had no effect. The error is still `retryable`, because a later state
+ * may accept the event.
  */
 const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
 
@@ -18,8 +18,8 @@ export function isDefiniteFailure({ event }: { readonly event: object }): boolea
   const { error } = fieldsOf(event);
   const { retryable, delivered, reason } = fieldsOf(error);
   if (!ClusterError.is(error)) return retryable === false;
-  // For an error of chartmesh, neither field is enough alone. An error may have `retryable: false`
-  // although the call has had its effect. And an unreachable receiver gives `delivered: 'no'`
-  // although an earlier attempt of the step may have reached it.
+  // For chartmesh's own errors, check both `delivered` and `retryable`. An error may have
+  // `retryable: false` although the call has had its effect. And an unreachable receiver gives
+  // `delivered: 'no'` although an earlier attempt of the step may have reached it.
   return delivered === 'no' && (retryable === false || REFUSALS.includes(reason));
 }

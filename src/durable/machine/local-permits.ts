@@ -19,16 +19,16 @@ export class LocalPermits extends Permits {
   /** The number of permits that each group holds. It is kept only if `perGroup` is set. */
   readonly #groups = new Map<string, number>();
   /**
-   * The sliding window of the rate limit. It has one entry for each recent start: the time at which
-   * that start leaves the window. The times are in ascending order.
+   * The sliding window of the rate limit. For each recently started attempt, it holds the time at
+   * which that attempt stops counting against the rate. The times are in ascending order.
    */
   readonly #window: number[] = [];
   #rateTimer: { readonly timer: unknown } | null = null;
   #isAdmitting = false;
 
   /**
-   * With `isWatched`, attempts that hold a permit past their timeout are reported. It is false in
-   * plain XState, which has nowhere to report them.
+   * `isWatched` turns on the warning about attempts that hold a permit long past their timeout. It
+   * is false in plain XState, which has nowhere to report warnings.
    */
   constructor(rules: LimitOptions, clock: PermitClock, isWatched: boolean) {
     super(isWatched ? clock : null);
@@ -60,8 +60,8 @@ export class LocalPermits extends Permits {
   }
 
   #admit(): void {
-    // A `granted` callback may release its permit at once, and so call this again. The flag
-    // prevents that recursion, which would overflow the stack on a long queue.
+    // A `granted` callback may release its permit at once, which calls `#admit` again. Return early
+    // then, because on a long queue that recursion would overflow the stack.
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {

@@ -10,14 +10,13 @@ export interface PermitSource {
    */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
   /**
-   * A step keeps its ticket (its place in the queue for permits) while its entity is unloaded. This
-   * removes and returns that ticket for the restored step. `path` identifies the step within its
-   * entity.
+   * Gives a restored step the place in the permit queue that it had before its entity was unloaded
+   * from memory. The place is returned only once. `path` identifies the step within its entity.
    */
   claim?(path: string): Ticket | undefined;
   /**
-   * Called when an attempt of a step with `limit` or `concurrency` starts, with the time for which
-   * it has waited.
+   * Reports how long an attempt waited for its permit. Called when the attempt starts, for steps
+   * with `limit` or `concurrency`.
    */
   waited?(step: string, waitedMs: number): void;
 }
@@ -29,8 +28,8 @@ export interface PermitSource {
 export class NodePermits implements PermitSource {
   readonly #permits = new WeakMap<object, Permits>();
   /**
-   * The permits of the steps with a finite `concurrency`, each with the step's name. The references
-   * are weak, so that a step that is no longer used drops out.
+   * Maps the semaphore of each step with a finite `concurrency` to the step's name. The references
+   * are weak, so that the semaphore of an unused step can be garbage-collected.
    */
   readonly #limited = new Map<WeakRef<Permits>, string>();
 

@@ -49,8 +49,8 @@ export interface EntityAddress<TEvent extends AnyEventObject>
 }
 
 /**
- * An `EntityRef` normally sends through a node. The references from `entity()` need none, because
- * the sending entity intercepts each message and stores it in its own write.
+ * Stands in for the node through which an `EntityRef` normally sends. References from `entity()`
+ * need no node: the sending entity intercepts each message, and stores it with its own new state.
  */
 const NO_NODE = { entities: null };
 

@@ -9,16 +9,16 @@ export interface TicketHolder {
    */
   granted(): void;
   /**
-   * Called periodically while the holder has a permit and other attempts wait. The holder can then
-   * warn if it has run far past its timeout.
+   * Called periodically on an attempt that has a permit while others wait for one. The attempt can
+   * then emit a warning if it has run far past its timeout.
    */
   checkOverdue?(): void;
 }
 
 /**
- * An attempt's place in the queue for a permit. Once the permit is granted, the ticket stands for
- * that permit. A ticket stays in its queue while its entity is unloaded, so its `holder` changes on
- * unloading and on restoring.
+ * An attempt's place in the queue for a permit and, once that is granted, the permit itself. The
+ * ticket stays queued when its entity is unloaded from memory. Its `holder`, which receives the
+ * callbacks, is therefore replaced when the entity is unloaded, and again when it is restored.
  */
 export class Ticket implements Queued {
   readonly permits: Permits;
@@ -73,7 +73,7 @@ export abstract class Permits {
 
   abstract leave(ticket: Ticket): void;
 
-  /** The tickets that have a permit. */
+  /** The tickets of the attempts that hold a permit. */
   protected abstract get running(): Iterable<Ticket>;
 
   /**

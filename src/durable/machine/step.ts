@@ -90,9 +90,10 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 }
 
 /**
- * The semaphores of steps that run in plain XState. The outer key is the step's `limit()`, or else
- * the step itself. The inner key normally repeats the outer one. For a limit with a `rate` it is
- * the XState clock instead, so that tests with separate clocks do not use up each other's rate.
+ * The semaphores of steps that run in plain XState, under two keys:
+ * - Outer: the step's `limit()`, or the step itself if it has none.
+ * - Inner: the XState clock if the limit has a `rate`, so that tests with separate clocks do not
+ *   use up each other's rate. Otherwise the same as the outer key.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 
@@ -134,8 +135,7 @@ function runWithRetries(
         cancel = () => timers.clearTimeout(timer);
       };
       const leave = () => ticket.release();
-      // Pass 0 as `queuedAt`. All tickets then tie on their time, and are served in the order of
-      // their arrival.
+      // Give every attempt the same `queuedAt`, 0, so that permits are granted in arrival order.
       const ticket = new Ticket(permits, group, 0, {
         granted: () => {
           const owner = { succeeded, failed, reported, settled: leave };

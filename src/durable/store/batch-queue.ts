@@ -17,10 +17,10 @@ export interface BatchQueueOptions<Item, Answer> {
    */
   readonly earlyBatch?: number;
   /**
-   * Runs one statement, and resolves to one result per item, in order. If it rejects with anything
-   * but a `ClusterError`, the queue assumes that the database refused an item, and sends the items
-   * again in smaller batches. So if the statement may have changed anything, `run` must reject with
-   * a `ClusterError`, or items could be applied twice.
+   * Runs one statement, and resolves to one result per item, in order. After a failure that may
+   * have changed data, `run` must reject with a `ClusterError`. The queue takes any other error to
+   * mean that the database refused an item and changed nothing. It then resends the items in
+   * smaller batches, which could otherwise apply them twice.
    */
   readonly run: (items: readonly Item[]) => Promise<readonly Answer[]>;
   readonly bytesOf: (item: Item) => number;
@@ -183,9 +183,9 @@ export class BatchQueue<Item, Answer> {
   }
 
   /**
-   * Schedules a send. An idle queue sends at the end of the tick, for the lowest latency. A busy
-   * one first lets the event loop run the callbacks that are ready, so that their items share a
-   * statement. Otherwise the first of these items would take a connection for itself.
+   * Schedules the next statement. An idle queue sends it at the end of the tick, for the lowest
+   * latency. A busy queue first lets the event loop run pending I/O callbacks, so that the items
+   * they add share one statement. Otherwise the first such item would occupy a connection alone.
    */
   #schedule(isBusy: boolean): void {
     const { clock, concurrency } = this.#options;
@@ -223,7 +223,10 @@ export class BatchQueue<Item, Answer> {
     return mayLarge ? this.#large : null;
   }
 
-  /** Runs a batch and settles its items. A refused batch is bisected to isolate the bad item. */
+  /**
+   * Runs a batch, and resolves or rejects the promise of each item. If the store refuses the batch,
+   * each half is retried separately, until only the bad item fails.
+   */
   async #settle(lane: Lane<Item, Answer>, batch: readonly Waiting<Item, Answer>[]): Promise<void> {
     const { run, store } = this.#options;
     try {

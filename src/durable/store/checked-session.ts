@@ -18,10 +18,7 @@ import {
 
 const HANDWRITTEN = ['read', 'write', 'list'] as const;
 
-/**
- * The store operations for which `CheckedSession` generates its methods from the table
- * `OPERATIONS`.
- */
+/** The names of the `CheckedSession` methods that are generated from `OPERATIONS`. */
 export type Generated = Exclude<OperationName, (typeof HANDWRITTEN)[number]>;
 
 const isGenerated = (name: OperationName): name is Generated =>

@@ -41,20 +41,24 @@ export function randomId(random: Random): number {
   return id || 1;
 }
 
-/** An entity kind that the holder of a lease serves, with the version of its machine. */
+/** An entity kind that a node serves, with its machine version, as listed in the node's lease. */
 export interface Served {
   readonly kind: string;
   /**
-   * The machine version, scaled so that it also shows the node's storage format. An old node, of
-   * format 1, stores version 3 as 3. A format 2 node stores 3 / 2^60, or 3 * 2^60 once the kind may
-   * have records that old nodes cannot read. Old nodes leave the shards to the highest number (see
-   * `ownership/ranks.ts`). The store must accept any finite number, and return it without rounding.
+   * The machine version, scaled to control whether nodes of older releases (storage format 1) get
+   * shards. Those nodes give the shards to the highest number (see `ownership/ranks.ts`). Version 3
+   * is stored as:
+   * - 3 by an older node.
+   * - 3 / 2^60 by a current node, so that older nodes keep the shards.
+   * - 3 * 2^60 by a current node, once the kind may have records that older nodes cannot read.
+   *
+   * The store must accept any finite number, and return it without rounding.
    */
   readonly version: number;
   /**
-   * The duration of the lease, in ms. It belongs to the whole lease, but is repeated for each kind:
-   * the list of kinds is stored as JSON, so a field here needs no new column. Earlier releases
-   * neither read nor write the field.
+   * The duration of the node's lease, in ms. It is the same for all of the node's kinds. It is kept
+   * here because this object is stored as JSON, so the field needs no new column. Earlier releases
+   * neither read nor write it.
    */
   readonly leaseMs?: number;
 }
@@ -97,8 +101,8 @@ export interface ShardRow extends ShardClaim {
   /** True if the shard has no owner, or if the owner's lease has ended. */
   readonly isFree: boolean;
   /**
-   * True once a node of storage format 2 has owned the shard. From then on, nodes of the older
-   * format 1 cannot own it, since they could not read its records.
+   * True if nodes of older releases (storage format 1) are barred from owning the shard. It is set
+   * once a current node has owned the shard, because older nodes cannot read that node's records.
    */
   readonly isMarked: boolean;
 }
@@ -128,8 +132,9 @@ export interface ReadResult {
    */
   readonly isMine: boolean;
   /**
-   * True once a node of storage format 2 has owned the shard, which bars nodes of the older format
-   * 1 from owning it. If false, the caller must call `mark` before it writes.
+   * True if nodes of older releases (storage format 1) are barred from owning the shard. They
+   * cannot read the current format, so if this is false, the caller must call `mark` before it
+   * writes.
    */
   readonly isMarked: boolean;
   /** The compare-and-swap tag of the stored record; null if the store has no record. */
@@ -147,10 +152,9 @@ export interface ReadResult {
   /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
   readonly once: readonly StoredReceipt[];
   /**
-   * The entity's first inbox rows in id order. They are selected by key alone, so they include rows
-   * that `park` has hidden from the inbox poll, and rows whose `shard` column is unknown or wrong.
-   * The list stops before the row that would exceed `DURABLE.maxInboxBytes`, but the first row is
-   * always returned.
+   * The entity's first inbox rows, in id order. The list stops before the row that would exceed
+   * `DURABLE.maxInboxBytes`, but always has the first row. Rows are selected by the entity's key,
+   * even if their `shard` column is wrong or unknown, or the inbox poll skips them (see `park`).
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -213,7 +217,7 @@ export interface StoredReceipt {
   readonly print: string;
   /** The encoded reply. It is empty once the entity has been deleted and its data erased. */
   readonly answer: Uint8Array;
-  /** When the receipt expires, as wall-clock time in ms. `clean` removes it an hour later. */
+  /** When this stored reply expires, as wall-clock time in ms. `clean` removes it an hour later. */
   readonly until: number;
 }
 
@@ -237,7 +241,8 @@ export type EntityStatus = 'active' | 'done' | 'halted' | 'unreadable';
 export interface RecordColumns extends EntityColumns {
   readonly status: EntityStatus | null;
   /**
-   * The generation: a 48-bit integer that distinguishes the entity from earlier ones with its key.
+   * The entity's generation id: a random 48-bit integer that distinguishes it from deleted entities
+   * that had the same key.
    */
   readonly born: number | null;
   /**
@@ -247,9 +252,9 @@ export interface RecordColumns extends EntityColumns {
   readonly revision: number | null;
   /**
    * For crash-loop detection: how many processes have started the entity's unfinished work without
-   * making progress. A positive count tells the next owner that the work was running when the
-   * process died. While the work is postponed, as during the backoff of a step, the count is
-   * therefore stored with a minus sign.
+   * making progress. The sign tells the next owner what the work was doing:
+   * - Positive: it was running, so it may have crashed the process.
+   * - Negative: it was only waiting, for example for a step's next retry.
    */
   readonly attempts: number;
   /**
@@ -257,9 +262,9 @@ export interface RecordColumns extends EntityColumns {
    */
   readonly fields?: Fields | undefined;
   /**
-   * The names of the feeds to which this entity writes its transitions, such as `audit/billing` for
-   * two feeds. Absent if there are none. During a deploy, the column makes a node write to a feed
-   * that its own code does not declare yet.
+   * The change feeds to which this entity writes its transitions, joined by slashes, as in
+   * `audit/billing`. Absent if there are none. Storing the names matters during a deploy: a node
+   * whose code does not declare a new feed yet still writes to it.
    */
   readonly feeds?: string | undefined;
 }
@@ -286,10 +291,11 @@ export interface HistoryQuery {
 }
 
 /**
- * A generation (`born`) that no entity has. When a write has too many rows to erase, it leaves a
- * job for `clean`, which names a key and a generation. The job removes the history of all deleted
- * entities with that key, and empties the receipts (stored replies) of that generation. A write
- * with `erasesHistory` must keep the receipts, so its job names this value, which matches none.
+ * A generation id (`born`) that matches no entity, for erasing history but not stored replies.
+ *
+ * A write with too many rows to erase leaves `clean` a job, which names a key and a generation. The
+ * job removes the history of all deleted entities with that key, and the stored replies of that
+ * generation. A write with `erasesHistory` must keep the replies, so its job names this id.
  */
 export const NO_GENERATION = -1;
 
@@ -314,9 +320,9 @@ export interface WriteRequest extends EntityName {
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
-   * Receipts (stored replies) to write; each replaces any receipt with the same id. Each is
-   * labelled with the entity's generation: `columns.born`, or `erases` if the write erases the
-   * entity.
+   * The replies to store for deduplicating retries. Each replaces any stored reply with the same
+   * id. Their rows get the entity's generation id, which is `erases` if set and otherwise
+   * `columns.born`.
    */
   readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
@@ -327,38 +333,40 @@ export interface WriteRequest extends EntityName {
    */
   readonly history?: readonly HistoryRow[];
   /**
-   * The inbox rows from which this write was computed. If one of them is missing, nothing is
-   * written. A row is missing if the store has lost the commit that inserted it. That commit also
-   * held the sender's transition, so the sender continues from its older state, and may send the
-   * message again or never. Storing the message's result would then apply it twice, or apply a
-   * message that was never sent.
+   * The inbox messages from which this write was computed. If one of their rows is missing, nothing
+   * is written.
+   *
+   * A row is missing if the database has lost the commit that inserted it, as in a failover. The
+   * same commit held the sender's new state, so the sender has gone back to before the send. It may
+   * send the message again, and this write would make it count twice. Or it may never send it, and
+   * this write would apply a message that was not sent.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of the inbox rows whose messages the entity has processed. The write deletes them. */
   readonly ran?: readonly number[];
   /**
-   * The refused inbox rows, which the write moves to the dead letters. Each is labelled with the
-   * entity's generation (`columns.born`), or with 0 if the entity does not exist.
+   * The inbox messages that the entity has refused. The write moves them to the dead letters, with
+   * the entity's generation id (`columns.born`), or with 0 if the entity does not exist.
    */
   readonly refused?: readonly RefusedRow[];
   /**
-   * The idempotency keys of the events that this write has processed. Each has the prefix `=`, as
-   * in `=pay-17`, which marks a key chosen by the application. The write deletes the entity's
-   * earlier dead letters with one of these keys. Otherwise an operator could resend such a dead
-   * letter after the key's receipt has expired, and the event would run twice. Dead letters that
-   * this same write adds through `refused` are kept.
+   * The application's idempotency keys of the events that this write has processed, each prefixed
+   * with `=`, as in `=pay-17`. The write deletes the entity's existing dead letters that have one
+   * of these keys. Otherwise an operator could resend one after the key has expired, and the event
+   * would run twice. Dead letters that this same write adds through `refused` are kept.
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
-   * Set to erase the data of a deleted entity; the value is that entity's generation (`born`). The
-   * dead letters and history of its key are removed. Its receipts lose their stored replies, but
-   * keep their ids. The data of earlier entities with this key is erased, too. The receipts in this
-   * request's `once` are stored unchanged.
+   * Set to a deleted entity's generation id (`born`) to erase its data, and that of earlier
+   * entities with the same key:
+   * - Dead letters and history are removed.
+   * - Receipts (stored replies) are emptied, but keep their ids. Those in this request's `once` are
+   *   stored in full.
    *
-   * The write itself removes all dead letters, because later they could not be told apart from new
-   * ones. But it erases at most `DURABLE.maxCleaned` history rows and receipts, and leaves the rest
-   * to `clean`. By then the key may have a new entity, so `clean` spares that entity's history, and
-   * the receipts of other generations.
+   * The write removes all dead letters at once, because later they could not be told apart from new
+   * ones. It erases at most `DURABLE.maxCleaned` history rows and receipts, and `clean` does the
+   * rest. If the key has a new entity by then, `clean` keeps its history, and it always keeps the
+   * receipts of other generations.
    */
   readonly erases?: number;
   /**
@@ -372,10 +380,9 @@ export interface WriteRequest extends EntityName {
    */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write also stores a `SignatureNote`, which says that this lease writes records
-   * with this machine version and these index names. From such notes, lists learn which versions a
-   * kind's records have. The new note replaces those with the same version and index names whose
-   * leases can no longer write.
+   * If true, the write also records that this node writes records with this machine version and
+   * these index names (a `SignatureNote`). Queries use that to learn, without a scan, which
+   * versions a kind's records have. The same fact from nodes that can no longer write is deleted.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -393,7 +400,7 @@ export interface DueEntity extends ShardName {
 export interface WaitingKind {
   readonly kind: string;
   readonly isParked: boolean;
-  /** Set while messages for the kind are on their way to another store (see `pack`). */
+  /** Set while a batch of the kind's messages is being relayed to another store (see `pack`). */
   readonly isPacked?: true;
 }
 
@@ -434,13 +441,13 @@ export interface RelayBatch {
   /** The sequence number, which is greater than that of every earlier batch for the kind. */
   readonly number: number;
   /**
-   * Identifies the database or file that created the batch. The store id is not enough: a copy of a
-   * store has the same id, but numbers its batches independently. So the receiver compares only
-   * batch numbers with the same origin.
+   * Identifies the database or file that created the batch. The receiver detects duplicates by
+   * comparing the batch numbers of one origin. The store id cannot serve for that, because a copy
+   * of a store has the same id but numbers its batches independently.
    *
-   * The origin is stored with the batch, so a pending batch keeps it if the store is moved to
-   * another database. With a new origin, the receiver would not recognize the batch as one that it
-   * already has, and would insert its messages twice.
+   * The origin is stored with the batch, so it stays the same if the store moves to another
+   * database. Otherwise the receiver would take a resent batch for a new one, and insert its
+   * messages twice.
    */
   readonly origin?: string;
   /** The messages. Those for the same key are in the order in which they were sent. */
@@ -565,20 +572,21 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
   /**
-   * Takes ownership of the given shards for the lease, and bars nodes of storage format 1 from
-   * owning them (`isMarked`). A shard is skipped unless it is free and still has the given epoch.
-   * Returns the claimed shards with their new epochs.
+   * Makes the lease the owner of the given shards, and returns those it got, with their new epochs
+   * (fencing tokens). A shard is skipped unless it is free and still has the given epoch. Nodes of
+   * older releases can never own the claimed shards again (see `ShardRow.isMarked`).
    */
   claim(leaseId: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * Transfers shards from their owner to the active lease `to`, and bars nodes of storage format 1
-   * from owning them (`isMarked`). Returns the transferred shards with their new epochs.
+   * Transfers shards from their owner to the active lease `to`, and returns those it moved, with
+   * their new epochs (fencing tokens). Nodes of older releases can never own these shards again
+   * (see `ShardRow.isMarked`).
    */
   give(to: LeaseId, shards: readonly ShardClaim[]): Promise<readonly ShardClaim[]>;
   /**
-   * Sets `isMarked` on the lease's shards, so that nodes of the older storage format 1 can no
-   * longer own them. `claim` and `give` normally set it, but a shard that a format 1 node has
-   * handed over arrives without it.
+   * Bars nodes of older releases (storage format 1) from owning the lease's shards again, by
+   * setting `isMarked`. `claim` and `give` do that too, so this call is needed only for a shard
+   * that an older node has handed over.
    */
   mark(leaseId: LeaseId): Promise<void>;
   /**
@@ -588,10 +596,13 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    */
   read(request: ReadRequest): Promise<ReadResult>;
   /**
-   * Compare-and-swap: replaces the record if its tag is still `was`, the lease owns the shard, and
-   * the `consumed` rows exist. Returns false if nothing was written. Concurrent requests are
-   * batched into one statement, but fail independently. At most one write per key may be in flight.
-   * The timeout grows with the number of bytes and rows.
+   * Writes an entity's record by compare-and-swap. It writes nothing and returns false unless:
+   * - The stored record still has the tag `request.was`.
+   * - The caller's lease owns the shard.
+   * - All inbox rows in `request.consumed` exist.
+   *
+   * Concurrent requests are batched into one statement, but fail independently. At most one write
+   * per key may be in flight. The timeout grows with the number of bytes and rows.
    */
   write(request: WriteRequest): Promise<boolean>;
   /**
@@ -619,17 +630,17 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    */
   park(kind: string, positions: readonly InboxPosition[]): Promise<number>;
   /**
-   * Returns the batch of messages that is being relayed to a kind in another store, or null if
-   * there are no messages. It is called on the sending store, and any node may safely retry it.
+   * Returns the batch of messages to relay from this store to a kind in another store, or null if
+   * there are none. Any node may safely retry the call.
    *
-   * `arrived` is the number of the last batch that the other store has received. If the current
-   * batch has arrived, or there is no current batch, the next inbox rows are first moved into a new
-   * batch. A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at
-   * most `DURABLE.maxInboxBytes`. Its number is at least the timestamp `now`, so that numbers keep
+   * `arrived` is the number of the last batch that the other store has received. The call returns
+   * the same batch until that batch has arrived, and then moves the next inbox rows into a new one.
+   * A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at most
+   * `DURABLE.maxInboxBytes`. Its number is at least the timestamp `now`, so that numbers keep
    * growing even after the store is restored from a backup.
    *
-   * Batches take their rows in key order, because no index orders a kind's rows by age. So that no
-   * key starves, batches go in rounds: a round takes only the rows that existed at its start.
+   * Rows are taken in key order, because no index orders a kind's rows by age. So that busy keys
+   * cannot starve later ones, each pass over the keys takes only rows that existed at its start.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**

@@ -39,10 +39,12 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Each entity's row lists the feeds that it writes to, in the column `feeds`. This method removes
-   * `feed` from that list for one page of entities, whose keys follow `after`. The changed rows get
-   * the new compare-and-swap tag `tag`, so a node that has cached the old list fails its next write
-   * instead of restoring the name. Returns the next `after`, or null on the last page.
+   * Stops one page of entities from writing to `feed`, by removing that name from their column
+   * `feeds`. The page starts after the key `after`. Returns the next `after`, or null on the last
+   * page.
+   *
+   * Each changed row gets `tag` as its new compare-and-swap tag. A node that has cached the old row
+   * therefore fails its next write, and cannot put the name back.
    */
   endFeed(kind: string, feed: string, after: string, tag: number): Promise<string | null>;
   /**
@@ -65,10 +67,10 @@ export interface FeedTransaction {
   /** Runs a statement of the handler. `options` are further fields of a query object of `pg`. */
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
-   * True if a handler's statement gave up waiting for a lock. A transaction can handle several
-   * transitions. To avoid deadlocks, each transition after the first runs with a short lock
-   * timeout. The caller must roll the affected transition back with `putBack`, and run it in a
-   * transaction of its own. Only PostgreSQL sets this field.
+   * True if a statement of the handler timed out waiting for a lock. The caller must then undo the
+   * current transition with `putBack`, and retry it in a transaction of its own. The timeout avoids
+   * deadlocks when one transaction handles several transitions: all but the first run with a short
+   * lock timeout. Only PostgreSQL sets this field.
    */
   readonly hasConflict?: boolean;
   /**
@@ -78,18 +80,18 @@ export interface FeedTransaction {
    */
   tryLockFeed?(): Promise<boolean>;
   /**
-   * Returns the body of a pending transition, which leaves the inbox at the commit. Returns null if
-   * another consumer has locked it or already handled it. After null, the caller must skip the
-   * entity's later transitions, to preserve their order.
+   * Locks a pending transition and returns its body. The commit deletes the transition from the
+   * inbox. Returns null if another consumer has locked it or already handled it. The caller must
+   * then skip the entity's later transitions too, to preserve their order.
    *
    * `following` are the transitions that the caller expects to take next. The store may prefetch
    * and lock them. Those that are not taken stay in the inbox.
    */
   take(step: WaitingStep, following?: readonly WaitingStep[]): Promise<Uint8Array | null>;
   /**
-   * Undoes the latest `take` and all queries since, so that the transition is pending again. It
-   * stores `note` (the retry state) in the transition's row, and marks the row as parked: the scan
-   * for new transitions then skips it, and only the scan for retries reads it.
+   * Undoes the latest `take` and all queries since, so that the transition is pending again. Stores
+   * the retry state `note` in the transition's row. It also sets the row's `parked` flag, so that
+   * only the scan for retries reads the row, and the scan for new transitions skips it.
    */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;
@@ -110,9 +112,9 @@ export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | nul
 }
 
 /**
- * Measures the lag of each feed with pending transitions. `kinds` holds the values of the inbox
- * column `kind`. Names of feed queues, such as `orders/invoices`, are measured. Plain names of
- * kinds, such as `orders`, are skipped.
+ * Calls `measure` for each feed with a backlog. `kinds` holds the values of the inbox column
+ * `kind`, which mixes feed queues (`orders/invoices`) with entity types (`orders`). Entity types
+ * are skipped.
  */
 export function lagOfQueues(
   kinds: readonly { readonly kind: string }[],

@@ -15,11 +15,11 @@ export function firstMessages<Row extends { readonly bytes: number }>(
 }
 
 /**
- * Builds one page of `StoreSession.waiting`: the keys in the given shards that have inbox rows.
- * Shard -1, which holds the rows whose writer did not know the shard, is always included.
- * `seekAfter` returns the first position in the inbox index after the given one. To jump to the
- * start of a shard, the walk seeks after the empty key, which no message has and which sorts before
- * all others.
+ * Builds one page of `StoreSession.waiting`: the entity keys in the given shards that have inbox
+ * rows. Rows whose writer did not know the shard have shard -1, and are always included.
+ *
+ * `seekAfter` must return the next (shard, key) pair in the inbox index. Seeking after the empty
+ * key jumps to the start of a shard, because that key sorts first and no message has it.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,

@@ -42,9 +42,9 @@ export interface TakeDeadRequest {
   readonly key?: string | undefined;
   readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
-   * The highest id to remove or resend: `lastId` from the previous call's result, or null for the
-   * first call. The bound keeps a series of calls from resending one message forever: if a resent
-   * message is refused again, its new dead letter has an id above the bound.
+   * The highest dead-letter id to remove or resend. Pass null in the first call, and then the
+   * `lastId` that the previous call returned. This keeps a loop of calls from resending one message
+   * forever: a resent message that is refused again gets a higher id, so the loop skips it.
    */
   readonly lastId: number | null;
   /** If true, the dead letters are put back into the inbox, in id order. */
@@ -52,7 +52,7 @@ export interface TakeDeadRequest {
 }
 
 export interface TakeDeadResult {
-  /** The entity key of each dead letter that was taken. */
+  /** The entity key of each dead letter that was removed or resent. */
   readonly keys: readonly string[];
   readonly lastId: number;
 }
@@ -87,8 +87,8 @@ export interface StoreAddress {
 }
 
 /**
- * A message that is inserted in the application's transaction. It needs no `callId`, because
- * chartmesh never retries that insert.
+ * A message that `post` inserts within the application's own transaction. chartmesh never retries
+ * that insert, so it needs no `callId` for deduplication.
  */
 export interface TransactionRow extends Omit<PostedRow, 'callId' | 'until'> {
   readonly cluster: string;

@@ -26,9 +26,9 @@ export async function listByFind(
     after,
     limit,
   });
-  // `find` cannot select the wanted `states`; it can only exclude states (`except`). So if the page
-  // has rows in unwanted states, add those states to `except` and search again. Each round excludes
-  // at least one more state, so the recursion ends.
+  // `find` can exclude states, but cannot select them. So if the page has rows outside
+  // `query.states`, exclude their states and search again. Each search excludes at least one more
+  // state, so the recursion ends.
   const others = rows
     .map(({ state }) => state)
     .filter((state) => states?.includes(state) === false);

@@ -19,8 +19,9 @@ export interface CallWatch {
 }
 
 /**
- * Wraps a session with the monitoring that `OPERATIONS` declares. Calls are timed only while a
- * metrics probe is attached.
+ * Wraps a store session so that the outcomes of its calls go to `watch` and to the metrics, as each
+ * operation's `monitoring` in `OPERATIONS` specifies. Calls are timed only while metrics are
+ * collected (`counters.probe` is set).
  */
 export function measured(
   session: StoreSession,

@@ -23,10 +23,11 @@ interface Declaration<Args> {
   /** Whether the operation writes. SQLite takes the write lock only for those that do. */
   readonly access: 'read' | 'write';
   /**
-   * How calls of the operation are monitored. With `health`, they are timed, and persistent
-   * failures make the node report its store as failing. With `metrics`, they are only timed,
-   * because the caller handles or reports their failures. `none` is for the list of nodes, which
-   * has its own session and reports its own failures.
+   * How calls of the operation are monitored:
+   * - `health`: they are timed, and persistent failures make the node report its store as failing.
+   * - `metrics`: they are only timed, because the caller handles or reports their failures.
+   * - `none`: not at all. This is for node discovery, which has its own session and reports its own
+   *   failures.
    */
   readonly monitoring: 'health' | 'metrics' | 'none';
   /**

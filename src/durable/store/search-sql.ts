@@ -23,13 +23,15 @@ export interface Dialect {
    */
   entities(index: Exclude<IndexName, object>, condition: string, descending?: boolean): string;
   /**
-   * Like `entities`, but looks up the entity rows once for each row of the table expression
-   * `outer`. The condition may refer to the columns of `outer`.
+   * SQL to follow `from`: joins each row of the table expression `outer` to the rows of
+   * `chartmesh_entity` (alias `e`) that meet the condition, using the given index. The condition
+   * may refer to the columns of `outer`. The caller may append `and …`.
    */
   eachWith(outer: string, index: 'keys' | 'states', condition: string): string;
   /**
-   * Like `eachWith` on the index `states`, but takes only one page of entity rows for each row of
-   * `outer`. `page` is the `order by … limit …` clause that selects that page.
+   * SQL to follow `from`: for each row of the table expression `outer`, one page of the rows of
+   * `chartmesh_entity` (alias `e`) that meet the condition, read through the index on states.
+   * `page` is the `order by … limit …` clause that selects that page.
    */
   eachPage(outer: string, condition: string, page: string): string;
 }
@@ -42,10 +44,9 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
 }
 
 /**
- * Builds the query that finds where a search must stop, since a search may read at most `steps`
- * index entries. The query returns no row if the index has fewer entries, and one row otherwise.
- * That row holds the key of the last entry within the limit, or an empty key for the indexes
- * `states` and `halted`, which are not in key order.
+ * Builds the query for the key at which a search must stop, so that it reads at most `search.steps`
+ * index entries. The query returns no row if the index has fewer entries than that. The indexes
+ * `states` and `halted` are not in key order, so for them the returned key is empty.
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
@@ -135,9 +136,9 @@ export function signaturesIn(
 }
 
 /**
- * Builds the SQL condition that the writer of a `SignatureNote` cannot write records again, because
- * its lease has ended and owns no shard. Notes are stored as rows of `chartmesh_field`, with the
- * writer's lease id in the column `key`. The caller must give that row the alias `f`.
+ * Builds the SQL condition that a node can write no more records, because its lease has ended and
+ * owns no shard. The lease id is read from `f.key`. The caller must give the alias `f` to a row of
+ * `chartmesh_field` that holds a `SignatureNote`.
  */
 export function isGone(cluster: string): string {
   return `(f.key not in (

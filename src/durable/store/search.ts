@@ -5,10 +5,10 @@
  */
 
 /**
- * The indexed values of an entity, by index name. Each is JSON, or null if the index function
- * returned no value. The object also has an entry for each order in the kind's option `sort` (see
- * `sorted-fields.ts`). The special key `*` (`NAMES`) lists the names of all other entries, as in
- * `{ '*': 'customer,seats', customer: '"ann"', seats: '2' }`.
+ * The indexed values of an entity, by index name, as in
+ * `{ '*': 'customer,seats', customer: '"ann"', seats: '2' }`. Each value is JSON, or null if the
+ * index function returned none. The special key `*` (`NAMES`) lists the other keys. Each sort order
+ * in the kind's option `sort` has an entry too (see `sorted-fields.ts`).
  */
 export type Fields = Readonly<Record<string, string | null>>;
 
@@ -52,9 +52,9 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 }
 
 /**
- * The filters of a search. States are filtered by exclusion (`skippedStates`). The node builds that
- * list before the search, from the states that are in use at that time. An entity may meanwhile
- * enter a matching state that was not in use yet, and a list of states to include would miss it.
+ * The filters of a search. They list the states to exclude, not those to include, because the list
+ * is built before the search from the states then in use. If an entity meanwhile enters a matching
+ * state that was not in use, a list of states to include would miss it.
  */
 export interface Conditions {
   readonly kind: string;
@@ -115,8 +115,9 @@ export interface SinceSearch extends Conditions {
 }
 
 /**
- * An index entry for the kind's option `sort`, stored as a row of `chartmesh_field`. `value` is the
- * entity's sort value, encoded as a string that sorts in the same order.
+ * A row of `chartmesh_field` that positions an entity in one of the sort orders that its kind
+ * declares (the option `sort`). `value` is the entity's sort value, encoded as a string that sorts
+ * the same way.
  */
 export interface SortEntry {
   readonly value: string;
@@ -180,19 +181,19 @@ export interface Found {
 }
 
 /**
- * Returns the schema signature of a record: its machine version and the names of its indexed
- * fields, as in `2:customer,seats`. A record of storage format 1 has no indexed fields, and a
- * signature like `2-`. The store interface calls a signature a `shape`.
+ * Returns a record's schema signature (also called `shape`): its machine version and index names,
+ * as in `2:customer,seats`. A record from an older release (storage format 1) has no indexes, and a
+ * signature like `2-`.
  */
 export function schemaSignature({ version, status, fields }: Columns): string {
   return status === null ? `${version}-` : `${version}:${fields?.[NAMES] ?? ''}`;
 }
 
 /**
- * A stored note that the kind may have records with a given schema signature (`shape`), which is a
- * machine version with its index names, as in `2:customer,seats`. From these notes, a query can
- * tell without a scan whether it could miss records, such as those written before the index that it
- * uses was added. A note is a row of `chartmesh_field` with an empty field name.
+ * A stored row which says that the kind may have records with a certain machine version and index
+ * names. `shape` holds both, as in `2:customer,seats`. These rows tell a query, without a scan,
+ * whether it could miss records, such as those written before its index was added. They are kept in
+ * `chartmesh_field`, with an empty field name.
  */
 export interface SignatureNote {
   readonly shape: string;
@@ -205,8 +206,9 @@ export interface SignatureNote {
 
 export interface SignatureNotes {
   /**
-   * The stored notes. `isGone` is true if the writer's lease has ended and owns no shard, so that
-   * it cannot write again.
+   * Which machine versions and index names the kind's records may have, and which node wrote them.
+   * `isGone` is true if that node cannot write again, because its lease has ended and owns no
+   * shard.
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**
@@ -244,8 +246,8 @@ export interface Searches {
   scanShapes(kind: string, after: string, steps: number): Promise<SignatureScan>;
   shapes(kind: string): Promise<SignatureNotes>;
   /**
-   * Adds and removes notes on the kind's schema signatures, in one transaction. No note may be in
-   * both lists.
+   * Updates the stored list of the machine versions and index names that the kind's records may
+   * have, in one transaction. No entry may be in both `added` and `removed`.
    */
   noteShapes(
     kind: string,

@@ -27,8 +27,8 @@ export interface TroubleQuery {
    */
   readonly maxRows: number;
   /**
-   * Maximum number of inbox messages to examine. Parked messages, which wait for a halted entity,
-   * are examined last.
+   * Maximum number of inbox messages to examine. Messages that were set aside for a halted entity
+   * (see `StoreSession.park`) are examined last.
    */
   readonly maxMessages: number;
   readonly maxGroups: number;
@@ -119,7 +119,7 @@ export interface Statistics {
 }
 
 /**
- * The smallest value of the column `due` that is a real timestamp, the deadline of a timer. Lower
- * values mark entities that have unfinished work (see `record/due-times.ts`).
+ * The smallest value of the column `due` that is a timer's deadline. Lower values mark entities
+ * with unfinished work (see `record/due-times.ts`).
  */
 export const FIRST_DELAY = 2;

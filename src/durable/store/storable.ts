@@ -221,7 +221,10 @@ export function bytesOfMessage({ body, event }: Pick<InboxRow, 'body' | 'event'>
   return (body?.length ?? 0) + (event === null ? 0 : Buffer.byteLength(event));
 }
 
-/** The timeout for a statement of this size. Without a reply by then, its outcome is unknown. */
+/**
+ * The timeout for a statement with this many bytes and rows. If it expires, the statement may or
+ * may not have been applied.
+ */
 export function timeoutForSizeMs(bytes: number, rows: number): number {
   const { largeWriteBytes, largeWriteRows, largeWriteMs, statementTimeoutMs } = DURABLE;
   const steps = Math.floor(bytes / largeWriteBytes) + Math.floor(rows / largeWriteRows);
@@ -338,8 +341,7 @@ function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRo
     checkInteger('id of a message', id, store);
     return {
       id,
-      // Clamp at 0: the time becomes part of the dead letter's id, whose format allows no minus
-      // sign.
+      // Clamp at 0, because the time is part of the dead letter's id, which allows no minus sign.
       at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
       reason: sanitize(reason),
       error: sanitize(error.slice(0, DURABLE.maxErrorLength)),

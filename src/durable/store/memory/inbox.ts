@@ -48,9 +48,9 @@ export class Inbox {
    */
   readonly #arrived = new ByKind<string, number>();
   /**
-   * The highest row id that belongs to the current round of relaying, by kind. Messages go to
-   * another store in key order, so new messages for early keys could starve later keys. To prevent
-   * that, each round takes only the rows that existed at its start (see `StoreSession.pack`).
+   * By kind, the highest row id to relay to another store in the current pass over the keys. Rows
+   * are relayed in key order, so without this bound, new messages for early keys could starve later
+   * keys (see `StoreSession.pack`).
    */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
@@ -82,10 +82,7 @@ export class Inbox {
     );
   }
 
-  /**
-   * The first rows of a kind. Rows that are marked as parked, so that the regular poll skips them,
-   * come last.
-   */
+  /** The first rows of a kind. Rows that the regular inbox poll skips (`isParked`) come last. */
   firstOf(kind: string, limit: number): readonly Message[] {
     return this.#byPosition.range(
       (each) => compareStrings(each.kind, kind) >= 0,
@@ -95,7 +92,7 @@ export class Inbox {
   }
 
   /**
-   * Parks the inbox row of a transition whose feed handler has failed, so that the scan for new
+   * Sets aside a feed's inbox row after the handler has failed on it, so that the scan for new
    * transitions skips it. `note` is the retry state, which is stored in the row's column `once`.
    */
   hold(kind: string, key: string, id: number, note: string): void {

@@ -3,8 +3,8 @@ import type { Exchange } from '../../../ports.ts';
 
 interface Box {
   /**
-   * When the mailbox was created. It is removed if its owner has not read it within
-   * `STORE_LINKS.keptMs`.
+   * When the mailbox was created or last read by its node. The mailbox is removed
+   * `STORE_LINKS.keptMs` after this time.
    */
   readonly at: number;
   readonly bodies: Uint8Array[];

@@ -21,7 +21,7 @@ export interface CommittedStatement {
   readonly values: readonly unknown[];
 }
 
-/** An open transaction, as the holder of row locks. */
+/** An open feed transaction, which can hold locks on inbox rows. */
 interface Holder {
   /** When the store aborts the transaction as idle, by the store's clock. */
   until: number;

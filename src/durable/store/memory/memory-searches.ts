@@ -27,9 +27,8 @@ import type { Row } from './row.ts';
 
 export interface SearchedTables {
   /**
-   * Returns the rows of a kind, including the tombstones of deleted entities. A search may read
-   * only a limited number of index entries. A real database counts tombstones towards that limit,
-   * and including them here makes this store behave the same.
+   * Returns the rows of a kind, including those that deleted entities leave behind (tombstones).
+   * They count towards the number of index entries that a search may read, as in the SQL stores.
    */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;
@@ -48,10 +47,9 @@ export class MemorySearches {
   }
 
   /**
-   * Updates the index of entities by field value. If `notesShape` is set, it also stores a note
-   * that the kind has records with this machine version and these index names. From such notes a
-   * query can tell whether it could miss records (see `SignatureNote`). Call it after the record
-   * has been stored.
+   * Updates the index of entities by field value, after a record has been stored. If `notesShape`
+   * is set, it also remembers that the kind has records with this machine version and these index
+   * names. Queries use that to tell whether they could miss records (see `SignatureNote`).
    */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) {

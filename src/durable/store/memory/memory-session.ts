@@ -23,8 +23,10 @@ export type StatementName = 'open' | 'feed' | 'exchange' | Operation;
 /** A fault to inject into a statement. Without one, a statement succeeds and takes no time. */
 export interface StatementFate {
   /**
-   * How the statement fails. With `refused`, the store is unavailable. With `request`, the
-   * statement never arrives. With `reply`, it is executed, but its reply is lost.
+   * How the statement fails:
+   * - `refused`: the store is unavailable, and the call rejects at once.
+   * - `request`: the statement never reaches the store.
+   * - `reply`: the statement is executed, but its reply is lost.
    */
   readonly lost?: 'refused' | 'request' | 'reply';
   /**
@@ -147,8 +149,8 @@ export class MemorySession extends TableSession {
     const fate = this.#server.fateOf(name);
     if (fate?.lost === 'refused') return rejected('unreachable');
     const statement = { run, limitMs, reply: new Deferred<unknown>() };
-    // Settle `reply` when the statement has run. `disconnect` may reject it before that; the
-    // statement still runs, but its result is then ignored.
+    // Queue the statement; running it resolves `reply`. If `disconnect` rejects `reply` first, the
+    // statement still runs, and its result is ignored.
     if (fate !== null || !this.#server.isReachable()) this.#runWithFault(statement, fate ?? {});
     else if (this.#ready.push(statement) === 1) this.#clock.endOfTurn(() => this.#runReady());
     return statement.reply.promise as Promise<Answer>;

@@ -240,8 +240,8 @@ export class MemoryTables implements Tables {
       for (const row of this.#due.get(kind, shard)?.from(isAfter) ?? []) {
         if (row.due === null || row.due >= before) break;
         page.add(row);
-        // The page keeps the `limit` rows that are due first. If the row just added is the one that
-        // drops out, skip the rest of this shard, whose rows are due even later.
+        // Keep only the `limit` rows that are due first. If the row just added is too late for the
+        // page, so are the remaining rows of this shard.
         if (page.size > limit && page.pop() === row) break;
       }
     }
@@ -482,7 +482,7 @@ export class MemoryTables implements Tables {
   }
 }
 
-/** NUL is a safe separator, because stored strings never contain it. */
+/** Joins a kind and a key. NUL is a safe separator, because stored strings never contain it. */
 function idOf(kind: string, key: string): string {
   return `${kind}\0${key}`;
 }

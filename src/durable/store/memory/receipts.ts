@@ -50,10 +50,12 @@ export class ReceiptTable {
   }
 
   /**
-   * Erases the replies in up to `limit` receipts of a deleted entity, and returns their number. The
-   * ids stay, so that repeated events are still recognised. `born` identifies the deleted
-   * generation: receipts of other generations with the same key are spared, but not receipts
-   * without a generation. If `born` is null, none are spared.
+   * Erases up to `limit` stored replies of a deleted entity, and returns their number. Their ids
+   * stay, so that duplicate events are still recognised.
+   *
+   * A key can be reused after a deletion, so `born` gives the deleted entity's generation id. Rows
+   * with another generation id are kept, and rows with none are erased. If `born` is null, all of
+   * the key's replies are erased.
    */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;

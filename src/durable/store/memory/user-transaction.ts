@@ -8,9 +8,9 @@ import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * The query by which a post checks that the application's `tx` belongs to the memory store. The
- * memory store's `tx` recognizes it, and returns a `Receiver` as the only row. A real database just
- * selects 1, and the post then fails with a `TransactionError`.
+ * The query that `post` runs to check that the `tx` it was given belongs to the memory store. Such
+ * a `tx` recognizes the text, and returns a `Receiver` as the only row. A real database returns 1
+ * instead, so `post` fails with a `TransactionError`.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

@@ -30,9 +30,9 @@ export interface KindOptions<
   TIndex,
   TVersion extends number,
   TSort extends string = never,
-  // The names in the option `index`. They repeat `keyof TIndex` as a separate type parameter,
-  // because TypeScript checks the `within` of a sort before it has inferred `TIndex`. It can infer
-  // the names alone early enough.
+  // The names in the option `index`, against which TypeScript checks the `within` of a sort.
+  // `keyof TIndex` would not work there, because `TIndex` is inferred only after that check. As a
+  // separate type parameter, the names are inferred in time.
   TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */

@@ -105,8 +105,8 @@ export class LiveKind implements Definition {
 
   /**
    * Builds the event that the machine would get if a caller sent only `{ type }`: the kind's schema
-   * adds its default values. `chartmesh/web` passes this event to the machine's guards, to find out
-   * whether a page may offer it.
+   * adds its default values. `chartmesh/web` passes this event to the machine's guards, to tell a
+   * browser whether the entity would accept it.
    */
   withDefaults(type: string): EventObject {
     const checked = this.schema && check(this.schema, { type });
@@ -165,8 +165,9 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * Reads the state after a successful write. If the read fails, its error is changed to say
-   * `delivered: 'yes'`. With the usual `'no'`, the caller would send the stored event again.
+   * Reads the state after a successful write. If the read fails, its error is rethrown with
+   * `delivered: 'yes'`. A read error normally says `'no'`, so the caller would conclude that the
+   * write had failed, and repeat it.
    */
   #readAfterWrite(key: string): Promise<Seen | null> {
     return this.read(key).catch((error: unknown) => {

@@ -30,9 +30,9 @@ export interface Tuning {
    */
   readonly handOverMs?: number | undefined;
   /**
-   * The maximum number of entities of the kind that a node keeps in memory at once. Further
-   * entities wait for a free slot, so entities that wait for each other can deadlock. Default: no
-   * limit.
+   * The maximum number of entities of the kind that a node keeps in memory at once. At the limit,
+   * another entity cannot start until one leaves memory. Entities that wait for each other's
+   * replies can therefore deadlock. Default: no limit.
    */
   readonly maxAwake?: number | undefined;
   /** The keys of entities that stay in memory and running even when idle. Each runs on one node. */

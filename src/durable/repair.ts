@@ -23,9 +23,10 @@ export type RepairChanges = Readonly<Record<string, unknown>>;
 
 export interface RepairOptions extends AskOptions {
   /**
-   * Fields to merge into the inputs of unfinished invocations, keyed by the invocations' names in
-   * the repair plan. A repair is refused if it cannot recompute an input from the new context. To
-   * keep the input that the plan shows in that case, pass an empty object, as in `{ charge: {} }`.
+   * Fields to merge into the inputs of unfinished invocations, keyed by their names in
+   * `RepairPlan.invocations`. If an input cannot be recomputed from the repaired context, the
+   * repair is refused until you decide on that input. An empty object, as in `{ charge: {} }`,
+   * accepts the input that the plan shows.
    */
   readonly inputs?: Readonly<Record<string, unknown>> | undefined;
   /**

@@ -60,9 +60,9 @@ const SESSION_INFO = `
 select gen_random_uuid(), pg_backend_pid(), current_setting('default_transaction_isolation')`;
 
 /**
- * Finds the statements that this node has given up on, but that the server is still running. A
- * backend that waits for its client does not count: it has no work left, and exits once it notices
- * the disconnect.
+ * Finds the statements that the server is still running although this node has closed their
+ * connections. $1 lists the SQL comments that identify those connections. A backend that is waiting
+ * for its client is left out: it has no work left, and exits once it notices the disconnect.
  */
 const STILL_RUNNING = `
 select comment, pid, wait_event from unnest($1::text[]) comment
@@ -79,10 +79,11 @@ const SERVER_TIMEOUT_RATIO = DURABLE.serverTimeoutMs / DURABLE.statementTimeoutM
  * A small connection pool. Each connection is opened on demand and then kept, and runs one
  * statement at a time.
  *
- * A statement can keep running on the server after it has timed out here and its connection has
- * closed, as does a commit that waits for a synchronous standby. Such a statement counts against
- * `max` until it ends, so that the server's backends stay within the limit too. It is never
- * cancelled: cancelling that wait would make a commit visible that the standby does not have.
+ * When a statement times out in this process, its connection is closed, but the server may keep
+ * running it. For example, its commit may be waiting for a synchronous standby. Until it ends, such
+ * a statement counts as one of the `max` connections, so that backends do not pile up on the
+ * server. The pool never cancels it, because that could make a commit visible that the standby does
+ * not have.
  */
 export class Connections {
   readonly #options: ConnectionsOptions;
@@ -101,7 +102,10 @@ export class Connections {
    * the server.
    */
   #saturated: { readonly error: StoreError; readonly until: number } | null = null;
-  /** Calls waiting for a slot, in FIFO order. A call that finishes passes its slot to the next. */
+  /**
+   * The calls that wait because `max` calls are already running, oldest first. A call that finishes
+   * hands its place (its "slot") directly to the first of them.
+   */
   readonly #waiting: (() => void)[] = [];
   #busy = 0;
   #whenIdle: () => void = () => {};
@@ -270,7 +274,7 @@ export class Connections {
     }
   }
 
-  /** Acquires a connection slot. Returns false if none is free. */
+  /** Counts the caller as one of the `max` running calls. Returns false at that limit. */
   #tryAcquireSlot(): boolean {
     if (this.#busy >= this.#options.max) return false;
     this.#busy += 1;
@@ -365,8 +369,8 @@ export class Connections {
   }
 
   /**
-   * Connects and reads the session's settings. It also looks up which statements of the
-   * `#abandoned` connections the server is still running, and returns a row for each.
+   * Connects and reads the session's settings. Returns a row for each statement that the server is
+   * still running for an earlier, closed connection of this pool (see `#abandoned`).
    */
   async #handshake(connection: Connection): Promise<readonly Row[]> {
     const { dialer } = this.#options;

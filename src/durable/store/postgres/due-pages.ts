@@ -84,10 +84,10 @@ export async function readDue(
   const shards = given.toSorted(byShard);
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
-  // The limit may cut through the entities that share the page's last due time, and `earliest` then
-  // picks arbitrary ones among them. So all entities with that due time are dropped from its
-  // result, and the next iteration reads them in order with `simultaneous`. Further iterations are
-  // needed only if entities change between the statements.
+  // `earliest` may reach its limit among entities with the same due time, and then returns an
+  // arbitrary subset of them. So drop the entities with the last due time from its result, and let
+  // the next iteration read them in order with `simultaneous`. That fills the page, unless entities
+  // have changed between the statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));
@@ -140,8 +140,9 @@ async function earliest(
     Math.min(Math.ceil(before), Number.MAX_SAFE_INTEGER + 1),
     limit,
   ].map(String);
-  // Repeat with larger shares while some shard has used up its share. The loop ends because shares
-  // only grow, and a share of `limit` rows is always enough.
+  // A share is the number of rows that the query may read from one shard. If a shard's whole share
+  // is in the page, the shard may have more rows that belong there, so repeat with a larger share.
+  // The loop ends because shares only grow, and `limit` rows are always enough.
   for (;;) {
     const found = (await run(EARLIEST, [...groupsOf(shares), ...bounds])).map(parseDue);
     const lastDue = found[limit - 1]?.due ?? Number.POSITIVE_INFINITY;

@@ -95,13 +95,14 @@ export interface FeedTarget {
 }
 
 /**
- * The transaction in which a feed handler runs. Inbox rows are locked and deleted in batches. Each
- * transition whose handler runs SQL gets a savepoint, so that a failure rolls back only that
- * transition. All settings are transaction-local, as PgBouncer requires.
+ * The transaction in which a feed handler processes one or more transitions. Their inbox rows are
+ * locked and deleted in batches. Each transition whose handler runs SQL gets a savepoint, so that a
+ * failure rolls back only that transition. All settings are transaction-local, as PgBouncer
+ * requires.
  *
- * The row locks of earlier handler calls are held until the commit. A later call that waits for a
- * lock can thus deadlock with another transaction, even if that call alone could not. For this
- * reason, every transition after the first gets a short lock timeout.
+ * The row locks that the handler takes for one transition are held until the commit. If it waits
+ * for a lock during a later transition, those earlier locks can cause a deadlock with another
+ * transaction. For this reason, every transition after the first gets a short lock timeout.
  */
 export class PostgresFeedTransaction implements FeedTransaction {
   readonly #connection: CheckedOutConnection;
@@ -109,9 +110,12 @@ export class PostgresFeedTransaction implements FeedTransaction {
   readonly #limitMs: number;
   /** Whether the open savepoint belongs to the current transition or to a previous one. */
   #savepoint: 'none' | 'current' | 'previous' = 'none';
-  /** The bodies of locked rows by id. Null for a row that was taken, or could not be prefetched. */
+  /**
+   * The bodies of the inbox rows that this transaction has locked, by id. The value is null if
+   * `take` has already returned the body, or if `#lock` asked for the row and did not get it.
+   */
   readonly #bodies = new Map<number, Uint8Array | null>();
-  /** The ids of the rows that were taken, and must be deleted before the commit. */
+  /** The ids of the inbox rows that `take` has returned and that are yet to be deleted. */
   readonly #toDelete = new Set<number>();
   /** The number of transitions that `take` has returned in this transaction. */
   #taken = 0;
@@ -169,8 +173,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Locks and reads the row of `step`, and prefetches small rows of `following`. The prefetch grows
-   * with the transitions handled so far, so a slow handler keeps few rows from other consumers.
+   * Locks and reads the inbox row of the transition `step`, and prefetches small rows of the
+   * `following` transitions. Other consumers cannot take a prefetched row, because it is locked. So
+   * the prefetch starts at zero rows and grows with each transition handled, and a slow handler
+   * locks only a few.
    *
    * A row must match in cluster, queue and key as well as in id, because ids are reused after a
    * database restore.
@@ -200,9 +206,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
   /**
    * Sets the savepoint of the current transition, before its handler's first statement.
    *
-   * The first transition's row is deleted now, because its handler may give up the right to delete,
-   * as with `set local role`. If that makes a shared transaction fail, each transition is retried
-   * as the first of its own transaction.
+   * A handler may lose the privilege to delete inbox rows, for example with `set local role`. So
+   * the first transition's row is deleted here, before the handler's SQL runs. The rows of later
+   * transitions are deleted just before the commit. If that fails, each transition is retried in a
+   * transaction of its own, where it is the first.
    */
   async #setSavepoint(): Promise<void> {
     const isFirst = this.#taken <= 1;
@@ -220,9 +227,9 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Runs the statements in `before`, and deletes the rows taken since the last call. It counts
-   * them, because row-level security hides rows without an error, and they would be delivered
-   * again.
+   * Runs the SQL in `before`, and deletes the inbox rows in `#toDelete`. It throws unless all of
+   * them were deleted: row-level security can hide a row from `delete` without an error, and that
+   * transition would then be delivered again.
    */
   async #deleteTaken(before: string): Promise<void> {
     const ids = [...this.#toDelete];

@@ -28,12 +28,13 @@ export async function post(run: Run, row: PostedRow): Promise<void> {
 }
 
 /**
- * SQL for the `event` column of the dead letter made from inbox row `i`. The dead letter table has
- * no column for the application's idempotency key (`once`), so the key is added to this JSON.
+ * SQL for the column `event` of the dead letter that is made from the inbox row `i`. The dead
+ * letter table has no column for the application's idempotency key (`once`), so the key is stored
+ * as an extra field of the JSON in `event`. There are two types of inbox row:
  *
- * A row that was inserted with plain SQL has its event as JSON, and the bare key in `once`. A row
- * that chartmesh wrote has an encoded `body`, and its `once` is an application's key only if it has
- * the prefix `=`.
+ * - Inserted with plain SQL: the event is in `event`, and any `once` is the application's key.
+ * - Written by chartmesh: the event is in `body`, and `once` is the application's key only if it
+ *   starts with `=`.
  */
 export const DEAD_LETTER_EVENT = `case
   when i.body is not null and starts_with(i.once, '=') then jsonb_build_object('${ONCE_FIELD}', i.once)
@@ -55,9 +56,9 @@ select ctid place, at, id, coalesce(octet_length(body), pg_column_size(event)) b
 from chartmesh_dead where cluster = $1 and kind = $2`;
 
 /**
- * Builds the query for a kind's dead letters. If `places` is given, it selects those that it
- * identifies by time and id. Otherwise it selects those of the entity `key`, or all if there is no
- * key. `values` are the query's parameters from `$3` on.
+ * Builds the query for a kind's dead letters, and returns it with its parameters from `$3` on.
+ * `places` selects single dead letters by their time and id. Without `places`, `key` selects those
+ * of one entity. With neither, the query selects all.
  */
 function deadLetterQuery({ key, places }: Pick<TakeDeadRequest, 'key' | 'places'>) {
   if (places !== undefined) {

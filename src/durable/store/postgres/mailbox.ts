@@ -19,9 +19,9 @@ const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
  * The commit does not wait for the disk. NOTIFY makes the commit take a server-wide lock, and the
  * lock timeout bounds the wait for that lock.
  *
- * Only packets sent since $2, which is shortly before the previous exchange, are read. That lets
- * the index scan skip older deleted rows that vacuum has not yet removed. A cursor on a serial id
- * could not replace $2, because it would miss rows that commit late.
+ * The statement receives only packets sent since $2, a time shortly before its previous run. The
+ * index scan thus skips older, deleted rows that vacuum has not yet removed. Reading after the last
+ * seen serial id would not work, because a row with a lower id can commit later.
  */
 const EXCHANGE = `
 with sent as (

@@ -80,14 +80,14 @@ async function drawsHigherId(connections: Connections, table: string, highest: s
 const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
- * Builds a query to append to a statement that inserts messages in the CTE `inserted`. It fails the
- * statement if a waiting message has a higher id than the new ones. The id sequence is then behind,
- * and the new messages would overtake the waiting ones. Otherwise it returns no row.
- * `checkSequence` makes the same check in advance; this one protects nodes that keep running while
- * the tables are moved.
+ * Builds a query that keeps new inbox messages from overtaking those that already wait. Append it
+ * to a statement that inserts messages in the CTE named by `inserted`. It fails that statement if a
+ * waiting message has a higher id than the new ones, which means that the id sequence is behind.
+ * Otherwise it returns no row. `checkSequence` checks this when the store opens; this query
+ * protects nodes that keep running while an operator moves the tables to another server.
  *
  * Concurrent inserts with higher ids cause no failure: the statement took its snapshot before it
- * drew its ids, so it does not see them. The error comes from an invalid cast, since plain SQL has
+ * got its ids, so it does not see them. The error comes from an invalid cast, since plain SQL has
  * no other way to raise one.
  */
 export function failIfOvertaking(inserted: string): string {

@@ -72,8 +72,9 @@ export interface SessionConnections {
   /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
   readonly leases: Connections;
   /**
-   * Used to poll for messages and due entities. These queries become slow while an old snapshot
-   * keeps vacuum from removing dead rows.
+   * Used to poll for messages and due entities. The polls have their own connection because they
+   * can become slow: a long transaction in the database keeps vacuum from removing dead rows, which
+   * the polls must then scan.
    */
   readonly polls: Connections;
   readonly others: Connections;

@@ -1,8 +1,9 @@
 /**
  * Reads records in batches, together with their receipts (stored replies) and inbox messages. The
- * size of a result is not known in advance. So the first statement has a small byte budget, and
- * returns only the size of a result that exceeds it. Such a read is then retried in a queue for
- * reads of similar size, with a timeout that suits that size.
+ * size of a result is not known in advance, so the first attempt has a small byte limit (its
+ * budget). For a result that exceeds the budget, the server returns the size instead of the data.
+ * That read is then retried together with reads of similar size, and with a timeout that suits that
+ * size.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';

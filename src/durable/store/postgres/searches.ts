@@ -17,8 +17,9 @@ import type { Parameter, Row } from './statement.ts';
 type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[]>;
 
 /**
- * For each index, the `order by` column that makes the planner choose it. This works because
- * `statement.ts` disables sorts and sequential scans.
+ * For each index of `chartmesh_entity`, the column to put in `order by` so that the planner chooses
+ * that index. It has no cheaper way to get that order, because `statement.ts` disables sorts and
+ * sequential scans.
  */
 const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
 
@@ -153,9 +154,10 @@ export class PostgresSearches implements Searches {
 }
 
 /**
- * Returns the builders of the CTEs that update the index table chartmesh_field. They are part of
- * the statement in `writes.ts`, which stores several entities at once. The CTEs name each input row
- * `p`, and `isStored` is a SQL condition on `p`: that the write of its entity has succeeded.
+ * Returns the functions that build the CTEs which update `chartmesh_field`, the table of the
+ * entities' index and sort values. `writes.ts` adds these CTEs to its statement, which stores
+ * several entities at once. `isStored` is a SQL condition on a CTE's input row `p`. It is true if
+ * the write to which the row belongs has succeeded.
  */
 export function fieldParts(isStored: string) {
   const changed = (writes: readonly WriteRequest[], part: 'added' | 'removed', to: Parameters) => {

@@ -2,18 +2,19 @@
  * The SQL statements for PostgreSQL. Each is autocommitted, and `$1` is always the cluster.
  * Multiple rows are passed as one binary array per column.
  *
- * A statement selects its index through `order by` (see `statement.ts`). To match a value `k` in
- * the first column of that ordering, it uses `between k and k`. With `=`, the planner would drop
- * the column from the ordering, and could pick another index. Row lookups are subqueries with a
- * `limit`, which the planner cannot rewrite into other kinds of join.
+ * The statements control their query plans in three ways:
+ * - `order by` selects the index, because `statement.ts` disables sorts and sequential scans.
+ * - `key between k and k` replaces `key = k` if the `order by` starts with `key`. With `=`, the
+ *   planner would drop that column from the ordering, and could pick another index.
+ * - A row lookup is a subquery with a `limit`, which the planner cannot turn into another join.
  */
 import { DURABLE, LISTING } from '../../../limits.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
 /**
- * Builds a subquery that looks up one entity by its primary key. The comment at the top of this
- * file explains why it uses `between` instead of `=`.
+ * Builds a subquery that looks up one entity by its primary key. The `order by` makes the planner
+ * use that index. With `=` instead of `between`, the planner would drop the `order by`.
  */
 export const entityOf = (columns: string, kind: string, key: string) => `
   select ${columns} from chartmesh_entity e
@@ -167,9 +168,9 @@ select shard, key, case when shard = any ($4::bigint[]) then (${entityOf(
 from walk where step > 0 order by step`;
 
 /**
- * Marks the messages of the given keys as parked, which makes the frequent inbox poll ignore them.
- * This is done for halted entities. Locked rows stay unmarked, so that the statement never waits
- * for a write.
+ * Marks the inbox rows of the given keys as parked, which makes the frequent poll ignore them. This
+ * is done for halted entities, and for feed entries that wait for a retry. Locked rows stay
+ * unmarked, so that the statement never waits for a write.
  */
 export const PARK = `
 with parked as (
@@ -193,11 +194,12 @@ export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a relayed batch: a string that identifies the sending store. The receiving
- * store keeps the last batch number of each origin, and ignores batches that are not newer. So a
- * copy of these tables, even of the whole server, must have a different origin, which is why it
- * includes the server's start time. A restart therefore changes the origin too. That is harmless:
- * the receiving store just gets one more row in `chartmesh_relay` for the kind.
+ * SQL for the origin of a batch of messages that is forwarded to another store: a string that
+ * identifies the sending store. The receiver keeps the last batch number of each origin, and
+ * ignores batches that are not newer. If a copy of this database had the same origin, the receiver
+ * would drop the batches of one of the two. The origin therefore includes the server's start time,
+ * which differs even for a copy of the whole server. A restart changes the origin too, but that
+ * only adds one row for the kind to the receiver's `chartmesh_relay`.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;

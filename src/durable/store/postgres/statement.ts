@@ -84,9 +84,9 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
 /**
- * Forces `read committed` for one transaction. At a stricter level, the statement would use the
- * snapshot of the settings query before it. If `alter table` rewrote a table while the statement
- * waited for its lock, that table would appear empty in the old snapshot.
+ * Forces `read committed` for one transaction. At a stricter isolation level, the statement would
+ * keep the snapshot of the `SETTINGS` query that precedes it. That is unsafe if the statement has
+ * to wait for an `alter table` that rewrites a table: in the older snapshot, that table is empty.
  */
 const READ_COMMITTED = `set transaction_isolation = 'read committed'`;
 

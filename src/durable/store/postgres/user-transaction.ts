@@ -9,12 +9,13 @@ import { stateOf } from './failure.ts';
 const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
 
 /**
- * Builds a query that checks the database and the privileges before the insert, because a failed
- * insert would abort the application's transaction.
+ * Builds a query that checks the database and the privileges before the insert into the inbox,
+ * because a failed insert would abort the application's transaction.
  *
- * The query also sets a marker that lasts until the transaction ends, unless `isMarked` says that
- * the marker is already set. The insert does nothing without that marker. This detects a `tx` that
- * is not one open transaction, such as a pool, where the message would commit on its own.
+ * The query also sets a marker, the transaction-local setting `chartmesh.transaction`, unless it is
+ * already set (`isMarked`). The insert requires that marker. If `tx` is not one open transaction,
+ * but a pool for example, the marker is gone by then. This keeps the message from committing on its
+ * own.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case
@@ -64,8 +65,9 @@ const shardOfKind = (schema: string) =>
 const REFUSED = ['23502', '42P01', '3F000'];
 
 /**
- * Sets a marker that lasts until the end of the transaction. If `insertWithPostgres` is then called
- * with `isMarked`, it requires that marker, so it cannot insert in any other transaction.
+ * Marks the current transaction with a transaction-local setting. A later `insertWithPostgres` with
+ * `isMarked` requires that setting. It thus inserts nothing if this transaction has ended
+ * meanwhile, and the connection has begun another.
  */
 export async function markTransaction(tx: Transaction): Promise<void> {
   await tx.query(`select ${MARK}`);

@@ -1,9 +1,11 @@
 /**
- * Builds one statement for a batch of writes. It locks only the rows that it changes. The shard's
- * owner is read without a lock and may be stale. The decisive check is therefore a compare-and-swap
- * on the record's `tag`, a number that identifies its latest write. The CTE `stored` lists the tags
- * of the writes that passed this check. The other parts of a write (messages, history and so on)
- * apply only if its tag is listed there.
+ * Builds one statement for a batch of entity writes. It locks only the rows that it changes.
+ *
+ * A write must pass two checks. First, the writer must own the shard. The owner is read without a
+ * lock and may be stale, so the second check is decisive: a compare-and-swap on the record's `tag`,
+ * a number that identifies its latest write. The CTE `stored` lists the tags of the writes that
+ * passed. The other parts of a write (messages, history and so on) apply only if its tag is listed
+ * there.
  */
 import { DURABLE } from '../../../limits.ts';
 import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
@@ -45,9 +47,10 @@ updated as (
 ), stored as (select tag from updated union all select tag from inserted)`;
 
 /**
- * Builds the SQL condition on a write `w` that the inbox rows from which it was computed still
- * exist. If the store has lost such a row together with its sender's write, the message must have
- * no effect. Returns an empty string if no write of the batch has such rows.
+ * Builds a SQL condition on the write `w`: the inbox messages that it has processed (`consumed`)
+ * still exist. A message can vanish if the database loses recent commits, as in a failover. Its
+ * sender is then back in the state before it sent the message, so the result must not be stored.
+ * Returns an empty string if no write of the batch has `consumed` rows.
  *
  * A row must also match in its insert time `at`. That is compared as `float8`, the precision of a
  * JavaScript number, because a row inserted with plain SQL may have a `bigint` time that was
@@ -198,9 +201,10 @@ refused as (
 };
 
 /**
- * Deletes dead letters whose idempotency key has since been processed, because resending one could
- * run its event twice. For an entity without dead letters this costs one index lookup. Dead letters
- * that this same statement inserts (in the CTE `refused`) are not visible here, and so remain.
+ * Deletes an entity's dead letters if it has now processed an event with the same idempotency key.
+ * Resending such a dead letter could run the event twice. For an entity without dead letters this
+ * costs one index lookup. Dead letters that this same statement inserts (in the CTE `refused`) are
+ * not visible here, and so remain.
  */
 const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));
@@ -226,8 +230,8 @@ const erased: Part = (writes, to) => {
     ...entityColumns(rows, to),
     born: to.numbers(rows, ({ write }) => write.erases ?? null),
   };
-  // Do not erase the receipts that this same statement overwrites in the CTE `answered`, because a
-  // statement may change a row only once.
+  // Do not erase the stored replies that this same statement overwrites in the CTE `answered`,
+  // because a statement may change a row only once.
   const spared = rows.some(({ write }) => write.once.length > 0)
     ? 'and ((kind, key, id) in (select kind, key, id from answers)) is false'
     : '';

@@ -159,9 +159,9 @@ select cluster, kind, key, :born, id, :at, :reason, :error, case
 from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
 /**
- * Deletes dead letters whose idempotency key has since been processed. `:ids` lists those keys as
- * receipt ids, which have the prefix `=`, as in `=pay-1`. A message that was inserted with plain
- * SQL (it has no `body`) holds the bare key, so the prefix is added for the comparison.
+ * Deletes an entity's dead letters if it has processed an event with the same idempotency key.
+ * `:ids` lists the processed keys, each with the prefix `=`, as in `=pay-1`. A message that was
+ * inserted with plain SQL (it has no `body`) lacks that prefix, so it is added for the comparison.
  */
 export const REMOVE_SUPERSEDED = `
 delete from chartmesh_dead where ${OF_KEY} and case when json_valid(event) then
@@ -247,8 +247,9 @@ export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
 
 /**
- * SQL condition: the row belongs to the generation `:born` of the entity. A row without a
- * generation id matches any `:born`, and a null `:born` matches every row.
+ * SQL condition: the row belongs to the entity with the generation id `:born`. That id tells apart
+ * entities that had the same key at different times. If the row's `born` or `:born` is null, the
+ * condition is true.
  */
 const IS_OWN = 'coalesce(born = :born, true)';
 

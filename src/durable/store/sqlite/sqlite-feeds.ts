@@ -93,10 +93,10 @@ export interface FeedFile {
 }
 
 /**
- * Runs the feed transactions of a session one at a time. A feed transaction locks the whole file.
- * So after each one, the scheduler leaves the file to other writers for as long as that transaction
- * took. It also retries a busy lock less often than other writers do. Both measures leave time for
- * lease renewals, however slow the handlers are.
+ * Runs the feed transactions of a session one at a time. A feed transaction holds the write lock of
+ * the whole file. Two rules leave time for lease renewals, however slow the feed handlers are:
+ * - After a transaction, the next one waits for as long as that transaction took.
+ * - If the file is locked, a feed transaction retries less often than other writers do.
  *
  * The transactions use a second connection, because the first may be shared with the application.
  * The application's statements would otherwise join a transaction that is waiting for a handler,

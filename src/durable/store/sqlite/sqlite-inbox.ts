@@ -19,8 +19,8 @@ type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
   /**
-   * The highest inbox id that existed when this batch's round began. Batches for another store are
-   * filled in rounds, each of which takes only rows up to that id; `#round` explains why.
+   * The highest inbox id that the next batch may take. This bound keeps new messages from delaying
+   * older ones forever. It is raised once all rows up to it are relayed (see `#round`).
    */
   readonly lastId?: number;
 };
@@ -66,7 +66,7 @@ export class SqliteInbox {
     return { inbox: this.#statements.all<InboxRow>(sql.READ_INBOX, values), hasMore };
   }
 
-  /** Whether all inbox rows from which the write was computed (`consumed`) still exist. */
+  /** Whether the inbox messages that the write has processed (`consumed`) all still exist. */
   hasConsumed({ kind, key, consumed = [] }: WriteRequest): boolean {
     return consumed.every(
       ({ id, at }) => this.#statements.all(sql.HAS_MESSAGE, { kind, key, id, at }).length > 0,

@@ -440,9 +440,9 @@ export class SqliteTables implements Tables {
 }
 
 /**
- * Converts the page boundary `row` into a key for a query on one `kind`. Pages are ordered by (due,
- * kind, key), but that query compares only (due, key). So the returned key must also express how
- * the two kinds compare:
+ * Returns the key to use as a page boundary in the query for the due entities of one `kind`. Pages
+ * are ordered by (due, kind, key), and `row` is the boundary in that order. But the query compares
+ * only (due, key), so the returned key must also express how the two kinds compare:
  *
  * - The kinds are equal: the row's own key.
  * - `kind` sorts after the row's kind: a value below all keys.

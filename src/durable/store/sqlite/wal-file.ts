@@ -19,9 +19,9 @@ export class WalFile {
   #version: unknown;
   #commits = 0;
   /**
-   * The furthest deadline that any write has requested for its fsync, in ms on the monotonic clock.
-   * It applies to all callers: a small write may be queued behind the fsync of a large one, and
-   * must not time out sooner.
+   * The latest deadline that any write has requested for its fsync, in ms on the monotonic clock.
+   * Every caller waits at least until then, because a small write may be queued behind the slow
+   * fsync of a large one.
    */
   #deadlineMs = 0;
   /** True if this session may have read commits that have not been flushed to disk yet. */
@@ -59,12 +59,13 @@ export class WalFile {
   }
 
   /**
-   * Detects commits by others, and makes the next `synced` flush them. SQLite makes commits visible
-   * before they are flushed, so a power loss could otherwise roll back data on which this process
-   * has based a reply. Call this method in each transaction, before `sync` or `synced`.
+   * Detects commits by other writers, so that the next call of `synced` flushes them to disk.
+   * SQLite makes commits visible before they are flushed. Without that flush, a power loss could
+   * undo data that this process has already read and used in a reply. Call this method in each
+   * transaction, before `sync` or `synced`.
    *
-   * `data_version` reveals only commits on other connections. `commits`, the commit counter that
-   * `FileWatch` reads, also reveals those of other sessions that share this connection.
+   * `pragma data_version` reveals only commits on other connections. `commits` is the stored count
+   * of write transactions, which also reveals those of other sessions that share this connection.
    */
   detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');

@@ -96,6 +96,8 @@ describe('the standing of a node', () => {
     const actor = createActor(leaseMachine);
     actor.subscribe({ error: (error) => errors.push(error) });
     actor.start();
-    expect(errors.map(String)).toEqual(['Error: no takeLife action was provided for the lease chart']);
+    expect(errors.map(String)).toEqual([
+      'Error: no takeLife action was provided for the lease chart',
+    ]);
   });
 });

@@ -135,8 +135,8 @@ export class CrashCounter {
   }
 
   /**
-   * True if this entity runs while no other entity that is suspected of a crash does. Each of its
-   * events then gets its own write, so that after a crash the store shows which event was running.
+   * True if this entity runs while no other suspect of repeated crashes does. Each of its events
+   * then gets its own write, so that after a crash the store shows which event was running.
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;

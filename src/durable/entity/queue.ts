@@ -10,7 +10,7 @@ import type { Work } from '../../ports.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import type { InboxRow } from '../store/entity-store.ts';
-import { ExpiringMap } from '../support/expiring-map.ts';
+import { ShortLivedMap } from '../support/short-lived-map.ts';
 import type { Expectation } from './expectation.ts';
 import { failed, type Outcome } from './outcome.ts';
 import type { Repair } from './repair/request.ts';
@@ -199,7 +199,7 @@ export class Queue {
    */
   #entries: Entry[] = [new Entry(INBOX, null, 0)];
   /** The requests whose events are stored and that wait for the machine's reply, by request id. */
-  #open = new ExpiringMap<string, Entry[]>();
+  #open = new ShortLivedMap<string, Entry[]>();
   /** True while an inbox read is queued and has not started. */
   #expectsRows = true;
   #last = 0;
@@ -370,7 +370,7 @@ export class Queue {
 
   #takeOpen(): readonly Entry[] {
     const entries = this.#open.values().flat();
-    this.#open = new ExpiringMap();
+    this.#open = new ShortLivedMap();
     return entries;
   }
 

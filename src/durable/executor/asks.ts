@@ -6,7 +6,7 @@
 
 import type { Answer, EntityRecord, ReturnAddress, StoredAsk } from '../record/entity-record.ts';
 import { isPersistent } from '../record/request-id.ts';
-import { ExpiringMap } from '../support/expiring-map.ts';
+import { ShortLivedMap } from '../support/short-lived-map.ts';
 
 /**
  * Maximum number of receipts (replies stored for retries) in a record. The oldest ones beyond that
@@ -68,7 +68,7 @@ export interface StoredAsks extends Pick<EntityRecord, 'asks' | 'spilledUntil'> 
 }
 
 export class Asks {
-  readonly #asks = new ExpiringMap<string, Ask>();
+  readonly #asks = new ShortLivedMap<string, Ask>();
   readonly #nothing: Reply;
   #spilledUntil: number;
   #answered: Answered[] = [];

@@ -18,7 +18,7 @@ import type {
 } from '../record/entity-record.ts';
 import { addressIn, addressParts } from '../record/message.ts';
 import { RECORD_LIMITS, RecordCodec } from '../record/record-codec.ts';
-import { ExpiringMap } from '../support/expiring-map.ts';
+import { ShortLivedMap } from '../support/short-lived-map.ts';
 import { type Held, HOLDER, type Reply } from './asks.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { isActor } from './logic/outward.ts';
@@ -174,7 +174,7 @@ export class RecordForm {
   #write(record: Unwritten, resolver: ReferenceResolver, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
     const state = spent?.length ? { root, delays, spent } : { root, delays };
-    const held = new ExpiringMap<string, number>();
+    const held = new ShortLivedMap<string, number>();
     let holder: number = HOLDER.state;
     this.#resolver = resolver;
     this.#met = (request) => {

@@ -7,7 +7,7 @@
 import type { Delivered } from '../../errors/actors.ts';
 import { Fifo } from '../../node/session/fifo.ts';
 import type { Clock, Random, Timer } from '../../ports.ts';
-import { ExpiringMap } from '../support/expiring-map.ts';
+import { ShortLivedMap } from '../support/short-lived-map.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from './frames.ts';
 
@@ -121,7 +121,7 @@ export class Channel {
   readonly #host: ChannelHost;
   readonly #end: ChannelEnd;
   /** All pending requests, in call order. */
-  readonly #open = new ExpiringMap<Pending, Pending>();
+  readonly #open = new ShortLivedMap<Pending, Pending>();
   /** The requests that still have to be sent, in order. Some of them may have been cancelled. */
   readonly #unsent = new Fifo<Pending>();
   #underWay = 0;

@@ -6,7 +6,7 @@ import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { keyFault } from '../store/storable.ts';
-import { ExpiringMap } from '../support/expiring-map.ts';
+import { ShortLivedMap } from '../support/short-lived-map.ts';
 import {
   type EntityAnswer,
   FRAME,
@@ -120,7 +120,7 @@ export class EntityMesh implements EndpointHandler {
   readonly #node: ActorNode;
   readonly #host: MeshHost;
   readonly #endpoint: LocalEndpoint;
-  readonly #waiting = new ExpiringMap<number, Waiting>();
+  readonly #waiting = new ShortLivedMap<number, Waiting>();
   #last = 0;
   /** The id of this node's lease, as last announced to the other nodes in a `hello` message. */
   #leaseId: number | null = null;

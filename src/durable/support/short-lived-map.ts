@@ -6,14 +6,14 @@ const RENEW_AFTER = 64;
 
 /**
  * An insertion-ordered map for short-lived entries, which lets deleted ones be garbage-collected
- * early. Despite the name, entries do not expire by themselves.
+ * early.
  *
  * V8 rebuilds a `Map`'s hash table as entries come and go. Once a `Map` is old enough to be in the
  * heap's old generation, its discarded tables keep their entries alive until a full garbage
  * collection. This class therefore avoids having an old `Map`: it keeps the first entry in plain
  * fields, and regularly replaces the `Map` of the other entries with a new copy.
  */
-export class ExpiringMap<Key extends string | number | object, Value> {
+export class ShortLivedMap<Key extends string | number | object, Value> {
   #firstKey: Key | undefined;
   #first: Value | undefined;
   #rest: Map<Key, Value> | null = null;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { ExpiringMap } from '../../../src/durable/support/expiring-map.ts';
+import { ShortLivedMap } from '../../../src/durable/support/short-lived-map.ts';
 
 test('an entry that comes after the first one has left stays behind the others', () => {
-  const map = new ExpiringMap<string, number>();
+  const map = new ShortLivedMap<string, number>();
   map.set('a', 1);
   map.set('b', 2);
   map.delete('a');
@@ -12,7 +12,7 @@ test('an entry that comes after the first one has left stays behind the others',
 });
 
 test.each([1, 3, 200])('holds what a Map holds, while up to %i keys come and go', (keys) => {
-  const [map, model] = [new ExpiringMap<number, number>(), new Map<number, number>()];
+  const [map, model] = [new ShortLivedMap<number, number>(), new Map<number, number>()];
   for (let step = 0, chance = 1; step < 1_500; step += 1) {
     chance = (chance * 48_271) % 2_147_483_647;
     const key = (chance >> 4) % keys;

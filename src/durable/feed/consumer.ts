@@ -19,9 +19,10 @@ const SHARDS = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
 /** The delay after an empty scan doubles from `MIN_BACKOFF_MS` up to `POLL_MS`. */
 const MIN_BACKOFF_MS = 10;
 /**
- * The delay between scans while another consumer holds the lock on the whole feed. (Consumers take
- * turns with that lock after their handlers have competed for the same rows.) The delay is long,
- * because scans only slow the holder down. They are still needed, in case the holder stops.
+ * The delay between scans while another consumer has locked the whole feed. A consumer takes that
+ * lock for a while after its handler has timed out on a row lock, so that consumers stop
+ * blocking each other. The delay is long, because scans only slow the lock's holder down. They are
+ * still needed, in case the holder stops.
  */
 const STANDBY_POLL_MS = 2_000;
 /** While any failed transition awaits its retry, the scan for retries runs at least this often. */

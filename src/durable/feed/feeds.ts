@@ -199,9 +199,11 @@ export class StoreFeeds {
   }
 
   /**
-   * Reports the feeds that have waiting transitions, but that no node seems to consume. Only feeds
-   * of the kinds that this node serves are checked. `kinds` lists all kinds and feed queues that
-   * have rows in the inbox.
+   * Reports the feeds that have undelivered transitions, but that no node seems to consume. Only
+   * feeds of the kinds that this node serves are checked.
+   *
+   * `kinds` lists the distinct `kind` values of the inbox rows. A feed stores its undelivered
+   * transitions in the inbox too, with the name of its queue as their `kind`.
    */
   waiting(kinds: readonly string[]): void {
     const { clock } = this.#host;

@@ -90,10 +90,11 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
 }
 
 /**
- * The semaphores of steps that run in plain XState, under two keys:
- * - Outer: the step's `limit()`, or the step itself if it has none.
- * - Inner: the XState clock if the limit has a `rate`, so that tests with separate clocks do not
- *   use up each other's rate. Otherwise the same as the outer key.
+ * The semaphores that limit steps outside an entity, as in an actor from XState's `createActor`.
+ *
+ * The outer map is keyed by the step's `limit()`, or by the step's rules if it has no limit. If the
+ * limit has a `rate`, the inner map holds one semaphore per XState clock, so that tests with
+ * separate clocks do not use up each other's rate. Otherwise it holds a single semaphore.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 

@@ -71,8 +71,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
-      // The option `group` has thrown. Let the step resume: `queue` then gets the same error, and
-      // ends the step with it.
+      // The step's `group` function, which the application provides, has thrown. Return false, so
+      // that the step resumes. `queue()` then calls `group` again, and fails the step if it throws.
       return false;
     }
   };

@@ -5,6 +5,11 @@
  */
 const MAX_IDS = 100_000;
 /**
+ * A full table makes room for up to this many ids at a time. Finding the first key of a `Map` is
+ * slow, because V8 steps over all the deleted entries before it.
+ */
+const SPARE_IDS = 1_000;
+/**
  * Maximum number of acknowledgements that are sent along with one event, so that the network
  * message stays small.
  */
@@ -46,7 +51,9 @@ export class Acknowledgements {
   }
 
   #forgetOldest(): void {
-    const [oldest] = this.#ids.keys();
-    if (oldest !== undefined) this.forget(oldest);
+    for (const [entity, ids] of this.#ids) {
+      if (this.#count <= MAX_IDS && this.#count - ids.length < MAX_IDS - SPARE_IDS) return;
+      this.forget(entity);
+    }
   }
 }

@@ -22,6 +22,13 @@ test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is forgot
   expect(known.take('orders/b')[0]).toBe('1000');
 });
 
+test('a full table forgets 1,000 ids at a time, because finding the oldest is slow', () => {
+  const known = new Acknowledgements();
+  for (let key = 0; key <= 100_000; key += 1) known.add(`orders/${key}`, 'id');
+  expect(known.take('orders/1000')).toEqual([]);
+  expect(known.take('orders/1001')).toEqual(['id']);
+});
+
 test('the ids of a forgotten entity make room for others', () => {
   const known = new Acknowledgements();
   known.add('orders/a', 'oldest');

@@ -42,6 +42,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
     const { machine, kind } = total;
     const changing = new Changing(type, systemClock.wallNow());
     let after: string | undefined;
+    let hasRows = false;
     do {
       const page = await reader.list({ ...filter, machine, after }, options).catch(unanswered);
       if (page === null) {
@@ -53,8 +54,9 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
         listing.warn(new ChangingError(kind));
         break;
       }
-      if (isEmpty && picked.length > 0 && type === 'entity') await noteFormerState(listing, total);
-      isEmpty &&= picked.length === 0;
+      if (!hasRows && picked.length > 0 && type === 'entity') await noteFormerState(listing, total);
+      hasRows ||= picked.length > 0;
+      isEmpty &&= !hasRows;
       const rows = picked.filter(
         ({ halted }) => cause === undefined || hasCause(halted ?? '', cause),
       );
@@ -130,13 +132,18 @@ class FormerStateError extends ClusterError {
 }
 
 /** After a rename, the old name still finds some entities, so the list would look complete. */
-async function noteFormerState(listing: Listing, total: MachineTotal): Promise<void> {
+async function noteFormerState(
+  listing: Listing,
+  total: MachineTotal & { kind: string },
+): Promise<void> {
   const { reader, filter, options, note } = listing;
   const { state } = filter;
   if (state === undefined) return;
   const chart = await reader.chart(total, options).catch(() => undefined);
   if (chart === undefined || [...idsByPath(chart).keys()].some(pathTest(chart, state))) return;
-  const problem = `the current machine has no state ${preview(state)}: --state selects only the entities that are still stored under that name`;
+  // A machine without child states is listed under its own id.
+  if (chart.states.length === 1 && isMeant(chart.id, state)) return;
+  const problem = `the current machine of ${total.kind} has no state ${preview(state)}: --state selects only the entities that are still stored under that name`;
   note(new FormerStateError(problem));
 }
 

@@ -40,7 +40,8 @@ async function deploy([first, second]: readonly [string, string], migration: obj
     const own = rows.filter((row) => row.machine === 'entity:orders');
     return Object.fromEntries(own.map((row) => [row.state.replace(/^order\.|Id$/, ''), row]));
   };
-  return { orders, cli, listed, totals, migrate: () => migrateAll(kind, { store }) };
+  const migrate = () => migrateAll(kind, { store });
+  return { cluster: node.cluster, orders, cli, listed, totals, migrate };
 }
 
 const byObject = { states: { open: 'unpaid' } };
@@ -106,10 +107,27 @@ test.each([
 test('the old name of a state selects a part of its entities, and says so', async () => {
   const { cli } = await deploy(['unpaid', 'paid'], byObject);
   const list = (state: string) => cli('ls', 'entities', 'orders', '--state', state);
-  expect((await list('open')).stderr).toContain('the current machine has no state "open"');
+  expect((await list('open')).stderr).toContain('machine of orders has no state "open"');
   expect((await list('unpaid')).stderr).toBe('');
   const { stderr } = await cli('send', 'orders', 'next', '--state', 'open', '--yes');
   expect(stderr.match(/has no state "open"/g)).toHaveLength(1);
+});
+
+test('a list of all kinds names each kind that no longer has the state', async () => {
+  const { cli, cluster } = await deploy(['unpaid', 'paid'], byObject);
+  const carts = defineKind({ name: 'carts', machine: machineWith('open', 'paid') });
+  await entities(cluster, carts).create('a');
+  const { stdout, stderr } = await cli('ls', 'entities', '--state', 'open');
+  expect(stdout.match(/\w+\/\w/g)).toEqual(['carts/a', 'orders/a', 'orders/b']);
+  expect(stderr.match(/\w+ has no state "open"/g)).toEqual(['orders has no state "open"']);
+});
+
+test('the id of a machine without child states is not a former state', async () => {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'shop', store: memoryStore() });
+  const kind = defineKind({ name: 'counters', machine: createMachine({ id: 'counter' }) });
+  await entities(cluster, kind).create('a');
+  const listed = await callProgram(['ls', 'entities', '--state', 'counter', '--seed', id]);
+  expect(listed).toMatchObject({ stdout: expect.stringContaining('counters/a'), stderr: '' });
 });
 
 test.each([

@@ -16,8 +16,8 @@ export const HORIZON_MS = 120_000;
 /** The maximum number of due entities that one page of a poll has. */
 const PAGE = 5_000;
 /**
- * Maximum number of timers that one poll sets, at about 300 bytes each. If more entities are due,
- * the next poll runs when the last timer fires.
+ * A poll stops reading further pages once it has set this many timers, at about 300 bytes each. The
+ * next poll then runs when the last of those timers fires.
  */
 const MAX_TIMERS = 10_000;
 /**

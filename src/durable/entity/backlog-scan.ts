@@ -17,8 +17,8 @@ import type { Waking } from './waking.ts';
 const PAGE = 5_000;
 /**
  * A scan wakes entities in rounds of growing size, oldest first, and pauses this long after each
- * round. The pause gives the older entities a head start, because free permits go to whichever
- * entities load first.
+ * round. A free concurrency permit goes to whichever entity loads first, so without the pause,
+ * newer entities could overtake older ones.
  */
 const ROUND_PAUSE_MS = 25;
 
@@ -39,8 +39,8 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   readonly #unread = new Map<number, ShardName>();
   /**
    * The shards that have been scanned since this node acquired them. Only the first scan of a shard
-   * wakes the entities that are marked as unreadable, to try whether this node's version of the
-   * machine can read them.
+   * wakes its entities with the status `unreadable`. The previous owner could not read their
+   * records, but this node may run a version of the machine that can.
    */
   readonly #scanned = new Set<number>();
   #isScanning = false;

@@ -44,9 +44,9 @@ export class BatchParts implements Parts {
   #refusedIds: Map<number, string> | null = null;
 
   /**
-   * Adds a receipt (the stored reply to a request) that outlives the call, so that a later
-   * duplicate is recognised. `until: 0` is a placeholder: `StoredEntity` computes the expiry time
-   * when it writes the receipt.
+   * Adds a receipt: a stored reply that is kept after the call has ended, so that a later duplicate
+   * of the request is recognised. `until: 0` is a placeholder. `StoredEntity` computes the expiry
+   * time when it writes the receipt.
    */
   addReceipt(id: string, hash: string | null, { bytes }: Reply): void {
     this.receipts.push({ id, print: hash, until: 0, answer: bytes });

@@ -67,9 +67,9 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Runs the next entry of the queue. If the machine throws or sends something that cannot be
-   * stored, `execution.invalidation` is set. The caller must check it, and then discard the whole
-   * batch.
+   * Runs the next entry of the entity's queue. If the machine throws, or sends something that
+   * cannot be stored, `execution.invalidation` is set. Check that field after each call of this
+   * method, and discard the whole batch if it is set.
    */
   add(entry: Entry): void {
     const { request } = entry;
@@ -157,10 +157,11 @@ export class Batch implements Settlement {
   }
 
   /**
-   * Reports the inbox messages that the batch has refused (dead letters). `delivered` goes into
-   * each reported error:
-   * - `no`: the write has stored the refusals.
-   * - `maybe`: the write's outcome is unknown, so the messages may still be in the inbox, and run.
+   * Reports the inbox messages that the batch has refused (dead letters). Each reported error has
+   * the field `delivered`, which says whether the message may still take effect:
+   * - `no`: the write has succeeded, so the messages have become dead letters.
+   * - `maybe`: the write's outcome is unknown. The messages may still be in the inbox and run
+   *   later.
    */
   reportDeadLetters(delivered: 'no' | 'maybe'): void {
     const { entity } = this;

@@ -98,9 +98,9 @@ const ANY_CODE = '';
  * process left unfinished. The number of attempts is stored before each attempt begins, so that a
  * crash cannot lose it.
  *
- * The unfinished work is called postponed if a timeout has stopped it, or if it waits for a permit.
- * No attempt is under way then, and the number is stored negated: -2 means that there were two
- * crashes, and that the next attempt begins when the work starts again.
+ * The number is stored negated while that work is not running, because a timeout has stopped it or
+ * it waits for a concurrency permit. For example, -2 means that there were two crashes, and that
+ * the next attempt begins when the work starts again.
  */
 export class CrashCounter {
   /** True until the entity has checked whether an earlier process left work unfinished. */
@@ -119,9 +119,9 @@ export class CrashCounter {
    */
   #awaited: readonly string[] = [];
   /**
-   * True if the current attempt is the restart of an invocation from `#awaited`. If a timeout stops
-   * that invocation again, or it waits for a permit again, it has run without killing the process.
-   * So it is not put back into `#awaited`.
+   * True if the current attempt restarts an invocation that was suspected of a crash (one from
+   * `#awaited`). If that invocation then times out or waits for a concurrency permit, the process
+   * has survived it. So it is not added to `#awaited` a second time.
    */
   #isRetry = false;
   #slot: Slot | null = null;
@@ -177,8 +177,8 @@ export class CrashCounter {
     }
     this.isUntried = false;
     this.attempts = before + 1;
-    // `deaths` must be above 0 to mark the entity as a suspect. Before the first attempt it is
-    // still 0, so count the crash that left the work unfinished.
+    // An entity is suspected of a crash only while `deaths` is above 0. On the first attempt,
+    // `before` is 0, so count the crash that left the work unfinished.
     this.deaths = Math.max(1, before);
     this.#timer = this.#clock.setTimeout(() => {
       this.clear();
@@ -207,12 +207,12 @@ export class CrashCounter {
   }
 
   /**
-   * Called when inbox messages have run without a crash. The earlier crashes should not count
-   * against the next messages, so the number of attempts goes back to 1.
+   * Called when the entity has processed inbox messages without crashing the process. The number of
+   * attempts goes back to 1, so that earlier crashes do not count against the next messages.
    *
-   * The exception is an entity that has crashed so often that it runs alone. One of its later
-   * messages may be the cause, so it gets `MAX_ATTEMPTS - 1`, and runs alone after the next crash
-   * too.
+   * An entity that has crashed so often that it runs alone (`isAlone`) is an exception, because the
+   * cause may be a message that is still in its inbox. Its number is set to `MAX_ATTEMPTS - 1`, so
+   * that it runs alone after the next crash too.
    */
   progressed(): void {
     if (this.attempts === 0 || this.#isRetry || this.#awaited.length > 0) return;
@@ -234,8 +234,9 @@ export class CrashCounter {
   }
 
   /**
-   * Called after a write has stored the result of `count()`. A positive number means that the
-   * current attempt goes on. Any other number ends it, and 0 also clears the entity of suspicion.
+   * Called after a write has stored the result of `count()` in the column `attempts`. If that
+   * number is positive, the entity is still retrying work that may have crashed a process.
+   * Otherwise the attempt ends. At 0, the entity also stops being suspected of the crash.
    */
   stored(count: number): void {
     if (count > 0) return;

@@ -56,10 +56,10 @@ export class Dispatcher {
   /** The entries of the entity's queue whose events the machine has accepted in this batch. */
   readonly taken: Entry[] = [];
   /**
-   * True if the running machine has unstored changes, running invocations or other work that a
-   * restore from the record would lose or repeat. Normally, a machine that throws on an event is
-   * discarded and restored. With this flag, it is kept and only the event is refused, provided that
-   * the event had no effect before the error.
+   * Normally, a machine that throws on an event is discarded and restored from its stored record.
+   * This flag is true if that restore would lose or repeat work, such as unstored changes or
+   * running invocations. The machine is then kept, and only the event is refused. That is possible
+   * only if the event had no effect before the error.
    */
   readonly mustGoOn: boolean;
   /** The entity's running machine. Null while the entity does not exist. */
@@ -109,9 +109,8 @@ export class Dispatcher {
     }
     const refusal = callId === null ? null : this.#record.answerTo(callId);
     if (refusal) return { type: 'duplicate', earlier: refusal, wasRefused: true };
-    // `delivered === 'yes'` means that an earlier write has stored this event, so the checks above
-    // should have found it as a duplicate. As they did not, `forget` must have deleted the entity
-    // since that write.
+    // `delivered === 'yes'` means that an earlier write has stored this event. The checks above
+    // found no trace of the event, so `forget` must have deleted the entity since that write.
     return entry.delivered === 'yes' ? { type: 'forgotten' } : this.apply(incoming);
   }
 
@@ -124,8 +123,9 @@ export class Dispatcher {
   }
 
   /**
-   * Handles a reply from another entity or an actor: to an `askEntity`, or to a request whose
-   * `replyTo` this entity had passed on.
+   * Handles a reply that this entity has received. There are two cases:
+   * - The entity had forwarded a request's `replyTo`. The reply then completes that request.
+   * - The machine had invoked `askEntity`. The reply then goes to that invocation.
    */
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
@@ -260,12 +260,12 @@ export class Dispatcher {
   }
 
   /**
-   * Decides what the sender of an entity's first event gets if the machine did not use that event:
-   * it has no transition for it, or finished as it started. Under the policy `always_creates`, such
-   * an event still creates the entity.
-   * - Returns `refusal` if the sender seems to expect a transition: some state handles this event
-   *   type, or `isMeantToRun` is true.
-   * - Returns null (success) if the event was only meant to create the entity.
+   * Under the policy `firstEvent: 'always_creates'`, an entity's first event creates the entity
+   * even if the machine has no transition for it, or finishes as it starts. This method decides
+   * what the sender of such an unused event gets:
+   * - `refusal`, if the sender seems to expect a transition: some state handles this event type, or
+   *   `isMeantToRun` is true.
+   * - Null (success), if the event was only meant to create the entity.
    */
   #unusedFirstEvent(
     execution: Execution,

@@ -43,8 +43,8 @@ export interface TableHost extends EntityHost {
   reached(reach: StoreReach): void;
   /**
    * Called after each inbox poll. `kinds` are the kinds that have undelivered messages in this
-   * store. `forwarding` is the subset whose entities live in another store, and for which a batch
-   * of messages is being forwarded to that store.
+   * store. Messages for a kind that lives in another store are forwarded there in batches, and
+   * `forwarding` lists the kinds that have such a batch in progress.
    */
   waiting(kinds: readonly string[], forwarding: readonly string[]): void;
 }
@@ -113,8 +113,8 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { name } = kind;
     this.#kinds.set(name, kind);
     this.#gates.start(name);
-    // Store the history's retention time. A failure is harmless, since the next cleanup tries
-    // again.
+    // Save the option `keepHistoryMs` in the store. A failure is harmless, since the periodic
+    // cleanup (`#clean`) tries again.
     this.#keepHistory(kind).catch(() => {});
     if (!this.#wakers.has(name)) {
       const { store, clock } = this.#host;
@@ -167,9 +167,9 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Stops serving a kind, in the shards that no other node has taken over. It waits up to `graceMs`
-   * for running promise actors, and then unloads the kind's entities. This node still owns those
-   * shards until another node serves the kind.
+   * Stops serving a kind on this node. It waits up to `graceMs` for running promise actors, and
+   * then unloads the kind's entities. Any shards of the kind that were not handed over before this
+   * call remain this node's, until another node serves the kind.
    */
   async withdraw(kind: string, graceMs: number): Promise<void> {
     const { clock } = this.#host;
@@ -246,9 +246,10 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * If the entity is loaded and active, returns its generation id, which tells it from a deleted
-   * entity with the same key. That needs no read while this node's lease is valid, because no other
-   * node can write the entity. Returns null in all other cases.
+   * Returns the generation id of an entity that is loaded and active, and otherwise null. That id
+   * tells the entity from a deleted one with the same key. It is taken from memory, which is safe
+   * only while no other node can write the entity. So the result is also null while the renewal of
+   * this node's lease is failing or overdue.
    */
   activeGeneration(kind: string, key: string): string | null {
     const assignment = this.#assignmentOf(kind, key);
@@ -431,9 +432,10 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
-    // Unloaded entities whose steps wait for a permit of `limit()` may have lost their places in
-    // the queue while the shard was not served. So drop all of the shard's places. `BacklogScan`
-    // then finds these entities in the store and wakes them, and they queue again.
+    // `#sleepers` keeps unloaded entities in the queues for the permits of `limit()`. It may have
+    // lost some of them while this node was not serving the shard, so clear it for the whole shard.
+    // `BacklogScan` then finds the waiting entities in the store and wakes them, and they queue
+    // again.
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);

@@ -27,9 +27,9 @@ import { type ShownState, shownState } from './shown-state.ts';
 import { MovedError, OutdatedError, StoredEntity } from './stored-entity.ts';
 
 /**
- * A record lists the machine's pending actions, so another write must mark them as done after they
- * have run. The entity waits this long for an event that causes a write anyway. If none arrives, it
- * makes an extra write.
+ * The machine's actions run only after a write has stored them as pending, so a second write must
+ * mark them as done. The entity waits this long for another event, whose write would do that too.
+ * If none arrives, it makes an extra write.
  */
 const RECORD_EFFECTS_MS = 50;
 /**
@@ -68,8 +68,9 @@ export interface EntityOwner {
 export class Entity {
   readonly assignment: EntityAssignment;
   /**
-   * True if the application has called the entity since it was loaded. More calls are then likely,
-   * so the entity is not unloaded early when a backlog of other entities waits to be woken.
+   * True if the application has called the entity since it was loaded. Normally, an idle entity is
+   * unloaded at once while other entities wait to be woken. One that was called stays loaded,
+   * because more calls are likely.
    */
   wasAsked = false;
   readonly #host: EntityHost;
@@ -167,9 +168,9 @@ export class Entity {
   }
 
   /**
-   * Whether running invocations keep the entity in memory. An entity whose steps only wait for a
-   * concurrency permit can normally be unloaded, but not if the kind has `maxAwake`. That could
-   * deadlock: the unloaded entity gets the permit but has no room to load, while all loaded
+   * Whether running invocations keep the entity in memory. A step that only waits for a concurrency
+   * permit normally does not. It does if the kind limits its loaded entities (`maxAwake`), to avoid
+   * a deadlock: an unloaded entity could get the permit but have no room to load, while all loaded
    * entities wait for that permit.
    */
   get #isBusy(): boolean {
@@ -314,9 +315,9 @@ export class Entity {
     if (this.#record.isClosed) return 'failed';
     queue.abort(this.#record.isInDoubt);
     this.#runner.discard();
-    // `OutdatedError` can mean that one of the queued rows has been deleted from the inbox. So drop
-    // them all, and read the inbox again. The next read would drop them by itself only if the
-    // entity's record had changed too.
+    // `OutdatedError` can mean that an inbox row in the queue has been deleted from the store. So
+    // drop all queued rows, and read the inbox again. `#read` cannot be relied on for that, because
+    // it drops them only if the entity's record has changed.
     if (error instanceof OutdatedError && queue.hasRows) queue.dropRows(true);
     if (error instanceof StoreError) {
       this.#record.failure = error;
@@ -348,12 +349,13 @@ export class Entity {
     const [queue, record] = [this.#queue, this.#record];
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, queue.readUpTo < 0];
-    // `at` is the time at which this read begins. A delay may fire only after an inbox read that
-    // began at or after its deadline, so that messages which arrived in time run first.
+    // `at` is the time at which this read begins. A delayed transition (`after`) may fire only once
+    // the inbox has been read at or after its deadline, so that messages which arrived in time run
+    // first.
     //
-    // Timers follow the monotonic clock, so a delay's timer can fire while the wall clock is still
-    // before the deadline. `at` is then raised to that deadline, or the delay would need a second
-    // read.
+    // Timers follow the monotonic clock, so one can fire just before the wall clock reaches its
+    // deadline (`overdueSince`). Use that deadline as `at` in this case, or the transition would
+    // have to wait for a second read.
     const at = Math.max(this.#host.clock.wallNow(), this.#execution?.overdueSince ?? 0);
     const ids = idsToRead(this.#parts, this.#execution);
     const found = await record.read(ids, isInbox ? DURABLE.maxEventsInWrite : 0);
@@ -403,9 +405,9 @@ export class Entity {
     if (!this.#isIdle || this.#isKeptAwake || this.#queue.hasCallers) return false;
     if (this.#recovery.isAttempting) return false;
     if (this.#isBusy || this.#runner.delegated.areOpen(now)) return false;
-    // Write once more before unloading, if the record is out of date. It may list actions as
-    // pending that have already run, and those would run again at the next load. Or it may hold
-    // expired replies, which would stay until the next write, possibly for years.
+    // Write once more before unloading, if the stored record is out of date:
+    // - It lists actions as pending that have already run. They would run again at the next load.
+    // - It holds expired replies. They would stay until the next write, possibly for years.
     if (execution?.hasUnrecordedEffects || execution?.asks.areUntidy(now)) {
       execution.markDirty();
       return false;

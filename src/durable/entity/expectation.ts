@@ -1,7 +1,8 @@
 /**
- * Optimistic concurrency for web requests. An expectation is the state against which a request's
- * access rules were checked. The entity compares it with the current state right before it runs the
- * event, so no other event can revoke the permission in between.
+ * Optimistic concurrency for web requests. A request's access rules are checked against the
+ * entity's state, and the request then carries that state as its expectation. The entity runs the
+ * event only if its state still matches. So an event cannot run after another one has changed the
+ * state that allowed it.
  */
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
@@ -28,8 +29,9 @@ export interface Expected {
 /**
  * A precondition for an event. The value `false` never matches, so the event cannot run.
  *
- * The web handler passes `false` when its access rules refuse a request. That request may be the
- * retry of one that has already run, and then still gets the stored reply.
+ * The web handler passes `false` when its access rules deny a request. The request is still sent to
+ * the entity, because it may be the retry of one that has already run. Such a retry gets the stored
+ * reply.
  */
 export type Expectation = Expected | false;
 

@@ -61,7 +61,10 @@ export class Halting {
     return 'marked';
   }
 
-  /** The handler of the state `halted`: refuses requests up to the next `retry` or `forget`. */
+  /**
+   * The handler of the lifecycle state `halted`. It refuses the queued requests in order, until it
+   * reaches a `retry` or a `forget`.
+   */
   refuse(): Result<'halted'> {
     const parts = this.#parts;
     const { record, queue, host, assignment } = parts;

@@ -69,8 +69,8 @@ export class InboxPoll {
    */
   #isFresh = false;
   /**
-   * The kinds whose poll was interrupted because their queue of entities to wake is full. The poll
-   * of a kind resumes once its queue has room again.
+   * The kinds for which the inbox poll has paused, because too many of their entities already wait
+   * to be woken (see `Waking`). Another poll is scheduled when that queue has room again.
    */
   readonly #backlogged = new Set<string>();
   #isPolling = false;

@@ -46,7 +46,10 @@ export interface Incoming {
    * row.
    */
   readonly callId: string | null;
-  /** The id of the request that stays open until the machine replies; null if nobody waits. */
+  /**
+   * The id under which the sender waits for the machine's reply. Null if the sender expects no
+   * reply, as with `send`.
+   */
   readonly askId: string | null;
   /** Who caused the event, as recorded in the entity's history. */
   readonly by: string | null;
@@ -147,9 +150,9 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
     if (message?.type === 'create') {
-      // Hash the input only to check that it can be hashed; if not, the row is malformed.
-      // `Dispatcher` needs the hash to recognise a repeated `create`, but computes it after the
-      // machine has started, which is too late to throw.
+      // The result is unused: this call throws if the input cannot be hashed, so that the row is
+      // refused as malformed. `Dispatcher` hashes the input later, to recognise a repeated
+      // `create`. It must not throw there, because the machine has already started.
       inputHashOf(fieldsOf(event).input, host);
     } else {
       checkEvent(event);

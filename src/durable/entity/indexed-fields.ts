@@ -67,8 +67,9 @@ export function fieldNames({ index, sorts }: Pick<EntityKind, 'index' | 'sorts'>
 }
 
 /**
- * Computes the values of indexes and sorts; undefined for a kind without any. If a function fails,
- * only that value is missing: a bug in an index must not make the entity refuse a payment.
+ * Computes the values of indexes and sorts; undefined for a kind without any. If an `index` or
+ * `sort` function fails, only its value is missing. A bug in such a function must not make the
+ * entity refuse an event.
  */
 export function fieldsFrom(
   kind: Pick<EntityKind, 'index' | 'sorts'>,
@@ -142,10 +143,12 @@ export function forgetNotes(store: StoreSession): void {
 }
 
 /**
- * Returns the leases under which this node has already stored the kind's signature: its version and
- * index names. A node stores the signature with its first write under each lease, and the caller
- * then adds that lease to the set. From the signatures, a query can tell whether it might miss
- * records, such as those written before an index was added.
+ * With its first write under each lease, a node stores the kind's version and index names (the
+ * kind's signature). Queries use the signatures to tell whether they might miss records, such as
+ * those written before an index was added.
+ *
+ * This function returns the leases for which this node has done so. The caller adds a lease to the
+ * set after that write.
  */
 export function leasesWithSignature(store: StoreSession, kind: EntityKind): Set<LeaseId> {
   const known = signedLeases.get(store)?.get(kind);

@@ -47,9 +47,9 @@ export class Consumer {
   readonly #retries: ScanLoop;
   #backoffMs = MIN_BACKOFF_MS;
   /**
-   * When each of the two scans began to get store errors. The key is `true` for the scan that
-   * retries failed transitions, and `false` for the regular scan. The time becomes Infinity once
-   * the error has been reported.
+   * Since when each scan has been getting store errors. The key is `true` for the scan that retries
+   * failed transitions, and `false` for the scan for new ones. The time is set to Infinity after
+   * the error has been reported, so that it is reported only once.
    */
   readonly #failingSince = new Map<boolean, number>();
   #reports = { until: 0, count: 0 };

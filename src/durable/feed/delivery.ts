@@ -84,9 +84,9 @@ export class Delivery {
     } catch (cause) {
       await transaction.abandon();
       if (taken.size === 0) throw cause;
-      // Leave the remaining transitions to the next scan, to keep them in order. The error may come
-      // from a database failover that lost recent commits. Transitions that were already delivered
-      // would then be back in the inbox, and must be delivered again first.
+      // Stop this delivery, and let the next scan read the inbox again. The error may come from a
+      // database failover that lost recent commits. Transitions that were already delivered would
+      // then be back in the inbox, and the remaining ones must not overtake them.
       this.#remaining = [];
       await this.#isolate(taken, cause);
     }
@@ -139,8 +139,8 @@ export class Delivery {
 
   /**
    * Rolls back a transition whose handler timed out on a row lock, even if the handler caught the
-   * error. A later scan retries the transition without backoff. No failure is counted, because the
-   * lock timeout is deliberately short, to avoid deadlocks.
+   * error. A later scan retries the transition without backoff, and no failure is counted. The
+   * handler is not at fault: the lock timeout is deliberately short, to avoid deadlocks.
    */
   async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);

@@ -39,7 +39,7 @@ interface Registration {
 export class Feeds {
   /** The registered handlers, by queue name (`kind/feed`). */
   readonly wanted = new Map<string, Registration>();
-  /** The runners of the handlers: one for each store that holds entities which this node serves. */
+  /** One `StoreFeeds` for each store in which this node serves entities. They run the handlers. */
   readonly stores = new Set<StoreFeeds>();
 
   /** Registers the handler of a feed, and starts consuming it. @throws InvalidEntityOptionError */
@@ -191,8 +191,9 @@ export class StoreFeeds {
   }
 
   /**
-   * Called when this node has inserted these inbox rows, or may have. A row for a feed has the
-   * feed's queue name as its `kind`, and makes the consumer of that feed scan soon.
+   * Called after a write has inserted these inbox rows, and also if the write's outcome is unknown.
+   * The `kind` of a feed's row is the feed's queue name. Such a row makes that feed's consumer scan
+   * soon.
    */
   posted(rows: readonly { readonly kind: string }[]): void {
     if (this.#consumers.size > 0) for (const { kind } of rows) this.#consumers.get(kind)?.notify();

@@ -73,7 +73,7 @@ export class HandlerCall {
     } catch (cause) {
       return { reason: 'threw', cause };
     }
-    // Wait for the statements and posts that the handler started but did not await.
+    // Wait for the SQL statements and `post()` calls that the handler started but did not await.
     for (let awaited: unknown; awaited !== this.#statements || calls.size > 0; await awaited) {
       if (calls.size > 0) await Promise.all(calls);
       awaited = this.#statements;

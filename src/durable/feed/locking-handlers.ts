@@ -13,9 +13,9 @@ const context = new AsyncLocalStorage<Locking>();
 const running = new Set<Locking>();
 
 /**
- * Runs `work`, a feed handler whose transaction holds the store's lock. While its promise is
- * pending, `checkMayWait` throws in any code that `work` has started. That ends only when the
- * promise settles, so the promise must not hang. Code that outlives it may use the store again.
+ * Runs `work`, a feed handler whose transaction holds the store's write lock. Until the promise of
+ * `work` settles, `checkMayWait` throws in any code that `work` has started. Afterwards, such code
+ * may use the store again. `work` must not hang, because nothing else ends this restriction.
  */
 export async function whileLocking<Result>(
   queue: string,

@@ -56,8 +56,8 @@ export class ScanLoop {
   }
 
   /**
-   * Starts a scan soon if none is scheduled, because the last scan returned an infinite `delayMs`.
-   * Unlike `soon`, it does not bring forward a scan that is already scheduled.
+   * Resumes a loop that is asleep, which it is after a scan has returned an infinite `delayMs`.
+   * Unlike `soon`, this does not bring forward a scan that is already scheduled.
    */
   wake(): void {
     this.#isWoken = true;

@@ -8,10 +8,9 @@ import type { AttemptName, RunningAttempts } from '../machine/running-attempts.t
 import type { Stall } from '../ownership/stall-watch.ts';
 
 /**
- * A blocked event loop is reported if the block lasts this fraction of the lease duration. The
- * value is below 0.75, so that shorter blocks give a warning before a longer one costs the lease. A
- * block of 0.75 can be enough for that, because up to a quarter of the lease may have passed since
- * the last renewal.
+ * A blocked event loop is reported if the block lasts this fraction of the lease duration. A block
+ * of 0.75 can already make the lease expire, since the last renewal may be a quarter of a lease
+ * ago. The threshold is lower, so that a warning comes before the node loses its lease.
  */
 const REPORTED_SHARE = 0.5;
 /**
@@ -60,8 +59,8 @@ export class BlockReports {
       return;
     }
     const { entity, step } = attempt;
-    // The step that blocked longest is the likeliest cause. The report calls it the certain cause
-    // only if that step alone blocked for long enough to be reported.
+    // The report names the step that blocked longest as the likely cause. It calls that step the
+    // certain cause only if the step's own blocking time reaches the reporting threshold.
     const isCertain = longest !== null && longest.blockedMs >= leaseMs * REPORTED_SHARE;
     const others = new Set(running.map((each) => each.step).filter((name) => name !== step));
     const otherSteps = [...others].slice(0, MAX_OTHER_STEPS);

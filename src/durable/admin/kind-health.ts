@@ -18,13 +18,13 @@ import { atMost, pause } from '../support/timers.ts';
  */
 export const LATE_MS = 10_000;
 /**
- * An inbox message counts as late after waiting this long. That allows for an idle node, which
- * polls the inbox every 15 s, and for a takeover on top of that.
+ * An inbox message counts as late after waiting this long. The margin covers the 15 s between an
+ * idle node's polls of the inbox, plus the time for another node to take over from a lost one.
  */
 const LATE_MESSAGE_MS = 60_000;
 /**
- * The health summary groups the error messages of halted entities by cause. It takes at most this
- * many distinct messages, for which the grouping blocks the event loop for about 30 ms.
+ * Maximum number of distinct error messages of halted entities that the health summary groups by
+ * cause. Grouping this many blocks the event loop for about 30 ms.
  */
 const MAX_ERROR_MESSAGES = 2_000;
 /** Maximum number of causes of halted entities that the health summary lists. */
@@ -45,9 +45,9 @@ const VERSION_PAUSE = 4;
  */
 const VERSION_WAIT_MS = 500;
 /**
- * Once a count finds no entity with an old machine version, it is not repeated for this long,
- * unless the whole kind fits in one page. Only a rollback of the application could create such
- * entities again.
+ * How long to skip the count of entities with an old machine version after it has found none. Only
+ * a rollback of the application could create such entities again. The count is not skipped for a
+ * kind that is small enough to be counted in one query.
  */
 const NONE_OLD_MS = 3_600_000;
 
@@ -69,9 +69,10 @@ export class KindHealth {
     this.#store = store;
     this.#clock = clock;
     this.#trouble = new CachedResult(clock, () => this.#count());
-    // Counting the entities with an old machine version scans the whole kind. `CachedResult` keeps
-    // slow results longer, so lift its upper limit on the cache time. A stale count is harmless:
-    // its Prometheus alert, `ChartmeshOldVersions`, fires only after a day.
+    // Counting the entities with an old machine version scans the whole kind, and can be slow.
+    // `CachedResult` caches a result for longer the slower it was, normally up to 30 s. Remove that
+    // cap, since a stale count is harmless: the Prometheus alert on it, `ChartmeshOldVersions`,
+    // fires only after a day.
     this.#versions = new CachedResult(clock, () => this.#countVersions(), {
       mostMs: Number.POSITIVE_INFINITY,
     });

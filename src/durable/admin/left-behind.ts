@@ -16,8 +16,7 @@ export async function hasLeftEntities(
   clock: Clock,
 ): Promise<boolean> {
   const { own, ofCluster } = stores;
-  // Compare where the tables of the stores are, since two store objects may lead to the same
-  // tables.
+  // Two store objects may point to the same database tables, so compare their addresses.
   const [here, there] = [own.addressOf?.(cluster), ofCluster?.addressOf?.(cluster)];
   if (!here || !there || isDeepStrictEqual(here, there)) return false;
   for await (const page of ofCluster?.records?.(cluster, kind, clock) ?? []) {

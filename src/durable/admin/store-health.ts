@@ -52,8 +52,8 @@ export class StoreHealth implements CallWatch {
   readonly #stuck = new Map<string, Failing>();
   readonly #expiry: Alarm;
   /**
-   * The error of the failing lease renewals. It is set only once they have failed for so long that
-   * other nodes may take over, and is null otherwise.
+   * The error with which this node's lease renewals fail. It is null until they have failed for so
+   * long that other nodes may take over this node's shards.
    */
   #unavailable: unknown = null;
   #rewoundAt = Number.NEGATIVE_INFINITY;

@@ -47,9 +47,9 @@ export function launch(
   };
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
-  // Number the transitions if the entity has a history or a feed, or has ever had one (`lastStep`).
-  // Transitions are thus counted even while the history is turned off. If it is turned on again,
-  // the gap in its numbers shows that transitions are missing.
+  // Transitions get sequence numbers if the entity has a history or a change feed, or has ever had
+  // one (`lastStep` is set). So the numbering continues while the history is turned off. If it is
+  // turned on again, the gap in the numbers shows that transitions are missing.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
   const executionHost: ExecutionHost = {
     id,
@@ -93,9 +93,9 @@ export function launch(
   const execution = new Execution(kind.machine, executionHost, last);
   const fields = row?.columns.fields;
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
-  // The row of a `keepAwake` entity carries a mark, which lets nodes warn if its key is later
-  // removed from that option. If the mark is missing, force a write to add it. The entity's next
-  // regular write may be a month away, as with a monthly schedule.
+  // The row of an entity records that its key is in the option `keepAwake`, so that nodes can warn
+  // if the key is later removed from that option. If the row does not record this yet, force a
+  // write. The entity's next regular write may be a month away, as with a monthly schedule.
   if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.markDirty();
   if (repair) noteRepair(execution, repair);
   return execution;

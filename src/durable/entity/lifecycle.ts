@@ -80,7 +80,10 @@ export function after(state: State, result: string): State {
   return next;
 }
 
-/** For data that the current state always has, such as the computed batch in `storing`. */
+/**
+ * Throws if an entity lacks data that its lifecycle state guarantees, which would be a bug. It is
+ * used as `value ?? unreachable()`.
+ */
 export function unreachable(): never {
   throw new Error('an entity is in a lifecycle state without the data of that state');
 }

@@ -39,7 +39,10 @@ export interface RunFacts {
 export interface MachineFacts {
   /** The machine has thrown, or has produced a value that cannot be stored. */
   readonly isInvalid: boolean;
-  /** The machine takes no more events, because a `retry` is about to restart its invocations. */
+  /**
+   * True if the machine accepts no more events, because an operator's `retry` command is about to
+   * restart its invocations.
+   */
   readonly isRestarting: boolean;
   /**
    * True if there is something to write: since the last write, the machine's state has changed, or
@@ -54,8 +57,8 @@ export interface MachineFacts {
   /** The record from which the machine was restored has actions that have yet to run. */
   readonly hasRecoveredActions: boolean;
   /**
-   * True if delays that were due before the first queued entry have yet to fire. That happens
-   * because only a limited number of delays fire per write.
+   * True if the machine has due delays that must fire before the first queued request runs. Some
+   * may remain after `runDelays`, because only a limited number of delays fire per write.
    */
   readonly hasDueDelays: boolean;
 }
@@ -73,13 +76,13 @@ export interface EntryFacts {
    */
   readonly needsOwnWrite: boolean;
   /**
-   * True if this entry has already waited for one `flush`. A flush writes the machine's unstored
-   * changes first, so that the entry can have a write of its own.
+   * True if this entry needs a write of its own, and has already waited while the machine's earlier
+   * changes were written (the action `flush`).
    */
   readonly hasWaited: boolean;
 }
 
-/** The results of `nextAction` that only prepare the machine. It is called again after each. */
+/** The actions that only prepare the machine. After each of them, `nextAction` is called again. */
 type Preparation = 'restore' | 'start' | 'runDelays';
 
 export type RunAction =
@@ -104,9 +107,9 @@ export type RunAction =
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // A halted entity gets here only during a `retry` command. If `isHalted` is true, the caller of
-  // that command has given up. Drop the machine, because it may contain changes to the context that
-  // came with the command (a repair), and those must not take effect.
+  // A halted entity runs only for a `retry` command. If `isHalted` is true, that command has been
+  // dropped because its caller gave up. The command may already have changed the context in memory
+  // (a repair). That change must not take effect, so reload the stored record.
   if (facts.isHalted) return 'reload';
   if (record === 'expired') return 'forget';
   if (machine === null && record === 'present') return 'restore';
@@ -129,9 +132,9 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // The entry has already waited for one write, but that write may have failed. Only `retry` and
-  // `forget` wait for another. A `retry` waits until a write has succeeded, because the work that
-  // it resumes starts only after a write. A `forget` waits while stored actions have yet to run,
-  // because deleting the entity would drop them.
+  // The entry has already waited for one write, but that write may have failed. Two commands keep
+  // waiting:
+  // - `retry`, until a write has succeeded. The work that it resumes starts only after a write.
+  // - `forget`, until the record's pending actions have run. Deleting the entity would drop them.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
 }

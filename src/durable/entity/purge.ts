@@ -10,8 +10,9 @@ import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
 export interface Purge {
   /**
-   * The rows to store in the write that deletes the entity: refusals for other entities that still
-   * wait for a reply from it, and receipts, so that retried requests to it do not run again.
+   * The rows to store in the write that deletes the entity:
+   * - Error replies to other entities that still wait for an answer from this one.
+   * - Stored replies (receipts), so that a retried request does not run again.
    */
   readonly removal: Parts;
   /**

@@ -25,9 +25,9 @@ export interface EventRequest {
    */
   readonly id: string;
   /**
-   * The id of this one call. If the entity refuses the call, it remembers the refusal under this
-   * id. Calls with the same idempotency key share `id` but not `callId`, so that one refusal does
-   * not apply to all later calls with that key. Without such a key, both ids are equal.
+   * The id of this one call. Calls with the same idempotency key share `id`, but each has its own
+   * `callId`. A refusal is remembered under `callId`, so that it does not apply to later calls with
+   * that key. Without an idempotency key, `callId` equals `id`.
    */
   readonly callId: string;
   /**
@@ -46,8 +46,8 @@ export interface EventRequest {
   readonly by?: string | undefined;
   /**
    * A precondition: the state that the entity must be in for the event to run. Only web requests
-   * have this field, so it also identifies them. They differ from other requests in two ways:
-   * - `by` is added to the event.
+   * set this field, so its presence marks a web request. Web requests differ in two more ways:
+   * - The request's `by` (who caused the event) is copied into the event.
    * - A finished entity always replies with a refusal, never with its output.
    */
   readonly expect?: Expectation | undefined;
@@ -90,8 +90,8 @@ export type Request =
   /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
   /**
-   * A reply from an actor that is not an entity. The entity had forwarded the `replyTo` of request
-   * `id` to that actor.
+   * The reply to request `id`, which the entity had left to another actor by forwarding the
+   * request's `replyTo`. That actor is not an entity, so its reply does not come through the inbox.
    */
   | { readonly type: 'answer'; readonly id: string; readonly reply: Reply };
 
@@ -149,8 +149,9 @@ export class Entry {
   /** For a `retry` command: true once the entity has started to execute the command. */
   hasBegun = false;
   /**
-   * For a `retry` command with `resetsAttempts`: the machine instance whose steps have had their
-   * retry counts reset, or null. If that instance is discarded, the reset is repeated in the next.
+   * For a `retry` command with `resetsAttempts`: the running machine in which the steps' retry
+   * counts were reset, or null. If that machine is discarded and restored from the record, this
+   * field differs from the new machine, so the reset is repeated.
    */
   resetIn: Execution | null = null;
   isNotified = false;
@@ -188,9 +189,9 @@ export class Queue {
   /** How many entries at the head of the queue belong to the write in progress. */
   inFlight = 0;
   /**
-   * The sequence number (`order`) of the newest entry when the last successful read of the store
-   * began; -1 before the first read. Entries up to this number arrived before that read, so the
-   * state in memory is recent enough to answer them without another read.
+   * The entries with a sequence number (`order`) up to this one were already queued when the last
+   * successful read of the store began. The state in memory is therefore recent enough to answer
+   * them without another read. It is -1 before the first read.
    */
   readUpTo = -1;
   /**
@@ -322,9 +323,10 @@ export class Queue {
    */
   delaysPrecede(entry: Entry | undefined): number {
     if (entry?.request.type === 'row') return entry.request.row.at;
-    // Before a delay fires, the inbox must be read at or after its deadline, in case a message
-    // arrived in time. An entry that was already queued at the last inbox read waits only for the
-    // delays that were due at that read. Otherwise a stream of new delays could starve it.
+    // Normally all due delays fire before the entry. But a delay fires only after an inbox read at
+    // or past its deadline, in case a message arrived in time. New delays could keep becoming due
+    // during those reads, and starve the entry. So an entry that was already queued at the last
+    // inbox read waits only for the delays that were due at that read.
     const wasQueued = entry !== undefined && entry.order <= this.#inboxRead.order;
     return wasQueued ? this.#inboxRead.at : Number.POSITIVE_INFINITY;
   }
@@ -403,8 +405,9 @@ export class Queue {
   }
 
   /**
-   * Ends the requests whose callers have given up. `cause` is what the requests are waiting for, if
-   * known; the remaining callers are notified of it.
+   * Fails each request whose caller has timed out. `cause` is the reason for the delay, if known,
+   * such as an error of the store. Callers that still wait are notified of it, so that their
+   * timeout errors can name it.
    */
   expire(now: number, cause: unknown): void {
     const isKept = (entry: Entry) => {

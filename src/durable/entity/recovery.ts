@@ -43,12 +43,18 @@ export class Recovery {
     return false;
   }
 
-  /** Called when inbox messages have run without a crash. */
+  /**
+   * Called when inbox messages have run without crashing the process. Earlier crashes then count
+   * less against the entity's next messages (see `CrashCounter.progressed`).
+   */
   progressed(): void {
     this.#crashes.progressed();
   }
 
-  /** Called after a write has stored this value in the row's column `attempts`. */
+  /**
+   * Called after each write, with the row's new `attempts`: how often the entity has tried work
+   * that a dead process left unfinished. A value of 0 means that it is not suspected of the crash.
+   */
   stored(attempts: number): void {
     this.#crashes.stored(attempts);
   }

@@ -12,8 +12,8 @@ import { isPersistent } from '../record/request-id.ts';
 import type { Entry } from './queue.ts';
 
 /**
- * Maximum number of refusals in memory, at about 200 bytes each. Usually there are few, because a
- * caller's next call confirms that it got the last refusal, which is then removed.
+ * Maximum number of refused calls that are remembered in memory, at about 200 bytes each. Usually
+ * there are few: a caller's next call acknowledges its last refusal, which is then removed.
  */
 const MAX_REFUSALS = 100_000;
 /**
@@ -79,9 +79,9 @@ export function refusedCalls(
   isChecked: boolean,
 ): readonly RefusedCall[] {
   return entries.flatMap(({ request, delivered, isRepeated }) => {
-    // A persistent `callId` marks a message from a node of an old release (storage format 1). Such
-    // a node resends a refused message on purpose, under the same id. Do not remember the refusal,
-    // so that the message can be accepted next time.
+    // `isPersistent` is true for a `callId` only if the message comes from an old release (storage
+    // format 1). That release resends a refused message on purpose, under the same id. Do not
+    // remember the refusal, so that the message can be accepted next time.
     if (request.type !== 'event' || isPersistent(request.callId)) return [];
     if (!isChecked && (isRepeated || delivered !== 'no')) return [];
     return { callId: request.callId, until: request.until, reason, cause: textOf(cause ?? reason) };

@@ -83,13 +83,14 @@ export interface RepairPlan {
    */
   readonly invocations: readonly PlannedWork[];
   /**
-   * The number of undelivered events that `invocations` omits because there are too many. Events
-   * that need the operator's decision (those with a `doubt`) are omitted last.
+   * The number of undelivered events that the list `invocations` omits because there are too many.
+   * Events that the operator must confirm or correct are the last to be omitted.
    */
   readonly moreEvents: number;
   /**
-   * The names in the request's `inputs` and `newKeys` that match no item of unfinished work, such
-   * as typos. A name in `newKeys` is also listed if its item has no idempotency key to replace.
+   * The names in the repair's options `inputs` and `newKeys` that match no unfinished work, such as
+   * misspelled ones. `newKeys` asks for new idempotency keys, so a name in it is also listed if
+   * that work has no such key.
    */
   readonly unknownNames: readonly string[];
 }
@@ -110,11 +111,11 @@ export function stampOf(
 }
 
 /**
- * Returns the reply to a repair request, or null if the caller should apply the repair now. A
- * repair takes two requests:
- * - The first has no `stamp`. Its reply is a plan, whose `stamp` is a hash of the record.
- * - The second carries that stamp. The result is null if the record is still the same, and the
- *   reply `changed` if not.
+ * Returns the reply to a repair request, or null if the caller should apply the repair. A repair
+ * takes two requests:
+ * - The first asks for a preview (`RepairPlan`), which includes a hash of the record (`stamp`).
+ * - The second sends that hash back. If it still matches, this returns null. Otherwise the reply is
+ *   `changed`.
  */
 export function answerTo(
   repair: Repair,

@@ -40,8 +40,8 @@ const MAX_FAILED_EVENTS = 8;
 export interface RunnerOwner {
   readonly gate: AttemptGate;
   /**
-   * Returns the ticket of the step at `path`: its place in the queue for a permit of `limit()`,
-   * which was kept while the entity was unloaded.
+   * Returns the place (`Ticket`) that the step at `path` holds in the queue for a `limit()` permit.
+   * A waiting step keeps its place while its entity is unloaded, and takes it back with this call.
    */
   readonly claim: (path: string) => Ticket | undefined;
   /** Called after each successful write. */
@@ -144,9 +144,9 @@ export class Runner {
   }
 
   /**
-   * Does what `nextAction` has chosen; `action` is not an XState action. Returns the event, such as
-   * `computed`, on which the entity leaves its lifecycle state `running` (see `lifecycle.ts`).
-   * Returns null if it has only prepared the machine, so that `nextAction` must choose again.
+   * Carries out the decision of `nextAction`. Returns a result, such as `computed`, that selects
+   * the entity's next lifecycle state (see `lifecycle.ts`). Returns null if it has only prepared
+   * the machine, so that `nextAction` must decide again.
    */
   #perform(action: RunAction, first: Entry | undefined): Result<'running'> | null {
     const execution = this.#execution;
@@ -286,9 +286,9 @@ export class Runner {
       else batch.add(entry);
       this.#execution?.deferred.release();
       const invalidation = this.#execution?.invalidation;
-      // The machine has thrown, so it must be discarded with all that this batch has done. The
-      // batch then runs again, and refuses the event that threw. A reply to an `askEntity` cannot
-      // be refused, so if the machine threw on such a reply, the entity halts instead.
+      // If the machine has thrown, discard it, and with it all changes of this batch. The batch
+      // then runs again, and refuses the event that caused the error. If that event was the reply
+      // to an `askEntity`, it cannot be refused, so the entity halts instead.
       if (invalidation)
         return dispatcher.hasFailedAnswer
           ? this.#failOwnWork(invalidation.cause)
@@ -370,10 +370,11 @@ export class Runner {
   }
 
   /**
-   * Handles a `retry` command for an entity that is not halted. This may take two calls:
-   * - If the entity failed to start, or its invocations are to be restarted, the first call
-   *   triggers that and leaves the command queued.
-   * - The last call removes the command, and replies whether it had an effect.
+   * Handles a `retry` command for an entity that is not halted: dequeues the command, and replies
+   * whether it had an effect.
+   *
+   * If the command has to start the entity again after a failed start, or to restart its
+   * invocations, the first call only triggers that. The command stays queued for a second call.
    */
   #endRetry(entry: Entry): 'again' {
     const failure = this.#startFailure;
@@ -453,9 +454,9 @@ export class Runner {
     try {
       await this.#write(batch, written, attempts);
     } catch (error) {
-      // The entity has moved to another node, but the write was stored (`record.tag` has changed).
-      // It removed the refused messages from the inbox, so the new owner will never see them.
-      // Report them as dead letters here.
+      // `record.tag` has changed, so the write was stored before the entity moved to another node.
+      // The write removed the refused messages from the inbox, so the new owner will never see
+      // them. Report them as dead letters here.
       if (error instanceof MovedError && record.tag !== was) batch.reportDeadLetters('no');
       // The write's outcome is unknown. If it was stored, the refused messages have left the inbox
       // and no node would ever report them, so report them now.
@@ -490,9 +491,9 @@ export class Runner {
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.mark({ attempts }, batch.parts);
-    // There is nothing to write, but another node may have taken over and changed the entity. So
-    // confirm with the store that the replies come from the current state. Skip that if the last
-    // read started after these requests arrived, because that read has confirmed it.
+    // There is nothing to write, so no compare-and-swap would reveal that another node has taken
+    // over and changed the entity. Check with a read instead, so that no reply comes from a stale
+    // state. Skip the check if the last read began after this batch's requests arrived.
     const newest = this.#queue.at(this.#queue.inFlight - 1)?.order ?? 0;
     return newest > this.#queue.readUpTo ? record.confirm() : null;
   }
@@ -500,8 +501,8 @@ export class Runner {
 
 /**
  * Resets the retry counts of the entity's steps, if the entry is a `retry` command with
- * `resetsAttempts`. Call it before the entity's next write. That write may start a step's next
- * attempt, and a failure under the old count could use up the step's last retry.
+ * `resetsAttempts`. Call it before the entity's next write, after which a step may start its next
+ * attempt. With the old count, a failure of that attempt could exhaust the step's retries.
  */
 function resetAttempts(entry: Entry, execution: Execution): void {
   const { request } = entry;

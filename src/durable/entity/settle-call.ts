@@ -1,6 +1,6 @@
 /**
- * Turns the `Dispatcher`'s decision on an application's call into the caller's outcome, and into
- * the replies to store for retries (receipts).
+ * Acts on the `Dispatcher`'s decision about an `ask`, `send` or `create`: accepted, refused, a
+ * duplicate, and so on. It builds the caller's result, and the replies to store for retries.
  */
 import type { EntityErrorReason } from '../../errors/durable.ts';
 import type { Refusal } from '../executor/execution.ts';
@@ -44,8 +44,8 @@ export function settleCall(
     case 'forgotten':
       return failed('forgotten', 'yes', undefined);
     case 'created':
-      // Track the request in `asks`, so that its reply is stored. The stored reply outlives a
-      // `forget`, and keeps a late duplicate of this request from creating the entity again.
+      // Register this `create` as a pending request, so that its reply is stored. The stored reply
+      // survives a deletion of the entity, so a late duplicate cannot create the entity again.
       decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
     case 'exists':
@@ -76,9 +76,9 @@ function refuse(
   const output = getsOutput ? execution?.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
-  // If the ask is pending in `asks`, it has just created the entity, whose machine finished before
-  // it could take the event. (An entity that had finished earlier does not add to `asks`.) Store
-  // the reply, so that a retry does not create the entity again.
+  // A finished entity registers no new asks. So if this ask is pending, it has just created the
+  // entity, and the machine finished as it started, before it could take the event. Store the
+  // reply, so that a retry does not create the entity again.
   if (output && ask?.answer === null) {
     execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
@@ -86,9 +86,9 @@ function refuse(
   execution?.asks.drop(id);
   parts.refusedCalls.push(...refusedCalls([entry], refusal, true));
   if (output) return answered(output.answer);
-  // A persistent id (see `request-id.ts`) without an event hash marks a message from another
-  // entity, written by an old release (storage format 1). The sender resends such a message until
-  // it has recorded the outcome. Store the refusal, so that each copy gets the same one.
+  // This condition matches only a message that another entity sent under an old release (storage
+  // format 1). The sender resends such a message until it has recorded the outcome. Store the
+  // refusal, so that each copy gets the same one.
   if (!isCreation && hash === null && isPersistent(id)) {
     parts.addReceipt(id, null, replyOfRefusal(settlement, refusal));
   }
@@ -105,9 +105,10 @@ function repeatedVerdict(
   const ask = settlement.dispatcher.execution?.asks.get(id);
   if (ask) ask.until = Math.max(ask.until, until);
   if (answer === null) return id;
-  // An empty `answer` means that a `forget` has erased the stored reply. The caller of an automatic
-  // retry still waits for the real reply, and would mistake the empty one for `undefined`, so fail
-  // the call. If the erased reply was a refusal, `print` still holds its reason.
+  // An empty `answer` means that `forget` has deleted the entity and erased the stored reply. If
+  // this request is an automatic retry, its caller still expects the real reply. Fail the call, or
+  // the caller would take the reply to be `undefined`. For a refused call, the receipt's field
+  // `print` still holds the reason.
   if (answer.length === 0 && (wasRefused || !isPersistent(id))) {
     if (print) return failed(print as EntityErrorReason, 'no', undefined);
     if (!isSent) return failed('forgotten', 'yes', undefined);

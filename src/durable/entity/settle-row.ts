@@ -70,8 +70,8 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
   if (back === null) return;
   // With the policy `answers_with_output`, a finished entity replies with its output instead of a
   // refusal. Kinds that are declared in the deprecated way, without `defineKind`, have this policy.
-  // An `askEntity` still gets the refusal, because it would mistake the output for a reply to its
-  // event, which never ran.
+  // The exception is a sender that invoked `askEntity` (`isInvocation`). It gets the refusal, or it
+  // would mistake the output for a reply to its event, which never ran.
   const isInvocation = isOfInvocation(back.id);
   const getsOutput =
     refusal.reason === 'finished' &&

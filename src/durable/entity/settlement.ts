@@ -17,10 +17,10 @@ export interface Settlement {
 }
 
 /**
- * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused, so
- * that an `askEntity` can tell two cases apart:
- * - The entity that it asked has refused, so the event had no effect.
- * - Another entity has refused, after the asked one accepted the event and, say, forwarded it.
+ * Encodes a refusal as a reply. With `namesEntity`, the reply also says which entity refused. If
+ * entity A asks entity B with `askEntity`, A can then tell two cases apart:
+ * - B has refused, so the event had no effect.
+ * - B has accepted the event and forwarded it to C, and C has refused.
  */
 export function replyOfRefusal(
   { entity, host }: Settlement,

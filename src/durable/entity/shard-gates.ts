@@ -24,7 +24,7 @@ export class ShardGates {
     return gate;
   }
 
-  /** Removes the gate of a shard that now has another owner. */
+  /** Drops the `AttemptGate` of a shard that has moved to another node. */
   remove(kind: string, shard: number): void {
     this.#gates.get(kind)?.delete(shard);
   }

@@ -52,8 +52,8 @@ export interface ShownState {
    */
   readonly bytes: number;
   /**
-   * True if `state.halted` is set because the record is incompatible with the machine, and not
-   * because the machine threw. This flag is not sent between nodes.
+   * Says why the snapshot has a `halted` message: true if the record is incompatible with the
+   * machine, false if the entity has failed. This flag is not sent between nodes.
    */
   readonly isUnreadable?: boolean;
 }

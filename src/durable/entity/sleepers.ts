@@ -67,8 +67,8 @@ export class Sleeper implements TicketHolder {
   releaseTickets(): void {
     const tickets = this.#tickets.map(({ ticket }) => ticket);
     this.#tickets = [];
-    // Leave the queues for permits first, and only then give back the permits already granted. In
-    // the opposite order, a freed permit could go to another step of this same entity.
+    // Cancel the steps' pending requests for permits first, and only then give back the permits
+    // that were already granted. Otherwise a freed permit could go to another step of this entity.
     for (const ticket of tickets) if (ticket.isWaiting) ticket.release();
     for (const ticket of tickets) ticket.release();
   }

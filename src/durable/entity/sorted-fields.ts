@@ -28,9 +28,9 @@ export type SortOptions = Readonly<
 >;
 
 /**
- * A special value for an index or a sort, such as a sort whose `by` returns null. It is stored in
- * the entity's own column `fields`, but gets no row in the table `chartmesh_field`. So `list` does
- * not find the entity by that index or sort.
+ * The stored value of an index or a sort in which the entity must not appear, as when the sort's
+ * `by` returns null. The value is kept in the entity's column `fields`, but gets no row in the
+ * lookup table `chartmesh_field`, so `list` does not find the entity by it.
  */
 export const NO_ROW = '';
 

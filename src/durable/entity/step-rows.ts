@@ -15,10 +15,10 @@ import type { EntityKind } from './kind.ts';
 const NO_FEEDS: readonly string[] = [];
 
 /**
- * The names of the feeds that an entity writes to: those that its kind declares, plus those that it
- * has written to before. `begun` lists the latter, such as `audit/billing`, and comes from the
- * row's column `feeds`. So during a deploy, a node that does not declare a feed yet still writes to
- * it.
+ * The names of the change feeds that an entity writes to: those that its kind declares, plus those
+ * that it has written to before. So during a deploy, a node that does not declare a new feed yet
+ * still writes to it. `begun` is the row's column `feeds`, which lists the feeds written to before,
+ * separated by slashes.
  *
  * `dropFeed` removes a name from that column. It also changes the row's compare-and-swap tag, so
  * the entity's owner notices the removal.

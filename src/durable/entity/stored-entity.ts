@@ -108,9 +108,10 @@ export class StoredEntity {
    */
   isClosed = false;
   /**
-   * If true, a failed statement is retried with backoff instead of throwing. The entity sets this
-   * from the start of a step's attempt until its outcome is stored. An error would make it drop its
-   * machine, and run the step again. Retrying a write is safe, because it is a compare-and-swap.
+   * If true, a failed read or write is retried with backoff instead of throwing. This is set while
+   * an attempt of a `step()` is running, and until its outcome is stored. An error during that time
+   * would make the entity discard its machine, and so run the step twice. Retrying a write is safe,
+   * because it is a compare-and-swap.
    */
   retriesFailures = false;
   /** True while a failed statement is being retried. */
@@ -252,17 +253,18 @@ export class StoredEntity {
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = this.envelope;
     const state = textOf(snapshot);
-    // `since` is the time at which the machine entered its state, so keep it unless the state has
-    // changed. `hasMoved` is true if a transition has changed the state. A different state name
-    // also counts as a change, except in a new version, whose migration may have renamed it.
+    // `since` is the time at which the machine entered its state, so it is reset only if:
+    // - A transition has changed the state (`hasMoved`).
+    // - The state's name differs within one machine version. Between versions, a migration may
+    //   merely have renamed the state.
     const isSameState =
       before && !written.hasMoved && (state === before.state || version !== before.version);
     const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
     const halted = kept?.halted ?? null;
     const isOver = snapshot.status === 'done';
-    // Do not let a finished entity expire while it has deferred events. Those events go back into
-    // its inbox before they become dead letters. If the entity were deleted by then, an inbox row
-    // would create it again.
+    // Do not let a finished entity expire while it still has deferred events (events kept for a
+    // later state). They become dead letters by passing through its inbox. If the entity were
+    // deleted first, such an inbox row would create it again.
     const expires = isOver && forgetAfterMs !== null && !written.hasDeferred;
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
@@ -453,9 +455,9 @@ export class StoredEntity {
   }
 
   /**
-   * Returns whether the write with this `tag`, which got no reply, was stored. If a read does not
-   * find it, the write may still be in flight. So this method then rewrites the old record under a
-   * new tag, which makes the compare-and-swap of the late write fail.
+   * Finds out whether a write with an unknown outcome was stored, by looking for its
+   * compare-and-swap `tag` in the row. If the row still has the old tag, the write may yet arrive.
+   * To rule that out, this rewrites the old record under a new tag, so that the late write fails.
    */
   async #resolveInDoubt(tag: Tag): Promise<boolean> {
     const fence = this.#nextTag();
@@ -547,9 +549,8 @@ export class StoredEntity {
     return calls.flatMap(({ callId: id, until, reason, cause: refused }) => {
       if (until <= clock.wallNow()) return [];
       const { bytes } = form.reply({ refused, reason, isUnrun: true });
-      // Deleting an entity clears the `answer` of its stored replies, but keeps `print`, which
-      // normally holds the event's hash. Put the reason there too, so that a retry gets the same
-      // refusal even after a deletion.
+      // Store the reason in `print` too, a field that normally holds the event's hash. Deleting the
+      // entity erases `answer` but keeps `print`, so a retry gets the same refusal even then.
       return { id, print: reason, until, answer: bytes };
     });
   }

@@ -38,8 +38,8 @@ export interface RepairItem {
   readonly names: readonly string[];
   /**
    * Which value of the item the repair changes, such as an action's `params` or an event's
-   * `fields`. It is `context` for a child machine or `fromTransition` logic, which do not store
-   * their input.
+   * `fields`. A child machine or `fromTransition` actor does not store its input, so the repair
+   * changes its `context` instead.
    */
   readonly part: 'input' | 'context' | 'params' | 'fields' | 'output';
   readonly from: unknown;
@@ -49,7 +49,10 @@ export interface RepairItem {
    * sees changes.
    */
   readonly isChanged: boolean;
-  /** Why the new value is uncertain. Null if it is certain, or if the operator has decided it. */
+  /**
+   * Why the repair cannot compute the new value (`to`) reliably, so that the operator must confirm
+   * or correct it. Null if the value is reliable, or if the operator has already done so.
+   */
   readonly doubt: Doubt | null;
   /** The idempotency key. Only invoked code and actions have one; null for the rest. */
   readonly key: { readonly value: string; readonly isNew: boolean } | null;
@@ -186,10 +189,10 @@ function recomputeInput(
     });
   try {
     const [was, is] = [inputFor(oldContext), inputFor(newContext)];
-    // Decide whether the result is certain:
-    // - A promise or a step (`isCode`) gets the new input. That is certain if the input function,
-    //   given the old context, reproduces the stored input.
-    // - A child machine is left as it is. That is certain if both contexts give it the same input.
+    // `was` and `is` are the inputs for the old and the new context. The operator need not confirm
+    // the result in these cases:
+    // - A promise or a step (`isCode`) gets the new input, and `was` equals its stored input.
+    // - A child machine is left as it is, and `was` equals `is`.
     const isSure = isDeepStrictEqual(was, isCode ? value : is);
     const doubt = isSure ? null : 'differs';
     return {
@@ -202,8 +205,8 @@ function recomputeInput(
 }
 
 /**
- * A three-way merge. `was` and `is` are the old and the new version of a value. Each part of
- * `stored` that equals its part in `was` is replaced by the part in `is`. Other parts stay.
+ * A three-way merge that applies the change from `was` to `is` to the value `stored`. Each field of
+ * `stored` that still has its value from `was` gets the value from `is`. Other fields stay.
  */
 export function followed(stored: unknown, was: unknown, is: unknown): unknown {
   if (isDeepStrictEqual(stored, was)) return is;

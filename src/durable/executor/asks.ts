@@ -32,8 +32,9 @@ const RECEIPT_BYTES = 4;
 export const HOLDER = { state: 1, effects: 2 } as const;
 
 /**
- * Says which parts of a record hold a request's `replyTo`, as `HOLDER` flags by request id. A
- * request that is not listed can no longer get a reply from the machine.
+ * Maps a request's id to `HOLDER` flags, which say whether its `replyTo` object is in the machine's
+ * state, in a pending effect, or both. The machine replies through that object, so it cannot reply
+ * to a request that is not listed.
  */
 export type Held = Pick<ReadonlyMap<string, number>, 'get'>;
 
@@ -81,8 +82,8 @@ export class Asks {
   #ending: Ask[] = [];
 
   /**
-   * @param pausedMs How long the entity may have had no owner. Callers may have been unable to
-   *   retry for that long, so each stored expiry time is postponed by it.
+   * @param pausedMs How long the entity may have been unreachable because no node owned it. Callers
+   *   could not retry during that time, so it is added to the expiry time of each stored request.
    * @param nothing The encoded reply `undefined`, for requests that the machine does not answer.
    */
   constructor(
@@ -137,15 +138,19 @@ export class Asks {
   }
 
   /**
-   * Replies to a request whose event has not run, and stores no receipt. A receipt would mark the
-   * idempotency key as used, so that a later request with that key would count as a duplicate.
+   * Replies to a request whose event has not run, without storing the reply for retries. A stored
+   * reply would mark the request's idempotency key as used, so a later request with that key would
+   * be treated as a duplicate.
    */
   closeWithoutReceipt(ask: Ask, reply: Reply): void {
     this.close(ask, reply);
     this.drop(ask.id);
   }
 
-  /** Deletes receipts whose caller has received the reply and so will not retry. */
+  /**
+   * Deletes the stored replies to these requests. Their callers have confirmed that they received
+   * the replies, and so will not retry. Replies to requests with an idempotency key are kept.
+   */
   acknowledge(ids: readonly string[]): void {
     for (const id of ids) {
       const ask = this.#asks.get(id);
@@ -203,10 +208,11 @@ export class Asks {
   }
 
   /**
-   * Call this after the last record's effects have run. A request whose `replyTo` only those
-   * effects held can then get no reply from the machine. If it is still unanswered, it gets the
-   * reply `undefined`. Returns the requests that end in this way. Their callers can get the reply
-   * without another write, because their events are already stored.
+   * Replies `undefined` to the requests that only a pending effect, such as an action, could still
+   * have answered, but did not. Call it after the effects of the last record have run.
+   *
+   * Returns those requests. Their events are already stored, so their callers can get the reply
+   * without waiting for another write.
    */
   effectsRan(): readonly Answered[] {
     const ended = this.#ending.filter(({ answer, isLent }) => answer === null && !isLent);
@@ -240,8 +246,8 @@ function bytesOf(asks: readonly Pick<StoredAsk, 'answer'>[]): number {
 }
 
 /**
- * The oldest receipts, which must move to the table of stored replies so that the others fit in a
- * record.
+ * A record has limited room for receipts (replies stored for retries). Returns the oldest ones that
+ * do not fit, which must move to a separate table.
  */
 function overflowOf(receipts: readonly Receipt[]): readonly Receipt[] {
   let bytes = bytesOf(receipts);

@@ -56,9 +56,9 @@ interface Execution {
 
 export class DeferredEvents {
   /**
-   * True if a deferred event has failed so that the in-memory machine (`Execution`) must be
-   * discarded, for example because the machine threw on it. The entity is then restored from its
-   * record, and refuses that event without running it again.
+   * True if running a deferred event has left the in-memory machine (`Execution`) unusable, for
+   * example because the machine threw. The entity is then restored from its record, and refuses
+   * that event without running it again.
    */
   hasFailed = false;
   readonly #execution: Execution;
@@ -66,8 +66,8 @@ export class DeferredEvents {
   #waiting: readonly DeferredEvent[];
   #refused: readonly RefusedEvent[];
   /**
-   * The last snapshot that was found to defer all waiting events. They are not checked again until
-   * the snapshot changes.
+   * A cache for `#next()`: the last machine snapshot in which every event in `#waiting` was still
+   * deferred. The events need no new check until the snapshot changes.
    */
   #deferringAll: unknown = null;
 
@@ -111,18 +111,19 @@ export class DeferredEvents {
     const cause = overflowOf(waiting);
     if (cause) return { reason: 'too_many_deferred', cause };
     this.#waiting = waiting;
-    // If the event came from a `send` with an idempotency key, reply now: that caller waits only
-    // until the event is stored, which the next write does. Do not store the reply for duplicates
-    // yet. That would mark the key as used, although the event has not run.
+    // A `send` with an idempotency key waits only until its event is stored, and the next write
+    // stores the deferred event. So reply to such a `send` now. Do not keep the reply for retries:
+    // that would mark the key as used, although the event has not run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
   }
 
   /**
-   * Returns the reply for a duplicate of the deferred event with the idempotency key `once`, or
-   * undefined if no deferred event has that key. Duplicates normally get a reply from the store,
-   * but that reply is written only when the event runs.
+   * Detects a request that repeats the idempotency key (`once`) of a deferred event, and returns
+   * the reply for that duplicate. Returns undefined if no deferred event has the key. The usual
+   * lookup in the store would miss the duplicate, because a key is stored there only once its event
+   * has run.
    */
   receiptOf(once: string): { print: string | null; answer: Uint8Array } | undefined {
     const waiting = this.#waiting.find((each) => each.once === once);
@@ -197,9 +198,9 @@ export class DeferredEvents {
     execution.steps?.expect(event, message.from);
     const refusal = execution.take(event, undefined, true);
     const after: unknown = execution.root.getSnapshot().context;
-    // Check now that the new context can be stored. Otherwise the next write would fail, and the
-    // blame would fall on the wrong event: the one that moved the machine out of the deferring
-    // state.
+    // Check now that the new context can be stored, so that an error is attributed to this deferred
+    // event. Otherwise the next write would fail, and the entity would blame the earlier event that
+    // ended the deferral by changing the state.
     const cause = refusal === null && after !== before ? this.#faultOf(after) : null;
     if (cause && !this.#faultOf(before)) execution.invalidation = { reason: 'not_storable', cause };
     return refusal;
@@ -222,9 +223,9 @@ export class DeferredEvents {
     this.#refused = [...this.#refused, refused];
     const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
     execution.addMessage({ kind: self.kind, key: self.key, once, body });
-    // The event may carry the `replyTo` of requests from other entities. Decode it only to find
-    // those requests and stop tracking them. They get their replies when the inbox row becomes a
-    // dead letter.
+    // The refused event may contain `replyTo` objects of requests from other entities. Decode the
+    // event only to remove those requests from `nested`, which would warn that they were never
+    // answered. They get their replies when the message above becomes a dead letter.
     const replyTo = (request: StoredRequest) => {
       execution.nested.settle(request.id);
       return request;

@@ -15,7 +15,7 @@ export class EffectQueue {
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
   #held = NONE;
-  /** The effects whose record is being written. */
+  /** The effects that `take` has set aside. `run` runs them once the current write is stored. */
   #leaving = NONE;
   #isStopped = false;
 

@@ -44,8 +44,9 @@ export interface ActorsHost {
   readonly form: RecordForm;
   readonly permitSource: PermitSource;
   /**
-   * Decides whether attempts of steps may start. It is absent when no node runs the entity, as when
-   * `check` restores a record only to test it.
+   * Holds back new attempts of `step()` actors, for example while the entity's shard moves to
+   * another node. Absent when no node runs the entity, as when `check` restores a record to test
+   * it.
    */
   readonly gate?: AttemptGate;
   readonly attempts?: RunningAttempts;
@@ -55,9 +56,9 @@ export interface ActorsHost {
    */
   readonly inspect?: Inspect | undefined;
   /**
-   * True if the entity was halted or unreadable before this restore, as when an operator calls
-   * `retry`. A step whose last allowed attempt was interrupted by a crash then gets one more
-   * attempt, instead of failing.
+   * True if this restore resumes an entity that had stopped as halted or unreadable, as when an
+   * operator calls `retry`. Normally a `step()` fails if a crash has interrupted its last allowed
+   * attempt. With this flag, it gets one more attempt.
    */
   readonly wasHalted: boolean;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
@@ -66,9 +67,9 @@ export interface ActorsHost {
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
-   * Collects the transitions for the entity's history and feeds. Null if the entity has never had
-   * either. If they are turned off later, the entity keeps numbering its transitions, so that a gap
-   * in the numbers reveals the ones that were not logged.
+   * Collects the entity's transitions for its history and feeds. Null if the entity has never had
+   * either. The log remains after both are turned off, so that transitions still get sequence
+   * numbers. A gap in the numbers then shows that some transitions were not stored.
    */
   readonly steps: StepLog | null;
   /** Called when a delay fires, with the time since its deadline. */
@@ -126,8 +127,8 @@ class MachineClock {
    * The wall-clock time, but never earlier than `firedAt`, the deadline of the last delay that has
    * fired. Otherwise a `cron` schedule could fire twice if this node's clock is behind.
    *
-   * If `firedAt` is more than `maxSetBackMs` in the future, it is ignored as the result of a wrong
-   * clock. It would otherwise suspend the schedule for that long.
+   * A `firedAt` more than `maxSetBackMs` in the future is assumed to come from a wrong clock, and
+   * is ignored. Using it would suspend the schedule until that time.
    */
   now(): number {
     const date = this.wallNow();

@@ -65,9 +65,9 @@ export interface ExecutionHost extends ActorsHost {
    */
   readonly delegationMs: number;
   /**
-   * The deferred events that made the machine fail when they finally ran. Maps each event's id to
-   * the reason. Such a failure discards the `Execution`, so the map is kept outside it. The next
-   * `Execution` can then refuse those events without running them again.
+   * The deferred events that made the machine fail when they finally ran: maps each event's id to
+   * the reason. After such a failure, the `Execution` is replaced by one restored from the record.
+   * This map outlives it, so the replacement can refuse those events without running them again.
    */
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
@@ -145,7 +145,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    * record that they are done.
    */
   hasUnrecordedEffects = false;
-  /** True once `act` has run, which happens after this execution's first write is stored. */
+  /** True once this execution's first write is stored and `act` has run its effects. */
   hasActed = false;
   /**
    * True if this execution was restored from a record with pending actions, and has not run them
@@ -170,9 +170,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #hasActions = false;
   #hasMoved = false;
   /**
-   * Non-null during a call of `take` with `mustGoOn` set. If the machine throws before the event
-   * has had any effect, `refuses()` saves the error in `thrown`. `take` then refuses just that
-   * event, and this execution stays valid.
+   * Set while `take` runs an event with `mustGoOn`, which means that an error should fail only that
+   * event and not invalidate this execution. If the machine throws before the event has had any
+   * effect, `refuses()` saves the error in `thrown`, for `take` to return.
    */
   #taking: { thrown: Refusal | null } | null = null;
 
@@ -192,11 +192,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (reconciliation?.incompatibilities.some(halts))
       throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
     const stored = reconciliation?.record ?? null;
-    // `pausedMs` is how long the entity may have had no owner: from its last write until this node
-    // got the shard. Callers may have been unable to retry for that long, so `Asks` keeps the
-    // replies for their retries that much longer. The period does not end at the present time,
-    // because every load would then extend it. The replies of an entity that is often reloaded
-    // would never expire.
+    // Between the entity's last write and the time when this node got its shard, the entity may
+    // have been unreachable, so callers could not retry. `Asks` therefore keeps the replies for
+    // retries longer by that period, `pausedMs`. Measuring up to the present instead would extend
+    // them on every load, so the replies of an entity that is often reloaded would never expire.
     const pausedMs = stored ? Math.max(0, (host.ownedSince ?? clock.wallNow()) - stored.at) : 0;
     this.asks = new Asks(stored ?? NO_ASKS, pausedMs, form.nothing);
     this.nested = new NestedRequests(stored?.nested);
@@ -216,9 +215,9 @@ export class Execution implements ActorsOwner, AnswerHost {
   #read(record: Uint8Array): EntityRecord {
     const known = new Map<string, EntityReplyTo>();
     const replyTo = (request: StoredRequest) => {
-      // The key also says whether there is a return address (`back`), because two `replyTo` objects
-      // with the same id can differ in that. A `replyTo` loses its address if it is forwarded after
-      // its request was answered. Merging the two would give one of them the wrong `back`.
+      // Two `replyTo` objects can have the same request id while only one has a return address
+      // (`back`): a `replyTo` that is forwarded after its request was answered loses the address.
+      // Include that difference in the map key, so that the two are not merged.
       const name = `${request.back === null} ${request.id}`;
       const found = known.get(name) ?? this.replyTo(request);
       known.set(name, found);
@@ -288,9 +287,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Called before an entity is unloaded while its steps wait for concurrency permits. Detaches the
-   * steps' places in the permit queues, so that the node can hold them until the entity is loaded
-   * again. Returns these places and the deadline of the next delay, or null if no step is waiting.
+   * Called before the entity is unloaded from memory. Its `step()` actors may be queued for
+   * concurrency permits, and must not lose their places. This method detaches those places
+   * (`tickets`), so that the node can hold them until the entity is loaded again. Returns them with
+   * the deadline of the next delay, or null if no step is waiting.
    */
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
@@ -380,10 +380,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Marks the invocations that start after the next write as suspects for a crash, like those that
-   * an earlier process left unfinished. `crash-isolation.ts` looks for the entity that keeps
-   * crashing the process, and watches only such work. So if one of these invocations causes another
-   * crash, this entity gets the blame.
+   * Treats the invocations that start after the next write as if a crashed process had left them
+   * unfinished. Call it when the machine restarts code that may have caused a crash. Only such
+   * unfinished work is watched by `crash-isolation.ts`, which looks for the entity that keeps
+   * crashing the process. Another crash during these invocations then counts against this entity.
    */
   treatStartsAsRecovered(): void {
     this.#recovered = this.#starting;
@@ -573,9 +573,11 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Runs the effects of the last record, and must be called after that record is stored. A request
-   * whose `replyTo` only these effects held can get no reply once they have run. If it is still
-   * unanswered, it gets the reply `undefined`. Returns the requests that have ended in this way.
+   * Runs the effects of the last record. Call it only after that record is stored.
+   *
+   * Some requests can be answered only by one of these effects, because nothing else holds their
+   * `replyTo`. Those that are still unanswered afterwards get the reply `undefined`, and are
+   * returned.
    */
   act(): readonly Answered[] {
     this.#actors.effects.run();
@@ -665,9 +667,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   /**
-   * Converts a request for forwarding to another entity, and gives it the return address to which
-   * that entity replies directly. A request from an entity keeps its address. A call from an
-   * application has none, so it gets this entity's address.
+   * Called for each `replyTo` in an event that is sent to another entity. Returns its request as
+   * the receiver will see it, with the return address for the reply. If the request came from an
+   * entity, the reply goes straight to that entity. If it came from the application, the reply
+   * comes back to this entity.
    */
   #pass(request: StoredRequest): StoredRequest {
     this.nested.settle(request.id);
@@ -736,9 +739,9 @@ function isQueued(actor: AnyActorRef): boolean {
 /**
  * The id under which other entities know a forwarded request: `<generation id>/<original id>`.
  *
- * The original id is URI-encoded to escape `=` and `#`. In a request id, these characters tell the
- * receiver to keep the reply long after the call, for deduplication (see `request-id.ts`). A
- * forwarded request does not need that.
+ * The original id is URI-encoded to escape `=` and `#`. An id that starts with `=` or contains `#`
+ * makes the receiver keep the reply long after the call, to detect duplicates (see
+ * `request-id.ts`). A forwarded request does not need that.
  */
 export function idOf({ life, id }: ReturnAddress): string {
   return `${life}/${encodeURIComponent(id)}`;

@@ -1,6 +1,6 @@
 /**
- * Distinguishes entities with running code from those whose steps only wait for permits. The latter
- * can be unloaded while they wait.
+ * Distinguishes entities with running code from those whose `step()` actors only wait for
+ * concurrency permits. The latter can be unloaded from memory while they wait.
  */
 import type { AnyActorRef } from 'xstate';
 import { PERMITS } from '../../limits.ts';
@@ -12,11 +12,15 @@ import { isInvokedCode } from './logic/invoked-logic.ts';
 import { needsNoProcess } from './logic/invoked-state.ts';
 import { latestAttempts } from './logic/step-attempt.ts';
 
-/** The part of an unloaded entity that stays in memory while its steps wait for permits. */
+/**
+ * What a node keeps in memory for an unloaded entity whose `step()` actors wait for concurrency
+ * permits.
+ */
 export interface QueuedSteps {
   /**
-   * The waiting steps, each with its path in the entity and its place in the queue for a permit
-   * (`ticket`). A step that waits because its shard is moving is in no queue, and is not listed.
+   * The waiting steps, each with its actor path and its place in the queue for a concurrency permit
+   * (`ticket`). A step can also be held back because the entity's shard is moving to another node.
+   * Such a step has no ticket, and is not listed.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
@@ -27,8 +31,8 @@ export interface QueuedSteps {
  * Computes the column `due` for an entity with unfinished work. The column tells the shard's next
  * owner when to load the entity, and `due-times.ts` explains its values.
  *
- * Unfinished work is an active promise, callback, observable or step, or else a pending action
- * (`hasOtherWork`). Returns null if there is none.
+ * Unfinished work is an active promise, callback, observable or step. `hasOtherWork` adds pending
+ * actions and deferred events that are ready to run. Returns null if there is no such work.
  */
 export function dueOfWork(tree: ActorTree, hasOtherWork: boolean): number | null {
   const code = tree.running(isInvokedCode);

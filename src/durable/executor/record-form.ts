@@ -55,9 +55,9 @@ const NO_RESOLVER: ReferenceResolver = { locate: () => null, replyTo: ({ id }) =
 export interface Unwritten
   extends Omit<EntityRecord, 'asks' | 'spilledUntil' | 'nested' | 'messages'> {
   /**
-   * Returns the requests to store. It is a function, because the result depends on which `replyTo`
-   * objects the machine still holds. That is known only once the other fields have been encoded,
-   * and is passed as `held`.
+   * Returns the requests to store. Whether a request stays pending depends on whether the machine
+   * still holds its `replyTo`. The encoder finds that out while it encodes the other fields, so it
+   * calls this function last, and passes the `replyTo` objects that it found as `held`.
    */
   asks(held: Held): Pick<EntityRecord, 'asks' | 'spilledUntil' | 'nested'>;
 }
@@ -108,8 +108,8 @@ export class RecordForm {
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
   /**
-   * The resolver for the entity whose values are being read or written. Each read or write sets it
-   * first, because all entities share this object.
+   * Converts the actors and `replyTo` objects of the entity that is being encoded or decoded. All
+   * entities share one `RecordForm`, so each read or write sets this field first.
    */
   #resolver = NO_RESOLVER;
   /**
@@ -239,9 +239,9 @@ export class RecordForm {
 
   #upgraded(record: OldRecord): EntityRecord {
     const asks = record.asks
-      // Drop the answered requests that have an idempotency key (only those with a key have a
-      // `print`, the event's hash). Format 1 also wrote their replies to the table of stored
-      // replies, so a retry still finds them.
+      // Drop the answered requests that have an idempotency key, which are those with an event hash
+      // (`print`). The releases that wrote storage format 1 also saved these replies in a separate
+      // table, so a retry still finds them there.
       .filter(({ print, answer }) => print === null || answer === null)
       .map((ask) => ({ ...ask, back: null, answer: ask.answer && this.reply(ask.answer).bytes }));
     return { ...record, asks, spilledUntil: 0, spent: null };
@@ -268,9 +268,9 @@ export class RecordForm {
   }
 
   /**
-   * Encodes an event for sending to another entity. The event may contain `replyTo` objects. For
-   * each of them, `forward` gets its request, and returns the id and return address that the
-   * receiver should see.
+   * Encodes an event for sending to another entity. `forward` is called with the request of each
+   * `replyTo` in the event. It returns the request as the receiver should see it, with a new id and
+   * return address.
    *
    * @throws NotStorableError
    */

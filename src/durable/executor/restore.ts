@@ -49,9 +49,9 @@ export function linkValues(actor: AnyActorRef, stored: StoredActor, tree: ActorT
     if (restored === undefined) {
       throw new UnreadableRecordError(`the machine has no actor logic '${child.src}' for '${id}'`);
     }
-    // Restore a numeric id. The child with the id 7 has the key '7' in `children`, so the record
-    // keeps the number in `child.id`. If that number differs from the key, a new machine version
-    // has renamed the child, and the number is ignored.
+    // XState allows numeric actor ids, but the keys of `children` are strings. So the record stores
+    // a numeric id separately, in `child.id`; give it back to the actor. If it does not match the
+    // key, a new machine version has renamed the child, and the old number is ignored.
     if (child.id !== undefined && String(child.id) === id) rename({ self: restored }, child.id);
     linkValues(restored, child.snapshot, tree);
   }
@@ -127,8 +127,9 @@ export function effectOf(
   }
   if (stored.kind === 'action') return actions.again(stored, host, tree.at);
   if (stored.kind === 'send') return sendEffect(tree.root, stored.to, stored.event);
-  // The remaining effects (`start` and `tell`) belong to an invoked child, never to the root. So an
-  // empty path does not mean the root here: in storage format 1, it means that the child has ended.
+  // The remaining kinds of effect start an invoked child (`start`) or send it an event (`tell`).
+  // They never refer to the root actor, whose path is empty. Storage format 1 uses an empty path
+  // here for a child that has ended.
   const self = stored.at.length === 0 ? undefined : tree.find(stored.at);
   if (self === undefined) return null;
   if (stored.kind === 'start') {

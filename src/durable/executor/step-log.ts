@@ -15,7 +15,7 @@ import { writeContext } from '../record/step-entry.ts';
 import type { RootState, StepWatch } from './logic/effects.ts';
 import { hiddenFacts, openFacts } from './step-facts.ts';
 
-/** Says who gets an entity's transitions: its history, if it has one, and how many feeds. */
+/** Where an entity's transitions are written: to its history, if any, and to how many feeds. */
 export interface StepReaders {
   /** Selects the fields to redact in the history. Null if there is no history. */
   readonly isSecret: IsSecret | null;
@@ -63,7 +63,7 @@ export class StepLog implements StepWatch {
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
   #hasEdges = false;
-  /** The external event that is about to run, and its sender. */
+  /** The event from outside the entity that the machine is about to process, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
 
   constructor(readers: StepReaders, clock: Pick<Clock, 'wallNow'>, warn: (error: unknown) => void) {

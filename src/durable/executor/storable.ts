@@ -25,7 +25,7 @@ import { marked, withMarks } from './logic/trimmed.ts';
  * copied. An object such as a connection or a subscription can refer to a huge number of others.
  */
 const MAX_VALUES = 10_000;
-/** A string or buffer counts against `MAX_VALUES` as its length divided by this number. */
+/** Each 100 characters of a string, or bytes of a buffer, count as one value for `MAX_VALUES`. */
 const BYTES_PER_VALUE = 100;
 const MAX_DEPTH = 32;
 

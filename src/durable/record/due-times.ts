@@ -11,9 +11,10 @@
 export const AT_ONCE = 1;
 
 /**
- * The offset that packs a timestamp into a negative `due` value, in one of two ranges:
+ * The column `due` can hold both the status of an entity's work and a timestamp. Subtracting this
+ * offset moves the timestamp into one of two negative ranges, and the range gives the status:
  * - `time - DUE_BAND`: work is running, and last made progress at `time`.
- * - `time - 2 * DUE_BAND`: a step has been waiting for a permit since `time`.
+ * - `time - 2 * DUE_BAND`: a step has been waiting for a concurrency permit since `time`.
  *
  * The ranges do not overlap for times until the year 5000.
  */

@@ -53,8 +53,9 @@ export interface StepProgress {
 }
 
 /**
- * The stored retry state of a step. Older releases of chartmesh drop `uncounted` and `hasAdvanced`
- * when they rewrite the record. All attempts so far then count against the option `retries`.
+ * The stored retry state of a `step()`. Older releases of chartmesh do not know the fields
+ * `uncounted` and `hasAdvanced`, and drop them when they rewrite the record. After such a rewrite,
+ * every attempt so far counts against the option `retries`.
  */
 export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
@@ -162,7 +163,7 @@ export interface ActionSignature {
    * action's source code. Null if the code is minified.
    */
   readonly variables: string | null;
-  /** How many actions of the state have this `literals` hash, including this action. */
+  /** How many inline actions of the same state have the same `literals` hash, this one included. */
   readonly similar: number;
   /**
    * This action's index among the actions with the same `literals` hash, which tells them apart.
@@ -268,7 +269,10 @@ export interface DeferredEvent {
   readonly event: EventObject;
   /** When the event was deferred, in milliseconds since 1970. */
   readonly at: number;
-  /** The request id under which the event is deduplicated; null without an idempotency key. */
+  /**
+   * The request id by which duplicates of the event are detected, normally built from its
+   * idempotency key (see `onceId`). Null if the event is not deduplicated.
+   */
   readonly once: string | null;
   /** The hash of the event's payload; null without an idempotency key. */
   readonly hash: string | null;

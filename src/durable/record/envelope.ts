@@ -1,7 +1,7 @@
 /**
- * Encodes what the store keeps for an entity: its encoded record, wrapped in metadata that can be
- * read without the entity's machine. That wrapper is called the envelope. It is unrelated to the
- * envelope of a keyed request.
+ * Encodes the bytes that are stored for an entity. They are called the envelope: the entity's
+ * encoded record, plus metadata that can be read without the entity's machine. (Transports also
+ * call their keyed requests envelopes. The two are unrelated.)
  */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';

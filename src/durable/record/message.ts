@@ -11,8 +11,9 @@ export interface EventMessage {
    */
   readonly type: 'event' | 'create';
   /**
-   * The sender, which the receiver's history shows. It is `kind/key` for an entity, and the option
-   * `by` for a `post()`. Null, for an unnamed sender, is stored as an empty string.
+   * The sender, as shown in the receiver's history: `kind/key` if an entity sent the event, or the
+   * option `by` if the application called `post()`. Null if the sender is unnamed, which is stored
+   * as an empty string.
    */
   readonly from: string | null;
   /** The event, as `RecordForm` encodes it. */

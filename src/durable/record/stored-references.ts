@@ -2,8 +2,9 @@ import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 
 /**
- * Wraps `foreign`, the codec's hooks for actor references, so that a reference to an entity is
- * stored as just its kind and key. Any node can rebuild the reference from those, with `refTo`.
+ * Extends `foreign`, the hooks with which the codec encodes and decodes actor references. A
+ * reference to an entity is stored as just its kind and key, from which `refTo` can rebuild it on
+ * any node. Other references are left to `foreign`.
  */
 export function storedReferences(
   foreign: Foreign,

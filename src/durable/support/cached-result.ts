@@ -6,9 +6,10 @@ import type { Clock } from '../../ports.ts';
  */
 const SHARE = 1 / 20;
 /**
- * The default limit on how long a result is cached. Slower work is cached for longer, so without a
- * limit one accidental delay, such as a lock wait, would keep a stale result for minutes. Normal
- * work, even a count of a million entities, does not reach the limit.
+ * The default upper bound on how long a result is cached. The cache time grows with the time that
+ * the computation took. Without a bound, one unusually slow run, such as one that waited for a
+ * lock, would leave a stale result for minutes. Normal runs stay below the bound, even when they
+ * count a million entities.
  */
 const MAX_CACHE_MS = 30_000;
 

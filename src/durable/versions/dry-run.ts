@@ -149,9 +149,11 @@ export class DryRun {
       return reconciled;
     };
     // A migration can cause a transition, by starting a child actor that sends an event to its
-    // parent. Always log it for feeds (`feeds: 1`): the entity's row may name a feed that this
-    // definition of the kind does not declare. In the history, redact every field (`() => true`),
-    // because only running nodes know which fields are secret.
+    // parent. Such a transition must be logged:
+    // - Always encode it for feeds (`feeds: 1`), even if this definition of the kind declares none.
+    //   The entity's stored row may still name a feed.
+    // - Redact every field in the history (`() => true`), because only running nodes know which
+    //   fields are secret.
     const steps = new StepLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
@@ -163,8 +165,8 @@ export class DryRun {
       self: this.#references.refTo(kind.name, key),
       steps,
     };
-    // Clear any error left over from the previous entity. `#references` saves an error when a
-    // migration tries to use an actor reference, which works only on a node.
+    // Using an actor reference throws in a dry run, and `#references` remembers that error. Clear
+    // any such error that is left over from the previous entity.
     this.#references.takeRefusal();
     const execution = new Execution(kind.machine, host, { record, reconcile });
     try {
@@ -197,9 +199,9 @@ export class DryRun {
 
 /**
  * Returns the names of the context fields that have a value in a new entity, so that stored
- * entities that lack one can be reported. If the kind has no `input` function, the context is
- * computed from the input `{}`, which many machines accept. The list is empty if computing the
- * context throws.
+ * entities that lack one can be reported. The machine's initial context may need an input. If the
+ * kind has no `input` function to provide it, `{}` is used, which many machines accept. The list is
+ * empty if computing the context throws.
  */
 function newFields({ machine: { source }, input: inputOf }: EntityKind, key: string) {
   try {

@@ -20,8 +20,9 @@ export class Owners {
   readonly #clock: Clock;
   #shards = new Map<number, ShardRow>();
   /**
-   * The leases that have stopped being renewed, each with its last renewal count. The store may
-   * still list them as active, because only a running node ends an expired lease.
+   * The leases of nodes that are presumed dead because they stopped renewing, each with its last
+   * renewal count. The store may still list them as active: an expired lease stays there until a
+   * running node ends it.
    */
   readonly #silent = new Map<LeaseId, number>();
 
@@ -74,10 +75,10 @@ export class Owners {
     // both that version and the node's storage format (see `ranks.ts`). Rank 0 means that the node
     // takes no shards of the kind, which is also true if the lease does not list the kind.
     const rank = serves.find(({ kind }) => kind === name)?.version ?? 0;
-    // A node of storage format 1 blocks the migration if it serves this kind, or merely still owns
-    // shards of it. The migration writes under the owner's lease, and its first write would mark
-    // all shards of that lease as format 2. A format 1 node cannot own such shards, so the node
-    // would also be barred from the shards of the other kinds that it still serves.
+    // A node of an old release (storage format 1) blocks the migration if it serves this kind, or
+    // merely still owns shards of it. The migration writes under the lease of each shard's owner,
+    // and its first write bars old releases from all shards of that lease. The node would then also
+    // be barred from its shards of the other kinds that it still serves.
     const isOwner = [...this.#shards.values()].some((row) => row.life === life && !row.isMarked);
     if (isOld(rank) || (isOwner && serves.some((each) => isOld(each.version)))) {
       return 'runs a release of chartmesh that stores format 1';

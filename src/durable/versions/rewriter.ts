@@ -1,8 +1,8 @@
 /**
- * Writes migrated records while nodes are running. The migration has no lease of its own, so each
- * write passes the store's owner check with the lease id of the shard's owner. The write is also a
- * compare-and-swap against the record as it was read. If the owner writes the same entity
- * concurrently, only one write succeeds, and the loser reads the record again.
+ * Writes migrated records while nodes are running. The store accepts a write only with the lease id
+ * of the shard's owner. The migration has no lease of its own, so it uses the owner's id. Each
+ * write is also a compare-and-swap against the record as it was read. If the owner writes the same
+ * entity concurrently, only one write succeeds, and the loser reads the record again.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -26,9 +26,10 @@ const MAX_ROUNDS = 20;
 /** How long to keep asking the store for the outcome of a write that got no reply. */
 const DOUBT_MS = 30_000;
 /**
- * If a migration gives an entity a due time less than this far ahead, the entity is also woken with
- * a message. Once a minute, its owner reads the due times of the next two minutes. The owner would
- * miss a new due time in a period that it has already read.
+ * A migration can change when an entity must next run (its due time). If the new time is less than
+ * this far ahead, the migration also wakes the entity with a message. The node that owns the entity
+ * could otherwise miss the change: once a minute it reads the due times of the next two minutes, so
+ * it may have read that period already.
  */
 const UNSEEN_MS = 120_000;
 

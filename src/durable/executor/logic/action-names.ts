@@ -1,5 +1,6 @@
 /**
- * Names the actions of a machine, so that another process can find the function of a stored effect.
+ * Gives each action of a machine a name under which it can be stored. After a crash, another
+ * process uses that name to find the action's function and run it.
  *
  * A name starts with the machine path: the kind's name, followed by the child machines that lead to
  * the action's machine, such as `orders/worker`. An action from `setup` adds its own name, as in
@@ -166,8 +167,8 @@ export class ActionNames {
       // declare.
       const result: unknown = exec(Object.assign({}, info, { key }), params);
       check();
-      // Check only for native promises. Calling `then` on another thenable, such as a query
-      // builder, would start its query.
+      // Watch the action's result only if it is a native promise. Calling `then` on another
+      // thenable, such as a query builder, would start its query.
       if (!types.isPromise(result)) return;
       this.#warnOfPromise(host, labelOf(exec, name));
       result.then(check, (error) => host.warn(new ActionRejectedError(labelOf(exec, name), error)));
@@ -293,8 +294,10 @@ function matchIn(
   const all = actionsIn(machine);
   const name = all.has(storedName) ? storedName : withCurrentReplyHash(storedName);
   const exact = all.get(name);
-  // Match by name alone if the record has no signature (a fingerprint of the action's code), which
-  // earlier releases did not store. Also do so if an action in `setup` has exactly this name.
+  // Match by name alone in two cases:
+  // - The stored action has no signature (a fingerprint of its code). Actions from `setup` have
+  //   none, and earlier releases stored none for inline actions either.
+  // - An action in `setup` has exactly this name.
   if (stored === undefined || (exact && !(exact instanceof InlineAction))) {
     return exact && { name, signature: exact.signature, isByPosition: false };
   }

@@ -60,9 +60,9 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
     start: ({ status, asked }: CodeState, scope) => {
       if (status !== 'active' || asked !== undefined) return;
       const host = hostOf(scope);
-      // The request has not been sent yet. During a restore, put off sending it until the restore
-      // is over. A restored invocation has an unsent request if a migration has added the
-      // invocation, or if the previous version of the machine invoked a promise in its place.
+      // Send the request now or, if the entity is being restored, right after the restore. A
+      // restored invocation can have an unsent request for two reasons: a migration has added the
+      // invocation, or the previous version of the machine invoked a promise in its place.
       if (host.isRestoring) host.goOnAt(scope.self, host.clock.wallNow());
       else sendToSelf(scope, { type: GO_ON });
     },
@@ -89,10 +89,11 @@ function inputFault(key: unknown, payload: unknown): string | null {
 function resultOf({ asked = '' }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
-  // Work out whether the asked entity accepted the event, for the error's field `delivered`.
-  // `answer.by` names the entity that refused the event, if any. If that is the asked entity, the
-  // event had no effect. Otherwise the asked entity accepted the event, and then forwarded it or
-  // failed to reply.
+  // Compute the error's field `delivered`, which says whether the target entity (`asked`) accepted
+  // the event:
+  // - `no`: the target itself refused the event. `answer.by` names the entity that refused.
+  // - `yes`: the target accepted the event, and then forwarded it or failed to reply.
+  // - `maybe`: the request timed out.
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);

@@ -12,8 +12,8 @@ import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 
 /**
- * The events that `effectFailed` has created. They are matched by identity, so that another event
- * of the same type cannot fail an actor.
+ * The events that `effectFailed` has created, each of which makes an actor fail. They are
+ * recognised by object identity, so that an application event with the same `type` cannot do so.
  */
 const failures = new WeakSet<EventObject>();
 
@@ -90,7 +90,8 @@ export interface EffectHost {
   readonly gate: AttemptGate;
   readonly attempts: RunningAttempts;
   /**
-   * The codec for values that contain none of the entity's own actors, such as progress reports.
+   * Encodes and decodes values such as a step's progress reports. It cannot handle references to
+   * the entity's own actors.
    */
   readonly codec: RecordCodec;
   /**
@@ -99,8 +100,9 @@ export interface EffectHost {
    */
   openAttempts: number;
   /**
-   * The reason to put in the abort signal of a step that is stopped. It is `cancelled`, unless the
-   * entity's whole running machine is being discarded, as after a failed write.
+   * The reason that a step's `AbortSignal` gives when the step is stopped. It is normally
+   * `cancelled`. It differs while the entity's in-memory actors are all being discarded, as after a
+   * failed write.
    */
   readonly abortCause: AbortCause;
   /**
@@ -109,8 +111,9 @@ export interface EffectHost {
    */
   readonly isInputStopped: boolean;
   /**
-   * Processes the events that were postponed through `meta.defer`, once no active state defers
-   * them. It is called after each event from invoked code, which may have changed the state.
+   * Processes the events that a state has postponed through `meta.defer`, if no active state still
+   * defers them. Call it after each event from invoked code, such as a promise's result, because
+   * that event may have moved the machine to another state.
    */
   releaseDeferred(): void;
   /**
@@ -136,7 +139,7 @@ export interface EffectHost {
   chance(): number;
   /** Notes that an actor's state has changed, so a new record must be written. */
   markDirty(): void;
-  /** Notes that a transition has changed the state value of the root machine. */
+  /** Tells the entity that its root machine has moved to another state. */
   moved(): void;
   /** Reports a fault that does not stop the entity and that no caller would see. */
   warn(error: unknown): void;

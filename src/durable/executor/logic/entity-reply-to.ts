@@ -4,8 +4,9 @@ import type { StoredRequest } from '../../record/entity-record.ts';
 /** Receives the replies that an entity gives to its callers through `event.replyTo`. */
 export interface AnswerHost {
   /**
-   * Receives a reply. `isDelegated` is true if the `replyTo` had been passed to an actor outside
-   * the entity. Such a reply can come at any time, so it goes through the entity's queue.
+   * Receives a reply. `isDelegated` is true if the machine had passed the `replyTo` to an actor
+   * outside the entity. That actor may reply while the entity is busy with other work, so its reply
+   * waits its turn in the entity's queue.
    */
   answer(request: StoredRequest, value: unknown, isDelegated: boolean): void;
   /**

@@ -55,9 +55,9 @@ export class HoldingScope {
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
   /**
-   * Buffers the calls that the current transition makes on its scope, such as actions to execute.
-   * They are dropped if the transition throws and the entity refuses the event. Null if the event
-   * cannot be refused, in which case calls are not buffered.
+   * Buffers the calls that the current transition makes on its XState scope, such as actions to
+   * execute. If the transition throws, the entity may refuse the event and keep its previous state,
+   * and these calls are then dropped. Null if refusing is not possible, so calls run at once.
    */
   #waiting: (() => void)[] | null = null;
 
@@ -171,8 +171,8 @@ export class HoldingScope {
     if (stopped && keptStateOf(stopped) !== undefined) return;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && hasSystemId(stopped)) {
-      // Stop this child now, without buffering the call: the rest of the transition may look up its
-      // `systemId` or reuse it.
+      // Stop a child with a `systemId` at once, although other actions may wait for the end of the
+      // transition. A later action of this transition may look up that `systemId` or reuse it.
       this.hosted.noteEffect();
       this.#scope.actionExecutor(held);
     } else this.#inOrder(() => this.#scope.actionExecutor(held));

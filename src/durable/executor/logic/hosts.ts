@@ -19,9 +19,9 @@ import type { EffectHost } from './effects.ts';
 export interface Computing {
   readonly name: string;
   /**
-   * How this logic counts towards the limit that detects endless loops: once per microstep if true,
-   * and once per event if false. It is false for `fromTransition` logic, which has no microsteps,
-   * and for a machine whose option `maxIterations` already limits them.
+   * Selects what is counted to detect endless loops: each XState microstep if true, or each event
+   * if false. It is false for `fromTransition` logic, which has no microsteps. It is also false for
+   * a machine that limits its own microsteps with XState's option `maxIterations`.
    */
   readonly countsMicrosteps: boolean;
   /**
@@ -43,9 +43,9 @@ export class HostedSystem {
    */
   #made: AnyActorRef[] | null = null;
   /**
-   * The number of `follow` calls in progress. It shows where a new event comes from. Above 0, the
-   * event was sent while another event was being handled. At 0, it is external: it comes from a
-   * caller, a delay or invoked code.
+   * The nesting depth of `follow`, which wraps each transition and the work that it causes. An
+   * event that is sent at depth 0 is external: it comes from a caller, a delay or invoked code. An
+   * event that is sent at a greater depth was caused by another event.
    */
   #depth = 0;
   /**
@@ -142,8 +142,10 @@ export class HostedSystem {
       inspection.type === '@xstate.actor' &&
       parentOf(inspection.actorRef) === this.#self
     ) {
-      // Call `adopt` before `noteEffect`. `adopt` may throw, and the entity can refuse the current
-      // event and keep its previous state only as long as no effect has been noted.
+      // XState has created a child. Wrap its logic (`adopt`) first, because that throws for logic
+      // that cannot be stored. At this point the entity may still be able to refuse the current
+      // event and keep its previous state. After `noteEffect`, the same error would fail the
+      // machine.
       const child = inspection.actorRef as AnyActorRef;
       logic?.adopt(child);
       this.#made?.push(child);

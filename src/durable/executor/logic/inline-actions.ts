@@ -14,9 +14,9 @@ import { sourceWords } from './source-words.ts';
 export type Exec = NonNullable<ExecutableActionObject['exec']>;
 
 /**
- * The hash that the stored name of every `reply()` action ends in. Other actions use a hash of
- * their source code. The source of `reply()` belongs to chartmesh and changes between releases, so
- * its hash is fixed at the value from release 1e0283a1.
+ * The fixed hash at the end of the stored name of every `reply()` action. For other inline actions,
+ * the hash is computed from their source code. But the source of `reply()` is part of chartmesh, so
+ * an upgrade would change the names. This is the value that release 1e0283a1 computed.
  */
 const REPLY_HASH = '5lk8k7';
 
@@ -70,8 +70,8 @@ export class InlineAction {
 
   /**
    * Whether the action's source code contains a property name or a string. Minifiers keep those, so
-   * they can identify the action in a minified build. Without any, the hash `literals` covers only
-   * the action's trigger, such as `entry` or `on pay if isValid`.
+   * they can identify the action in a minified build. An action without any is identified only by
+   * its trigger, such as `entry` or `on pay if isValid`.
    */
   get hasLiterals(): boolean {
     return this.#hashes.literals !== hashOf(this.#trigger);
@@ -99,8 +99,8 @@ export function actionsOf(state: StateNode): readonly (readonly [unknown, string
     ...state.exit.map((action) => [action, 'exit'] as const),
     ...transitions.flat().flatMap((transition) => {
       const { eventType, guard } = fieldsOf(transition);
-      // The event types of delays and invocations contain the state's id. Remove that id, because a
-      // migration may change it.
+      // Remove the state's id from event types such as `xstate.after.1000.order.paid`. The action
+      // must keep the same trigger text when a migration renames its state.
       const event = String(eventType).replace(`.${state.id}`, '');
       const guardName = typeof guard === 'string' ? guard : (fieldsOf(guard).type ?? typeof guard);
       return transition.actions.map((action) => [action, `on ${event} if ${guardName}`] as const);
@@ -128,8 +128,8 @@ export function isExec(action: unknown): action is Exec {
 export interface InlineMatch {
   readonly action: InlineAction;
   /**
-   * True if only its position identifies the action, so the match may be a different action that
-   * has taken that position.
+   * True if the action was matched only by its position among the state's actions. The match is
+   * then wrong if a new version has put a different action in that position.
    */
   readonly isByPosition: boolean;
 }
@@ -145,12 +145,12 @@ export function matchInline(
 ): InlineMatch | 'ambiguous' | undefined {
   const exact = actions.find((action) => action.name === name);
   if (exact?.signature.isUnique && stored.isUnique) {
-    // Equal names do not prove that this is the stored action: the name hashes the source code,
-    // which is the same for all functions from one factory. So also compare `literals`, a hash that
-    // covers the transition's event and guard.
+    // An action with the stored name exists, but it may be a different one. The name contains a
+    // hash of the source code, and all closures from one factory function have the same source. So
+    // also compare the hash `literals`, which includes the transition's event and guard.
     //
-    // Skip that comparison for `reply()` actions. Their `literals` also covers the code that
-    // computes the reply, which a deploy may change.
+    // Skip that comparison for `reply()` actions. Their `literals` also includes the code that
+    // computes the reply, and a deploy may change that code.
     const isSame = exact.signature.literals === stored.literals || exact.hash === REPLY_HASH;
     return isSame ? { action: exact, isByPosition: false } : 'ambiguous';
   }

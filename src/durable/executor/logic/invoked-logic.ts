@@ -1,6 +1,7 @@
 /**
- * Wraps promises, callbacks and observables. Their state changes immediately, but their code
- * starts, stops and receives events only after the record is stored.
+ * Wraps promise, callback and observable actors for use in an entity. Their snapshots change
+ * immediately, but their code starts, stops and receives events only after the entity's record is
+ * stored.
  */
 import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';

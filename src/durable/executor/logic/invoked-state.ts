@@ -1,6 +1,6 @@
 /**
- * The snapshot of a `step` or an `askEntity` inside an entity, and helpers for it. An entity does
- * not run those as promises, but with the logic in `step-logic.ts` and `ask-logic.ts`.
+ * The snapshot type of `step` and `askEntity` actors, and helpers for it. Inside an entity, these
+ * actors do not run as promises. They run the logic in `step-logic.ts` and `ask-logic.ts`.
  */
 import type { AnyActorScope, AnyEventObject } from 'xstate';
 import { relay } from '../../../xstate/systems.ts';

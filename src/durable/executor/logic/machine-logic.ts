@@ -169,10 +169,10 @@ function isForMachine(event: EventObject): boolean {
 }
 
 /**
- * Returns the snapshot without its `askEntity` children, to delay their start. XState starts the
- * children of the initial state twice: before the entry actions send their messages, and again
- * afterwards. The first start gets this reduced snapshot, so that an `askEntity` request cannot
- * overtake those messages.
+ * Returns the snapshot without its `askEntity` children, so that their requests cannot overtake the
+ * messages that entry actions send. XState starts the children of the initial state twice: before
+ * those messages are sent, and again afterwards. The first start gets this reduced snapshot, so the
+ * `askEntity` children start only the second time.
  */
 function withoutAsks(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
   const all = Object.entries<AnyActorRef | undefined>(snapshot.children ?? {});
@@ -197,8 +197,8 @@ function adopt(child: AnyActorRef, parent: AnyStateMachine | null, name: string,
 }
 
 /**
- * Throws if the logic of a child has not been wrapped by `adopt`. Such a child would run its
- * effects before its state is stored.
+ * Throws if a child still has its original logic, which `adopt` should have wrapped when XState
+ * created the child. Such a child would run its side effects before its state is stored.
  */
 function checkAdopted({ children }: AnyMachineSnapshot): void {
   for (const child of Object.values<AnyActorRef | undefined>(children ?? {})) {

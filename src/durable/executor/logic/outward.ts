@@ -74,9 +74,9 @@ export function isOutside(value: unknown): value is ActorRefBase {
 }
 
 /**
- * A codec plug-in that accepts every actor reference. Checks that run without a node use it to test
- * whether a value can be encoded. They have to accept all references, because only a node knows
- * which ones it can really store.
+ * A codec plug-in that accepts every actor reference. It is used to test whether a value can be
+ * encoded where no cluster node is at hand, as when a machine's definition is checked. Only a node
+ * knows which references it can really store, so such a test must not reject any.
  */
 export const ANY_REFERENCE: Foreign = {
   toParts: (value) => (isActor(value) || value instanceof ActorRefBase ? [value.id] : null),

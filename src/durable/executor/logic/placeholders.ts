@@ -40,7 +40,10 @@ export class ActorPlaceholder {
   readonly path: ActorPath | null;
   /** The id as the application gave it, which may be a number. */
   readonly givenId: ActorId;
-  /** The actor's last snapshot. If the actor has ended, `endedActor` builds a stand-in from it. */
+  /**
+   * The actor's last snapshot. If the actor has ended, stored references to it are restored as a
+   * dummy actor that returns this snapshot (see `endedActor`).
+   */
   readonly state: EndedState;
   /**
    * Identifies the actor within one record: placeholders with the same identity stand for the same
@@ -67,7 +70,8 @@ export class ActorPlaceholder {
 
 /**
  * Decodes a reference to an ended actor, which is stored as `[id]` or `[id, state, number]`.
- * References to the same actor have the same `number`. Returns undefined for other input.
+ * `state` is the actor's last snapshot. `number` tells apart actors that had the same id: it is
+ * equal in all references to one actor. Returns undefined for other input.
  */
 export function endedPlaceholder([id, state, number]: readonly unknown[]):
   | ActorPlaceholder
@@ -142,9 +146,10 @@ export function keptStateOf(actor: object): EndedState | undefined {
 type ActorAt = (placeholder: ActorPlaceholder) => unknown;
 
 /**
- * Options to visit every part of a value. With a limit on depth or size, a placeholder beyond it
- * would reach the machine unreplaced. Stored values need no limit, because the decoder has already
- * enforced one. `cut` is called for a cycle, which only a migration's result can contain.
+ * Options for `Walk` to visit every part of a value. Depth and size are unlimited, because the
+ * machine would otherwise get an `ActorPlaceholder` in place of an actor beyond the limit. That is
+ * safe, because the decoder has already limited stored values. `cut` is called for a cycle, which
+ * only a migration's result can contain.
  */
 const WHOLE_VALUE: WalkOptions = {
   maxDepth: Number.POSITIVE_INFINITY,

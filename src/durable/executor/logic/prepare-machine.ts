@@ -48,9 +48,9 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
     const wrapped = isCode ? wrapCode(logic, path) : wrapComputing(logic, path, kind);
     known.set(logic, wrapped);
     if (!isMachine(logic)) return wrapped;
-    // Skip logic that `setup` provides through a getter. A getter may return a new machine on every
-    // read, so this recursion would never end. Such logic is wrapped when its first child is
-    // created.
+    // Wrap the child logic too, except where `setup({ actors })` provides it through a getter. A
+    // getter may return a new machine on every read, so this recursion might never end. Such logic
+    // is wrapped later, when an actor is created from it.
     for (const { step, isGetter, read } of childrenOf(logic)) {
       if (!isGetter) kind.wrap(read(), path + step);
     }

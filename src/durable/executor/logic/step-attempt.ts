@@ -45,9 +45,9 @@ export function stepName({ src, id }: AnyActorRef): string {
 export const latestAttempts = new WeakMap<object, StepAttempt>();
 
 /**
- * A wait for a permit (under `limit` or `concurrency`) that is longer than this counts as progress
- * when it ends, and sets `advancedAt`. Otherwise the time spent waiting could get the entity
- * reported as stuck.
+ * If an attempt has waited longer than this for a permit to run (under `limit` or `concurrency`),
+ * its start is recorded as progress in `advancedAt`. Otherwise the waiting time would count as time
+ * without progress, and the entity could be reported as stuck.
  */
 const NOTABLE_WAIT_MS = 1_000;
 
@@ -116,8 +116,8 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Removes and returns the attempt's ticket (its place in the queue, or its permit). The caller
-   * then has to release it.
+   * Removes and returns the attempt's `Ticket`, which holds its place in the queue of a limited
+   * step and, later, its permit to run. The caller must release the ticket.
    */
   takeTicket(): Ticket | null {
     const ticket = this.#ticket;
@@ -152,8 +152,9 @@ export class StepAttempt implements TicketHolder {
       if (!this.#host.gate.isClosed && ticket?.permits.start(ticket)) this.#run(args);
       else this.#send(STEP_EVENT.handedOver);
     });
-    // Clean up if the effect above has not started the attempt, as when the write fails. This
-    // cleanup is a `stop` effect, because only those still run after a failed write.
+    // Release the attempt's permit to run if the effect above has not started the attempt, as when
+    // the write of the record fails. The cleanup has the kind `stop`, because only effects of that
+    // kind still run after a failed write.
     this.#hold('stop', () => this.#started ?? this.#close());
   }
 
@@ -182,15 +183,15 @@ export class StepAttempt implements TicketHolder {
     );
   }
 
-  /** Closes the attempt once the next record, which contains its outcome, is stored. */
+  /** Stops counting the attempt as running, once the record with its outcome is stored. */
   closeOnceStored(): void {
     this.#hold('stop', () => this.#close());
   }
 
   /**
-   * Called when the step's actor stops, as when the machine leaves the step's state. The attempt is
-   * aborted only once that change is stored. If the running machine is discarded instead, as after
-   * a failed write, the attempt is aborted without waiting for a write.
+   * Called when the step's actor stops, as when the machine leaves the step's state. It aborts the
+   * attempt once the entity's new state is stored. If the entity's in-memory actors are being
+   * discarded, as after a failed write, the abort does not wait for a write.
    */
   stopOnceStored(): void {
     this.#hold('stop', () => {
@@ -246,9 +247,9 @@ export class StepAttempt implements TicketHolder {
   }
 
   /**
-   * Stops counting the attempt as running, both in the shard's `AttemptGate` and in the entity's
-   * `openAttempts`. If the attempt never started, this also releases its permit. Otherwise the
-   * permit is held until the promise of the step's function settles.
+   * Stops counting the attempt as running, both for its shard (`AttemptGate`) and for its entity
+   * (`openAttempts`). If the attempt never started, this also releases its permit to run (under
+   * `limit` or `concurrency`). A started attempt keeps its permit until the step's promise settles.
    */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);

@@ -42,8 +42,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues an attempt of the step. After an interrupted attempt the step still has its `queuedAt`,
-   * so the new attempt takes the old place in the queue.
+   * Queues an attempt of the step, and starts it at once if it need not wait. If the previous
+   * attempt was interrupted, as by a crash, the step still has its `queuedAt`. The new attempt then
+   * keeps the old place in the queue for the step's `limit` or `concurrency`.
    */
   const queue = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
     const now = Math.floor(hostOf(scope).clock.wallNow());
@@ -128,9 +129,10 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   /**
-   * Queues the step again, for the node that takes over the entity's shard. If the current attempt
-   * has started, it uses up its attempt number, but does not count against `retries`. If it has not
-   * started, the next attempt reuses its number.
+   * Aborts the current attempt and queues the step again. This happens when the entity's shard
+   * moves to another node, or when the attempt's permit to run has expired. The aborted attempt
+   * does not count against `retries`. If it had not started yet, the next attempt reuses its
+   * number.
    */
   const handOver = (state: CodeState, scope: AnyActorScope): CodeState => {
     const attempt = attempts.get(scope.self);
@@ -203,8 +205,8 @@ function withUncounted(step: StoredStep): StoredStep {
 }
 
 /**
- * Gives the step all its retries again, by marking its past attempts as uncounted. An attempt that
- * is running now still counts, as the first attempt of the new series.
+ * Resets the step's retry count, so that past attempts do not count against `retries`. An attempt
+ * that is still running counts as the first one after the reset.
  */
 function withAllRetries(step: StoredStep): StoredStep {
   return { ...step, uncounted: step.attempt - (step.status === 'running' ? 1 : 0) };

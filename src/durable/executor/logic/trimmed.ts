@@ -28,9 +28,9 @@ export function isMarked(value: unknown): value is Marked {
 const originals = new WeakMap<object, object>();
 
 /**
- * Reverses `unmarked`: returns the snapshot from which that function made this view. Any other
- * snapshot is returned unchanged. In the result, each field that was stored only in part is a
- * `Marked` wrapper, which can be read without a warning.
+ * Returns the original snapshot behind a view that `unmarked` has created, or `snapshot` itself if
+ * it is not such a view. The view warns whenever a field that was stored only in part is read. The
+ * original does not warn, and holds each such field in a `Marked` wrapper.
  */
 export function withMarks<T extends object>(snapshot: T): T {
   return (originals.get(snapshot) as T | undefined) ?? snapshot;
@@ -67,8 +67,8 @@ export function watchLeftOut(error: Error, warn: Warn): void {
 }
 
 /**
- * The warning for an effect that runs again after a crash, with values that were stored only in
- * part. `fault` says why they could not be stored whole.
+ * Creates the warning for an effect, such as an action, that runs again after a crash although some
+ * of its values could be stored only in part. `fault` says why.
  */
 export function repeatedWithout(effect: string, fault: string): NotDurableError {
   const what = `${effect} is repeated after a crash, but only a part of its values was stored (${fault})`;

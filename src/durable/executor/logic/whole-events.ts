@@ -1,10 +1,10 @@
 /**
- * Decides which `replyTo` fields a machine keeps on purpose. A request stays pending as long as the
- * machine holds its `replyTo`. But a machine may keep a whole event, as
+ * Prevents a machine from keeping a request pending by accident. A request stays pending as long as
+ * the machine holds the `replyTo` of its event. But a machine may keep a whole event, as
  * `input: ({ event }) => event` does, without meaning to reply later.
  *
- * To detect that, each received event is marked with a symbol, which object spread copies too.
- * Marked objects in contexts and inputs lose their `replyTo`. So a request stays pending only if
+ * So each received event is marked with a symbol, which object spread copies too. When a marked
+ * object is put in a context or an input, its `replyTo` is removed. A request stays pending only if
  * the machine has copied its `replyTo` explicitly, as in `{ asker: event.replyTo }`.
  */
 import type { EventObject } from 'xstate';
@@ -30,7 +30,8 @@ export function markedAsWhole(event: EventObject): EventObject {
 /**
  * Removes the `replyTo` from each received event inside `value`, so that a machine that keeps a
  * whole event does not keep the sender's request pending. Returns `value` itself if it contains no
- * such event. `before` is an earlier value without such events; parts shared with it are skipped.
+ * such event. `before` is the previous version of `value`, which is already clean, so the parts
+ * that both share are not searched.
  */
 export function withoutKeptReplyTo<T>(value: T, before?: unknown): T {
   return new Search().cleaned(value, before) as T;

@@ -9,13 +9,13 @@ import { Walk, type WalkOptions } from '../../../wire/payload/walk.ts';
 import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**
- * Returns a function that checks whether a migration's result has a plain copy of one of the actor
- * references in `old`, the stored data before the migration. Such a copy cannot receive events.
- * Call `watchReferences` before the migration runs, since the migration may mutate `old`.
+ * Returns a function that checks whether a migration has cloned an actor reference into plain data,
+ * which cannot receive events. `old` is the migration's input. Call `watchReferences` before the
+ * migration runs, since the migration may mutate `old`.
  *
- * A copy of an entity reference is just an object with the entity's `kind` and `key`, which could
- * also be ordinary data. So it counts as a copy only if the result has the real reference fewer
- * times than `old` had.
+ * A clone of an entity reference is just an object with the entity's `kind` and `key`, which could
+ * also be ordinary data. So such an object is reported only if the real reference occurs less often
+ * in the migration's result than in `old`.
  */
 export function watchReferences(old: unknown): (result: unknown) => boolean {
   const before = objectsIn(old);
@@ -43,8 +43,8 @@ function isReference(value: object): boolean {
 }
 
 /**
- * The names of the object's fields that are not undefined. A plain copy of a reference is
- * recognised by these names, because it has them whether `structuredClone` or JSON made it.
+ * The names of a reference's fields, by which a plain copy of that reference is recognised. Fields
+ * that are undefined are left out, because a copy made through JSON lacks them.
  */
 function definedFields(value: object): readonly string[] {
   return Object.entries(value).flatMap(([name, part]) => (part === undefined ? [] : [name]));

@@ -189,9 +189,9 @@ export function unreadableBytes(cause: unknown): Incompatibility {
 }
 
 /**
- * The record has a state, `path`, that the machine lacks. The message suggests an entry for
- * `states` in the last migration. The key of that entry is `before`, the path that the state had
- * before that migration.
+ * The record has a state, `path`, that the machine lacks. The message tells the user to add
+ * `states: { '<before>': 'NEW_PATH' }` to the last migration, where `before` is the state's path
+ * before that migration. `isRemembered` means that a history state holds the state.
  */
 export function unknownState(path: string, before: string, isRemembered: boolean): Incompatibility {
   return {
@@ -305,8 +305,8 @@ export function ambiguousInvocation(
 const BY_ID = 'give each of these invokes an id, and the old ones their stored ids, such as';
 
 /**
- * The state invokes one actor several times, and the record has a different number of such
- * children. So the children cannot be matched to the invokes.
+ * A state has `invoke` entries with the same `src` and no ids, and their number differs from the
+ * number of stored children with that `src`. So it is unknown which child belongs to which entry.
  */
 export function unmatchedDuplicate(src: string, id: string, state: string): Incompatibility {
   return {

@@ -79,8 +79,8 @@ export interface Migration<TMachine = AnyStateMachine> {
       : never]?: Migration<Actors<TMachine>[TName]>;
   };
   /**
-   * Names `after` delays and `invoke` actors that were added to a state. They are started for the
-   * entities that are already in that state. By default, they start only when an entity enters it.
+   * Lists newly added `after` delays and `invoke` actors that must also start in entities that are
+   * already in the state concerned. Without this, they start only when an entity enters the state.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
@@ -89,10 +89,10 @@ export interface Migration<TMachine = AnyStateMachine> {
 }
 
 /**
- * A `Migration` whose names are not type-checked, because it leads to a version other than the
- * current one. If the machine is at version 3, the migration from 1 to 2 names the states and
- * actors of version 2. The code has no machine of that version, so only the command `check` can
- * verify the names.
+ * A `Migration` whose state, actor and delay names are not type-checked, because it leads to a
+ * version other than the current one. If the machine is at version 3, the migration from 1 to 2
+ * names the states and actors of version 2. The application has no machine of that version to take
+ * types from, so only the command `check` can verify the names.
  */
 export interface UntypedMigration {
   readonly states?: Readonly<Record<string, string>>;

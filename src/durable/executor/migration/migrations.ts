@@ -52,9 +52,9 @@ export function renamed(part: 'actors' | 'delays', name: string, stages: readonl
 }
 
 /**
- * The actors or delays that the migrations list under `start`. They are started even in an entity
- * that has already entered the state that declares them. If a later migration renames one, the
- * result has the new name.
+ * The names of the actors or delays that the migrations list under `start`. These are new in a
+ * state, and must also start in entities that are already in that state. If a later migration
+ * renames one, the result has the new name.
  */
 export function started(part: 'actors' | 'delays', stages: readonly Stage[]): readonly string[] {
   return stages.flatMap(({ names }, at) =>

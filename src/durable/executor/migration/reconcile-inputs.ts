@@ -29,8 +29,8 @@ export function givesInput(
   if (actor.status !== 'active' || actor.key === undefined) return null;
   if (typeof input !== 'function') return isDeepStrictEqual(input, actor.input);
   if (state === undefined) return null;
-  // Recompute the input from the stored context. The arguments `event` and `self` are not stored,
-  // so they throw when read. For an input function that reads them, the result is null (unknown).
+  // Call the input function with the stored context. Its original arguments `event` and `self` are
+  // not stored, so pass getters that throw. If the function reads either, return null (unknown).
   const unknown = { get: unknowable };
   const args = Object.defineProperties({ ...state }, { event: unknown, self: unknown });
   try {

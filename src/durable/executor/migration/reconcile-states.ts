@@ -16,7 +16,10 @@ import { type Leaf, movedPath, own, type Path, type Stage } from './migrations.t
 export interface Traced {
   /** The state in the current machine. Undefined if the machine has no such state. */
   readonly node: StateNode | undefined;
-  /** The state's path after the migrations. Null for a custom id, which does not reveal a path. */
+  /**
+   * The state's path after the migrations. Null if the state was not found and its stored id
+   * contains no path, as with a custom `id`.
+   */
   readonly path: Path | null;
   /**
    * The state's name before the last migration, such as `form.address` or `#customId`. An error
@@ -107,14 +110,13 @@ export class Chart {
   /**
    * Returns a function that maps the stored state ids of one machine to its current states.
    *
-   * XState generates a state's id from the machine's id and the state's path, as in `shop.paying`.
-   * The machine's id may have changed since, and may have contained dots. So `shop.v1.paying` could
-   * mean the state `v1.paying` of `shop`, or the state `paying` of `shop.v1`. To get the path,
-   * these prefixes are tried in order:
-   * - The machine's current id, or the first segment if the stored id starts differently. This is
-   *   used if it finds a state for any of the `ids`.
-   * - The first segment, the first two, and so on, until all `ids` lead to states that `suit`
-   *   accepts.
+   * XState builds a state's id from the machine's id and the state's path, as in `shop.paying`. To
+   * get the path, the machine's old id must be cut off. But that id is not stored, and may contain
+   * dots: `shop.v1.paying` could be `v1.paying` in `shop`, or `paying` in `shop.v1`. So it is
+   * guessed:
+   * - First assume the machine's current id, or one segment if a stored id starts differently. Keep
+   *   this guess if at least one of `ids` then names an existing state.
+   * - Otherwise try `shop`, `shop.v1` and so on, until all `ids` name states that `suit` accepts.
    */
   tracer(ids: readonly string[], stages: readonly Stage[], suit: (node: StateNode) => boolean) {
     const by = (machine?: string) => (id: string) => this.#trace(id, stages, machine);
@@ -190,17 +192,18 @@ export class Chart {
     let node = this.#root;
     for (const [depth, key] of path.entries()) {
       const child: StateNode | undefined = own(node.states, key);
-      // `old` is the path that this state had before the last migration, for the fix that an error
-      // suggests. If `a.b.c` is active and `a.b` is missing, the error suggests migrating `a.b`,
-      // which also moves the states inside it.
+      // Compute the path that this state had before the last migration. An error suggests it as the
+      // key of a new entry in that migration's `states`. If `a.b.c` is stored and `a.b` is missing,
+      // the key is `a.b`, because moving a state also moves the states inside it.
       const old = before.slice(0, Math.max(1, before.length - (path.length - 1 - depth))).join('.');
       if (child === undefined || isHistory(child)) {
         return unknownState(path.slice(0, depth + 1).join('.'), old, false);
       }
       const siblings = chosen.get(node) ?? new Set();
       const [other = child] = siblings;
-      // A second active child of a non-parallel state is an error, unless XState itself entered
-      // both through the quirk that `#mayOverlap` describes. The quirk cannot be the cause if:
+      // Two active children of a non-parallel state are an incompatibility, unless XState itself
+      // entered both, as it can after a transition to a history state (see `#mayOverlap`). XState
+      // cannot be the cause if:
       // - a migration has moved the state, or
       // - the first child (`other`) is atomic, since XState would then have stored only that child.
       const isOfXState = path === before && other.type !== 'atomic' && this.#mayOverlap(node);
@@ -286,10 +289,10 @@ export class Chart {
 }
 
 /**
- * Finds an active state that a new version has made final. XState reacts to a final state only on
- * entering it. So a restored machine would stay there, and never finish or take the `onDone` of the
- * enclosing state. If that `onDone` has a guard or no target, staying in the final state is normal,
- * so this function ignores that state.
+ * Finds an active state that a new version of the machine has made final. XState reacts to a final
+ * state only on entering it, so the restored machine would be stuck: it would neither finish nor
+ * take the enclosing state's `onDone`. A final state is not returned if a machine can normally stay
+ * in it, as when that `onDone` is missing, has a guard or has no target.
  */
 export function unfinishedIn(nodes: readonly StateNode[]): StateNode | undefined {
   const finals = nodes.filter(({ type }) => type === 'final');

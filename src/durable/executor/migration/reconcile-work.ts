@@ -55,9 +55,10 @@ export interface MigratedActor {
   /** True for a downgrade: a newer version wrote the record, and may be deployed again. */
   readonly isWayDown: boolean;
   /**
-   * If true, input functions are also called for children that have kept their id or their state,
-   * to detect a match with the wrong `invoke`. The command `check` sets this. A normal load skips
-   * those calls, because their findings would not halt the entity.
+   * Whether to check every running child for a match with the wrong `invoke`, by calling the
+   * `input` functions and comparing their results with the child's stored input. The command
+   * `check` sets this. A normal load skips those calls for a child whose id or state is unchanged,
+   * because a mismatch there could only cause a warning.
    */
   readonly reportsAmbiguities: boolean;
   report(incompatibility: incompatibilities.Incompatibility): void;
@@ -294,10 +295,10 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
     slot && { index: slot.index, ...traceIn(actor, slot.stateId) };
   const made = slotInId(id);
   const inline = traced(slotInSrc(migrated.src));
-  // Records of storage format 1 do not say whether a child was invoked or spawned. For those, treat
-  // a child as invoked if its id or `src` has the form that XState generates for an `invoke`, such
-  // as the id `0.order.paying`. A child with a custom id and a named `src` cannot be recognised
-  // that way, and counts as spawned.
+  // Records of storage format 1 do not say whether a child was invoked or spawned. In such a
+  // record, a child counts as invoked if XState generated its id or `src` for an `invoke`, as with
+  // the id `0.order.paying`. Any other child counts as spawned, even if it was invoked with a
+  // custom id and a `src` from `setup`.
   const machineIds = [actor.machine?.id, '(machine)'];
   const isMade =
     traced(made)?.node !== undefined ||
@@ -307,12 +308,12 @@ function readChild(actor: MigratedActor, id: string, stored: StoredChild) {
 }
 
 /**
- * Assigns a stored child to the root state after the machine's id has changed. This is needed if
- * the root state invokes one actor several times. The ids of those children contain the old machine
- * id, as in `0.order` and `1.order`, and so name no known state.
+ * Finds the state of an invoked child after the machine's id has changed. If the root state invokes
+ * one actor several times, the children have ids such as `0.order` and `1.order`. Once the machine
+ * `order` is renamed, these ids refer to no state.
  *
- * The candidates are the active states that invoke the child's actor, except those that the id of
- * another such child already names. The child is assigned only if the root is the sole candidate.
+ * Such a child is assigned to the root state only if no other active state can own it. A state can
+ * own it if it invokes the same actor, and no stored child of that actor has that state in its id.
  */
 function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Child[]): Child {
   const [root] = nodes;
@@ -330,11 +331,10 @@ function tracedToRoot({ nodes }: MigratedActor, child: Child, all: readonly Chil
  * keys.
  */
 const idAt = ({ definition }: Invocation) => String(definition.id);
-// Whether a child's generated id, parsed as `at`, refers to this `invoke`. XState builds the id
-// from the index of the `invoke` and the id of its state: `0.order.paying` in the state `paying`,
-// and `0.order` in the root state of the machine `order`. An id without a state path, such as
-// `0.order`, matches the root state whatever the machine is called, because it may have been
-// renamed.
+// Whether a child's generated id refers to this `invoke`. `at` is the parsed id. XState builds the
+// id from the index of the `invoke` and the id of its state, as in `0.order.paying`. An id without
+// a state path, such as `0.order`, refers to the root state. The machine's id (`order`) is then not
+// compared, because a new version may have changed it.
 const isAt = (at: Child['byId'], { node, index }: Invocation) =>
   at?.index === index && (at.node === node || (at.path === null && node.parent === undefined));
 const hasId = ({ id, byId }: Child, slot: Invocation) =>
@@ -366,10 +366,10 @@ function pairInvocations(actor: MigratedActor, all: readonly Child[]): Pairs<Chi
     .sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)));
   pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && c.byId?.node === slot.node);
   pairs.pairSingle(movable, (c, slot) => hasActor(c, slot) && !hasOtherCandidate(actor, c, slot));
-  // Finally match by id alone. This covers an `invoke` that has kept its id but now has another
-  // `src`. A running child then continues with its old logic, which must still be in `setup`. An
-  // ended child is matched only if its old `src` has disappeared from `setup`, because the new
-  // `src` is then probably the same logic under a new name.
+  // Finally match by id alone, for an `invoke` that has kept its id but has a new `src`:
+  // - A running child continues with its old logic, which must still be in `setup`.
+  // - An ended child is matched only if its old `src` is gone from `setup`. That suggests that the
+  //   logic was only renamed, so its work is already done.
   const keepsSlot = (child: Child) =>
     isRunning(child)
       ? child.byId === null || actor.removedWork === 'continues'
@@ -409,10 +409,10 @@ function hasOtherCandidate(
  * that it was matched to. A mistake is possible when the machine invokes the same actor in several
  * states, because a new version may have moved that work from one state to another.
  *
- * The check compares the child's stored input with the `input` of each such `invoke`:
- * - If the child's id or a migration points to `slot`, the match is trusted. The child is reported
- *   only if its input fits another `invoke` and not `slot`.
- * - Otherwise the child is reported unless its input fits `slot` and no other `invoke`.
+ * The check compares the child's stored input with the `input` of each `invoke` of that actor:
+ * - If the child's id or a migration names the state of `slot`, the match is probably right. The
+ *   child is reported only if its input fits another `invoke` and not `slot`.
+ * - Otherwise the match is a guess. It passes only if the input fits `slot` and no other `invoke`.
  *
  * In an unchanged machine the ids match, so ordinary loads report nothing.
  */
@@ -432,16 +432,15 @@ function reportAmbiguities(
   const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
   if (state === undefined && !hasFixedInput(definition)) return;
   const isOwn = givesInput(definition, snapshot, state);
-  // If the child has kept its id or its state (`hasStayed`), accept the match when the `input` of
-  // this `invoke` equals the child's stored input (`isOwn`). Also accept it when no input is
-  // stored, since the new version may simply have added an `input` to the `invoke`.
+  // `hasStayed` means that the child's id or state is the same as before. Such a child belongs to
+  // this `invoke` if their inputs are equal (`isOwn`). It is also accepted if it has no stored
+  // input, since the new version may simply have added an `input` to the `invoke`.
   if (hasStayed && (isOwn || snapshot.input === undefined)) return;
   const served = [...pairs.slotOf]
     .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
     .map(([, at]) => at.definition);
-  // The child's own state may have more `invoke` entries with the same `src` and no id. Leave them
-  // out of the candidates, because `pairDuplicates` already reports that their children may be
-  // mixed up.
+  // Collect the other `invoke` entries to which the child might belong. Skip those in the child's
+  // own state that have no id, because `pairDuplicates` already warns about them.
   const isDuplicate = (other: (typeof all)[number]) =>
     other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
   const candidates = all.filter((each) => !served.includes(each.definition) && !isDuplicate(each));
@@ -450,10 +449,11 @@ function reportAmbiguities(
   const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
   const candidate = likely[0] ?? candidates[0];
   if (matchesHere || candidate === undefined) return;
-  // Halt the entity only if the child certainly belongs to another `invoke`; otherwise just warn.
-  // For a child that has kept its id or its state, only constant inputs count as proof, because an
-  // input function may return a different value than it did when the child started. A child whose
-  // id equals the explicit `id` of its `invoke` never causes a halt.
+  // Halt the entity only if the child's input proves that it belongs to another `invoke`. Otherwise
+  // just warn. The proof must be stronger if the child's id or state is unchanged (`hasStayed`):
+  // - Both `invoke` entries must have a constant `input`. An input function may return a different
+  //   value than it did when the child started.
+  // - The child's id must not be the explicit `id` of the matched `invoke`.
   const isSure = hasStayed
     ? actor.removedWork === 'halts' &&
       likely.some((each) => hasFixedInput(each.definition)) &&
@@ -497,9 +497,9 @@ function pairDuplicates(
     if (matching) pairInOrder(duplicates, matching, pairs);
     const matters = duplicates.some(isRunning) || started('actors', actor.stages).includes(src);
     if (!actor.isActive || !matters || matching?.length === 1) continue;
-    // If the state has more or fewer stored children than `invoke` entries, halt only if the
-    // machine's version has changed. Within one version, a child may be missing merely because the
-    // machine has removed it with `stopChild`.
+    // The state may have more or fewer stored children than `invoke` entries. That halts the entity
+    // only if the record comes from another version of the machine. Within one version, a child may
+    // be missing merely because the machine has removed it with `stopChild`.
     const isChanged = !matching && actor.removedWork === 'halts' && actor.stages.length > 0;
     const incompatibility = isChanged
       ? incompatibilities.unmatchedDuplicate
@@ -525,10 +525,9 @@ function pairInOrder(
     const slot = slots[at];
     if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
   }
-  // Next, pair the children whose `invoke` has moved to another position. A child counts as moved
-  // if the `invoke` at its old position has a constant `input` that differs from the child's. Input
-  // functions are not called here. So if that `invoke` has an input function, the child is paired
-  // by order below, even if the `input` of another `invoke` equals the child's.
+  // Next, handle reordered `invoke` entries. If the entry at a child's position has a constant
+  // `input` that differs from the child's, look for the entry whose `input` is equal. Input
+  // functions are not called here, so a child whose position has one is paired by order below.
   const moved = duplicates.filter(
     (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
   );

@@ -241,11 +241,11 @@ class Reconciler {
     const report = (incompatibility: Incompatibility) => this.#report(inside, incompatibility);
     const isActive = stored.status === 'active';
     const nodes = states?.nodes ?? [];
-    // Through a quirk, XState can enter two children of a non-parallel state and list only one in
-    // the state value. `hiddenBeside` finds the unlisted states, so that their delays and
-    // invocations can continue. Skip that search if a migration is a function, which may have moved
-    // the machine out of those states. Their delays and invocations must then be reported as
-    // incompatible.
+    // Find the states that may be active although the state value omits them, so that their delays
+    // and invocations can continue. (Through a quirk, XState can enter two children of a
+    // non-parallel state and list only one.) Skip the search if a migration is a function. That
+    // function may have left those states on purpose, so their delays and invocations must be
+    // reported as incompatible.
     const hidden = stages.some(({ change }) => change) ? [] : (chart?.hiddenBeside(nodes) ?? []);
     const { policies, version } = this.#kind;
     const isWayDown = this.#version > version;
@@ -402,10 +402,12 @@ class Reconciler {
 }
 
 /**
- * Applies a migration's renames of states and actors to a stored action name. `name` lacks the
- * kind's name with which stored names begin. For example, `/worker:notify` is the action `notify`
- * of the child machine `worker`, and `:order.paid:0:<hash>` is the first inline action of the state
- * `paid`. Returns null if the migration drops the child machine that the action belongs to.
+ * Applies a migration's renames of states and actors to a stored action name. Stored names start
+ * with the kind's name, and `name` is the rest. For example:
+ * - `/worker:notify` is the action `notify` of the child machine `worker`.
+ * - `:order.paid:0:<hash>` is the first action of the state `paid`, written inline.
+ *
+ * Returns null if the migration drops the child machine that the action belongs to.
  */
 function movedAction(name: string, names: Stage['names']): string | null {
   const move = (path: string) => movedPath(path.split('.'), names).join('.');

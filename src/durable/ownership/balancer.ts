@@ -18,10 +18,10 @@ export interface BalancerNeeds {
   readonly peers: Peers;
   readonly handOver: HandOver;
   /**
-   * Called for a kind that may have records of storage format 2, which old releases cannot read.
-   * The listener then keeps the kind's shards away from nodes of those releases (see `ranks.ts`). A
-   * kind may have such records once a node of a new release has owned one of its shards. The store
-   * records that in the shard's column `marked`.
+   * Called for a kind whose shards must be kept away from nodes of old chartmesh releases (see
+   * `ranks.ts`). That is the case once a node of a new release has owned one of the shards, because
+   * it writes records that old releases cannot read (storage format 2). The store records this fact
+   * in the shard's column `marked`.
    */
   readonly marked: (kind: string) => void;
   /** Called after each read of the shard map, once the resulting claims have finished. */
@@ -197,9 +197,8 @@ export class Balancer {
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
     const targets = evenOut(kind, owners, candidates);
-    // A leaving node hands shards only to other processes. This process may hold a second lease,
-    // for another store object, and `isReachable` would accept it. But that lease is about to end
-    // as well.
+    // A leaving node hands shards only to other processes. `isReachable` is not enough for that: it
+    // also accepts this process's own leases (one per store object), which are all about to end.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
     for (const [index, shard] of all.entries()) {

@@ -9,9 +9,9 @@ import type { Peers } from './peers.ts';
  */
 const GRACE_PERIOD_MS = 10_000;
 /**
- * The most that the time between two of this node's lease renewals adds to its wait for a peer's
- * lease (`Claim.waitedMs`). A longer gap may be an outage of the store, and so must not count as
- * evidence that the peer uses a copy of the database.
+ * Caps how much each renewal of this node's lease adds to `Claim.waitedMs`, the time for which a
+ * peer's lease has been missing from the store. A longer gap between renewals may be an outage of
+ * the store, which is no evidence that the peer uses a copy of the database.
  */
 const MAX_COUNTED_GAP_MS = 1_500;
 /** Maximum number of remembered lease ids. It is far more than the largest cluster has. */
@@ -43,9 +43,9 @@ export class ClonedStoreDetector {
    */
   readonly #seen = new LRUCache<LeaseId, true>(SEEN_BOUND);
   /**
-   * The leases of peers that have reported that they cannot reach their store. These peers are not
-   * suspected of using a copy of the database. Such a peer keeps announcing its last lease, which
-   * may have ended before this node started, and so may never be seen here.
+   * The leases of peers that say they cannot reach their store. Such a peer keeps announcing its
+   * last lease, which may have ended before this node started. If that lease is missing from this
+   * store, it is therefore no evidence that the peer uses a copy of the database.
    */
   readonly #cutOff = new LRUCache<LeaseId, true>(SEEN_BOUND);
   readonly #claims = new Map<string, Claim>();

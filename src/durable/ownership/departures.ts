@@ -18,9 +18,9 @@ const MIN_BATCH_SIZE = 4;
 export const BATCH_INTERVAL_MS = 50;
 
 /**
- * A hand-over waits a grace period for the entities' running promises. The shards that are still
- * busy then move anyway, in batches. This factor sets the deadline for starting the last batch: 1.1
- * means 10% of the grace period after its end.
+ * Sets the deadline for moving shards that are still busy after the grace period (the time that a
+ * hand-over waits for running promises). These shards move anyway, in batches. With a grace period
+ * of 5 s, the last batch should start 5.5 s after that period began.
  */
 const LAST_BATCH_FACTOR = 1.1;
 
@@ -154,8 +154,9 @@ export class Departures {
 
   /**
    * Whether this node may give up the `waiting` shards, which no other node can take. Nobody serves
-   * them afterwards, so they are given up last: when no shard is still moving to another node, and
-   * none of them has running work to wait for (`#isReady`).
+   * them afterwards, so this node keeps them until both of these hold:
+   * - No other shard is still being moved.
+   * - None of the `waiting` shards has running work that a hand-over must wait for (`#isReady`).
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
     for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
@@ -163,9 +164,9 @@ export class Departures {
   }
 
   /**
-   * Picks the first shard of a batch, preferring one that has entities in memory. A node that has
-   * just joined gets only one shard at first, so that V8 can compile its code under light load. An
-   * idle shard would run no code there, and so would not warm the node up.
+   * Picks the first shard of a batch, preferring one that has entities in memory. The preference
+   * helps a receiver that has just joined: it gets a single shard at first, so that V8 can compile
+   * its code under light load. An idle shard would run no code, and so would not warm it up.
    */
   #firstOf(going: readonly Departure[]): Departure | undefined {
     const { host, shards } = this.#needs;
@@ -204,8 +205,9 @@ export class Departures {
   /**
    * The number of shards to put in the next batch, out of the `count` that are waiting. It is large
    * enough for the last batch to start by a deadline, even if each batch takes `BATCH_INTERVAL_MS`.
-   * The deadline is the end of the grace period for running promises. Once that has passed, the
-   * deadline is extended by `LAST_BATCH_FACTOR`.
+   * The deadline depends on the grace period, in which the entities' promises may finish:
+   * - During that period, the deadline is its end.
+   * - After it, the deadline is slightly later (see `LAST_BATCH_FACTOR`).
    */
   #batchSize(count: number, { sinceMs, gracePeriodMs }: Departure): number {
     const now = this.#needs.clock.now();

@@ -205,8 +205,9 @@ export class HandOver {
       try {
         return await this.#needs.store.give(to, claims);
       } catch (error) {
-        // Only a definite failure of the first attempt proves that nothing moved. A later attempt
-        // follows one that got no reply, and that earlier one may have transferred the shards.
+        // The outcome `undone` means that this attempt changed nothing. That proves that no shard
+        // has moved only on the first attempt: otherwise an earlier attempt may have succeeded
+        // although its reply was lost.
         if (attempt === 0 && StoreError.is(error) && error.outcome === 'undone') return 'undone';
       }
     }

@@ -23,8 +23,8 @@ export class LeaseTable {
   #leases: ReadonlyMap<LeaseId, Watched> = new Map();
   #readAtMs = Number.NEGATIVE_INFINITY;
   /**
-   * Leases that are known to have ended. Each renewal of this node's lease returns all active
-   * leases, and a delayed reply may still list one of these. It must then be ignored.
+   * Leases that are known to have ended. `read` ignores them, because a delayed reply from the
+   * store may still list them as active.
    */
   #ended: ReadonlySet<LeaseId> = new Set();
   readonly #leaving = new Set<LeaseId>();
@@ -63,8 +63,9 @@ export class LeaseTable {
         const known = before.get(row.life);
         const isAfterGap = gapMs > this.#maxGapMs(row);
         const isUnrenewed = known !== undefined && known.row.beat === row.beat && !isAfterGap;
-        // A node that has just joined gets only one shard at first (see `isNew`). The leases in the
-        // first list that this node reads existed before it joined, so they never count as new.
+        // `newAtMs` tells `isNew` which nodes have just joined. On this node's first read, all
+        // leases are unknown to it, however old they are. Use -Infinity then, so that none counts
+        // as new.
         const newAtMs = before.size === 0 ? Number.NEGATIVE_INFINITY : nowMs;
         const sinceMs = isUnrenewed ? known.sinceMs : nowMs;
         return [row.life, { row, sinceMs, newAtMs: known?.newAtMs ?? newAtMs }];
@@ -128,9 +129,9 @@ export class LeaseTable {
   }
 
   /**
-   * The longest gap between two of this node's own renewals that still counts towards the expiry of
-   * another node's lease, `row`. A longer gap may be an outage of the store, in which that node
-   * could not renew either. The countdown to the expiry then starts again.
+   * The longest gap between this node's reads of the leases that it considers normal. A longer gap
+   * may be an outage of the store, in which the holder of the lease `row` could not renew. So after
+   * such a gap, this node restarts its countdown to that lease's expiry.
    *
    * The limit grows with the duration of the lease. Otherwise a node that is often slow would keep
    * restarting the countdown, and never see a long lease expire.

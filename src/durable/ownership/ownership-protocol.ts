@@ -77,8 +77,9 @@ export class OwnershipProtocol {
     const { peers, renewals } = this.#needs;
     const known = peers.leaseIdsOf(node);
     peers.remove(node);
-    // A guest has no lease, and neither has a peer that has shut down gracefully. Such a peer never
-    // ends this node's lease, and has none for this node to end. So there is nothing more to do.
+    // The code below protects this node's lease from the peer, and ends the peer's lease if it has
+    // died. Neither is needed for a peer without a lease, such as a guest (a client that is not a
+    // node) or a node that has shut down gracefully.
     if (isGuest || known.length === 0) return;
     // The peer may still be running and suspect that this node has died. Renew the lease rapidly,
     // so that the peer sees in the store that this node is alive.
@@ -127,8 +128,8 @@ export class OwnershipProtocol {
   #handleHello(node: string, leaseId: LeaseId | null, isReply: boolean): void {
     const { leases, peers, renewals, balancer } = this.#needs;
     peers.add(node, leaseId);
-    // Find out which kinds the peer serves. They are in its lease row, and a node reads the lease
-    // rows by renewing its own lease. Skip this if the `hello` is a reply and the row is known.
+    // Renew this node's lease, because a renewal also returns the peer's lease row, which lists the
+    // kinds that the peer serves. Skip this if the `hello` is a reply and the row is already known.
     if (leaseId !== null && !(isReply && leases.get(leaseId))) void renewals.renew();
     if (isReply) return balancer.scheduleRebalance();
     this.greet(node, true);

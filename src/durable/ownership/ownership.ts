@@ -92,9 +92,8 @@ export class Ownership {
   readonly #started: Promise<void>;
   readonly #left: Promise<void>;
   /**
-   * A request that carries a newer epoch (fencing token) than this node knows makes it read the
-   * shard map (see `outdated`). This holds the last such epoch for each kind and shard, so that the
-   * same epoch causes only one read.
+   * For each kind and shard, the last epoch (fencing token) that made `outdated` read the shard
+   * map. Further requests that carry the same epoch do not cause another read.
    */
   readonly #refreshedFor = new ByKind<number, number>();
   #isFirstLease = true;
@@ -244,8 +243,9 @@ export class Ownership {
   }
 
   /**
-   * The storage format in which the nodes that may own the kind's shards write records: 1 for old
-   * releases of chartmesh, otherwise 2. Null if no node serves the kind from this store.
+   * The storage format in which the kind's records are written. It is 1 if the kind's shards go to
+   * nodes of an old chartmesh release, and otherwise 2. Null if no node serves the kind from this
+   * store.
    */
   formatOf(kind: string): 1 | 2 | null {
     const rows = this.#leases.rows;
@@ -354,10 +354,10 @@ export class Ownership {
     this.missingLinks.read(leases, clock.now());
     this.clonedStores.read(leases, clock.now());
     this.#protocol.renewed();
-    // A node's name includes its address, so two running processes normally cannot share it.
-    // Another process's lease under this node's name is therefore taken to belong to a dead
-    // predecessor, and can be ended. Do that only once, for this node's first lease: two nodes that
-    // do share a name by mistake would otherwise end each other's leases forever.
+    // Take over from this node's previous run. A node's name includes its address, so another
+    // process's lease with the same name normally belongs to a run that has died. Try to end such
+    // leases only while starting up. Otherwise two live nodes that share a name by mistake would
+    // end each other's leases forever.
     if (this.#isFirstLease) {
       this.#isFirstLease = false;
       for (const { life, name } of leases) {

@@ -15,10 +15,13 @@ import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 const FACTOR = 2 ** 60;
 
 /**
- * Computes a node's rank: the scaled machine version that it stores in its lease. Shards go to the
- * nodes with the highest rank, so a node gives its shards away by passing version 0. With
- * `isUpgraded`, the node ranks above all nodes of old releases (storage format 1), so they get no
- * shards whose records they could not read. Otherwise it ranks below them.
+ * Computes a node's rank for a kind: the machine version, scaled so that it sorts above or below
+ * the plain versions that old chartmesh releases store. The nodes with the highest rank get the
+ * kind's shards.
+ * - With `isUpgraded`, the node ranks above the old nodes, so they get no shards whose records
+ *   (storage format 2) they could not read.
+ * - Without it, the node ranks below them.
+ * - Version 0 gives the lowest rank, which makes the node give its shards away.
  */
 export function rankOf(version: number, isUpgraded: boolean): number {
   return isUpgraded ? version * FACTOR : version / FACTOR;
@@ -34,9 +37,9 @@ export function versionOf(rank: number): number {
 }
 
 /**
- * Whether this rank (the field `version` in a lease) comes from a node of storage format 1. Such a
- * node stores its plain machine version, such as 3. A format 2 node scales its version, to below 1
- * or to at least `FACTOR`.
+ * Whether this rank (the field `version` in a lease) comes from an old release of chartmesh, which
+ * writes storage format 1. Old releases store the plain machine version, such as 3. New releases
+ * scale it, to below 1 or to at least `FACTOR`.
  */
 export function isOld(rank: number): boolean {
   return rank >= 1 && rank < FACTOR;
@@ -62,9 +65,9 @@ export function candidatesFor(
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
   const ranked = serving.flatMap(({ life, rank }) => {
     if (!isUpgraded || rank >= FACTOR) return { life, rank };
-    // Leave out the nodes of old releases, which cannot read the kind's records of format 2. Any
-    // other node that gets here still stores its version as `version / FACTOR`. Convert that to
-    // `version * FACTOR`, so that it can be compared with the nodes that already store this form.
+    // Leave out the nodes of old releases, which cannot read the kind's records of format 2. A node
+    // of a new release gets here if its rank is still scaled down (`version / FACTOR`). Scale it up
+    // (`version * FACTOR`), so that all remaining ranks are comparable.
     return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));

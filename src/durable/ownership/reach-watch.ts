@@ -79,9 +79,9 @@ export class ReachWatch {
   }
 
   fail(cause: unknown): void {
-    // Check for a stall (a blocked event loop) before recording the failure. A stall gives the node
-    // extra time to renew its lease, but only if no failure is recorded yet. This failure may be a
-    // timeout that the stall itself caused, and must not cost the node that time.
+    // After a stall (a blocked event loop), the node gets extra time to renew its lease, unless
+    // `#failure` is set. So check for a stall before setting it: this failure may be only a timeout
+    // that the stall caused.
     this.#stalls.check();
     this.#failure ??= { cause };
     this.#report();
@@ -136,8 +136,8 @@ export interface ReachEvents {
 
 function flagsOf(reach: StoreReach): string {
   if (reach.state !== 'away') return reach.state;
-  // `#report` notifies the listener only when this string changes, so it includes whether `cause`
-  // is null. A blocked event loop gives the state `away` without a cause. If the store then really
-  // fails, only the cause changes, and the listener must learn of that too.
+  // `#report` notifies the listener only when this string changes. Include whether there is a
+  // `cause`, so that the listener learns when a merely overdue renewal (no cause, as after a
+  // blocked event loop) turns into a real failure of the store.
   return `away ${reach.isReplaceable} ${reach.cause === null}`;
 }

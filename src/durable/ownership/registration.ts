@@ -49,11 +49,12 @@ export class Registration {
 
   /**
    * The kinds to store in the lease row. A kind's shards go to the nodes with the highest
-   * `version`, so that field is scaled (see `ranks.ts`). Normally it is scaled down, and so never
-   * changes, which saves rewriting the row. It is scaled up to keep the shards from nodes of an old
-   * release, if both of these hold:
-   * - Such a node serves the kind.
+   * `version`, and this node scales that field to rank above or below nodes of old chartmesh
+   * releases (see `ranks.ts`). It ranks above them only if both of these hold:
+   * - A node of an old release serves the kind.
    * - The kind may have records of storage format 2, which that node cannot read.
+   *
+   * In a cluster without old nodes, the field thus never changes, which saves rewriting the row.
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;

@@ -26,8 +26,8 @@ type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 interface ShardEntry extends Mutable<Shard> {
   /**
-   * When this node learned the owner and epoch, by the logical clock `nextSequence`. A query of the
-   * store that began before this time may return an outdated owner.
+   * The value of the counter `nextSequence` when this node learned the owner and epoch. A query of
+   * the store that began at a lower value may return an outdated owner.
    */
   learnedAt: number;
   waiting: (() => void)[];
@@ -92,9 +92,10 @@ export class ShardTable {
   }
 
   /**
-   * Increments and returns a logical clock. Take a number before querying the store for the shards'
-   * owners, and pass it to `read` as `requestedAt`. `read` can then tell which owners this node has
-   * learned during the query. It keeps those, unless the query's result has a higher epoch.
+   * Increments and returns a counter that orders events on this node. Call it before querying the
+   * store for the shards' owners, and pass the number to `read` as `requestedAt`. If this node
+   * learns of a newer owner while the query runs, `read` then does not overwrite it with the
+   * query's stale result.
    */
   nextSequence(): number {
     this.#sequence += 1;

@@ -62,10 +62,9 @@ export class Suspicion {
    */
   async refused(leaseId: LeaseId, sinceMs: number): Promise<void> {
     const { clock, leases, peers } = this.#needs;
-    // Do nothing if this node has not reached the store recently, because its event loop may have
-    // been blocked. A live holder proves that it is alive by renewing rapidly, but only for a
-    // second after the connection is lost. This node may have missed that second, and would then
-    // end the lease of a live node.
+    // Do nothing if this node's last renewal is too long ago, as after a blocked event loop. A
+    // holder that has lost a connection renews rapidly to show that it is alive, but only for a
+    // second. If this node was blocked during that second, it would mistake a live holder for dead.
     if (this.#suspected.has(leaseId) || !leases.isFresh(clock.now())) return;
     this.#suspected.add(leaseId);
     peers.send({ type: 'suspected', life: leaseId });

@@ -1,8 +1,8 @@
 import { CLUSTER_DEFAULTS } from '../../limits.ts';
 
 /**
- * The fraction of a hand-over's timeout for which it waits for the entities' running promises to
- * finish. This wait is called the grace period.
+ * The fraction of a shard hand-over's timeout that is spent waiting for the entities' running
+ * promises to finish. This wait is called the grace period.
  */
 export const GRACE_PERIOD_SHARE = 0.5;
 

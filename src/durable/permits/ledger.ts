@@ -34,7 +34,8 @@ export interface Report {
   readonly held: GroupCounts;
   /**
    * The number of this node's step attempts that are about to start or have only just started. They
-   * already count against the rate limit, but are not included in `starts` yet.
+   * are added to `starts` only later, so this field makes them count against the rate limit until
+   * then.
    */
   readonly reserved: number;
   /** The number of attempts that have started on the node so far. */
@@ -44,8 +45,8 @@ export interface Report {
 
 interface Member extends Report {
   /**
-   * The time since this node last wrote the ledger, in milliseconds. Outages of the store are not
-   * counted.
+   * The time in milliseconds since the node of this entry last wrote the ledger. Outages of the
+   * store are not counted.
    */
   readonly silentMs: number;
 }
@@ -113,10 +114,9 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   const own = { ...withGrants(report, granted), silentMs: 0 };
   const members = granted.length > 0 ? [...others, own] : all;
   const entitled = allocations.filter(({ member }) => member.id !== report.id);
-  // Choose the time of this write. This node knows the store's clock only as a range, so it takes
-  // `time.earliest`, but never goes back before the previous write (`old.at`). The exception is a
-  // range that lies wholly before that write. The store's clock was then set back, and the ledger's
-  // time must follow it.
+  // Choose the timestamp of this write. This node knows the store's clock only as a range, and uses
+  // its lower bound, but no less than the previous write's timestamp (`old.at`). If even the upper
+  // bound is before `old.at`, the store's clock was set back, so the timestamp goes back too.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
   return {
     ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
@@ -159,8 +159,9 @@ export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'
  * - The `reserved` attempts of each removed node, which it may have started before it died.
  */
 function withReport(old: Ledger, report: Report, time: StoreTime) {
-  // Cap the time since the last write. Active nodes write regularly, so a longer gap means that the
-  // store was unavailable. That time must not count towards removing any node as dead.
+  // Cap the time since the ledger's last write, which is added to each node's `silentMs`. Active
+  // nodes write regularly, so a longer gap means that the store was unavailable. An outage must not
+  // make the nodes look dead.
   const passedMs = Math.min(Math.max(0, time.earliest - old.at), PERMITS.maxGapMs);
   const own = { ...report, silentMs: 0 };
   const members: Member[] = [];

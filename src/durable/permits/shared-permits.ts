@@ -44,8 +44,9 @@ export interface LimitHost extends LedgerHost {
  * The state of a step's attempt that holds a permit.
  * - `granted`: it is about to start.
  * - `revoked`: it may not start, because the other nodes have taken this node for dead.
- * - `starting`: it has just started, and is not yet in the rate limit's log. The external service
- *   that the step calls counts a request on arrival, so the log waits for the time in transit.
+ * - `starting`: it has just started, and its start time is not yet logged for the rate limit. An
+ *   external service counts a request when it arrives, so logging is delayed by the estimated
+ *   network latency.
  * - `running`: it has started, and its start has been counted if there is a rate limit.
  */
 type Phase = 'granted' | 'revoked' | 'starting' | 'running';
@@ -101,8 +102,9 @@ export class SharedPermits extends Permits {
   }
 
   /**
-   * Registers a step's definition of the limit, and must be called before `enter`. If definitions
-   * with one name differ, the strictest values apply.
+   * Registers the options of a step's `limit()`. Call it before the step asks for a permit with
+   * `enter`. If several `limit()` calls use this name with different options, the strictest values
+   * apply.
    */
   use({ name: _, ...rules }: Limit): void {
     if (this.queue.size + this.#held.size === 0 && this.#stored === null) this.#rules.clear();
@@ -182,9 +184,9 @@ export class SharedPermits extends Permits {
     const { clock, troubled } = this.#host;
     let isReported = false;
     for (let failures = 0; this.#hasChanged; ) {
-      // A node whose writes keep losing the compare-and-swap asks the others to pause. Ignore such
-      // a request while this node's writes are losing too, or both nodes would pause for each
-      // other.
+      // Pause if another node has asked for it, because its writes to the ledger keep losing the
+      // compare-and-swap. Ignore the request while this node's writes are losing too, or both nodes
+      // would pause for each other.
       const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
       if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
       // Wait for the end of this event-loop tick, so that all changes made in it share one write.
@@ -267,8 +269,8 @@ export class SharedPermits extends Permits {
 
   #grant(groups: readonly string[]): void {
     for (const group of groups) {
-      // No attempt may be left to take the permit, if the waiting one was cancelled while the
-      // ledger was being written. The permit then stays unused, and the next write gives it back.
+      // `ticket` is the next attempt that waits in this group. There may be none, if an attempt was
+      // cancelled while the ledger was being written. The next write then gives the permit back.
       const ticket = this.queue.take(group);
       if (ticket) this.#held.set(ticket, { phase: 'granted', timer: null });
       ticket?.holder.granted();
@@ -282,8 +284,9 @@ export class SharedPermits extends Permits {
     const count = (wanted: Phase) => permits.filter(([, { phase }]) => phase === wanted).length;
     const unstarted = count('granted');
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
-    // Limit the number of permits that are granted but not used yet. Each permit may wake an
-    // entity, and this node must not wake entities faster than it can start their steps.
+    // Limit the number of permits that are granted but not used yet. Each permit may load a waiting
+    // entity into memory, and this node must not load entities faster than it can start their
+    // steps.
     const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
     return {
       id: this.#id,
@@ -298,8 +301,8 @@ export class SharedPermits extends Permits {
 
   /**
    * The number of permits to request for each group (such as a tenant) that has waiting attempts,
-   * at most `most` each. To keep the ledger small, only the first `maxWantedGroups` groups of the
-   * queue are listed. A group that is at its `perGroup` limit is listed but not counted, so that it
+   * up to `most` per group. To keep the ledger small, the list ends after `maxWantedGroups` groups.
+   * Groups that are at their `perGroup` limit do not count towards that maximum, so that they
    * cannot crowd out the groups that can get a permit.
    */
   #wants({ members }: Ledger, most: number): GroupCounts {

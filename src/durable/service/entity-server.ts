@@ -85,8 +85,8 @@ export interface ServerHost {
   /** The lease ids of this process, one for each `EntityServer`. */
   readonly leaseIds: Set<number>;
   /**
-   * Finds the entity whose work crashes the process, by running the suspects in ever smaller
-   * groups. All `EntityServer`s of this node share it.
+   * After a crash, limits how many of the entities that may have caused it run at once. Repeated
+   * crashes narrow them down to the one at fault. All `EntityServer`s of this node share it.
    */
   readonly crashIsolation: CrashIsolation;
   readonly nodePermits: NodePermits;
@@ -96,9 +96,9 @@ export interface ServerHost {
   readonly feeds: Feeds;
   refTo(kind: string, key: string): EntityRef;
   /**
-   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A node has
-   * one `EntityServer` per store object, and shards can move between them. So an `owner` message is
-   * also passed directly to the local server that it names.
+   * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A shard's
+   * new owner may be another `EntityServer` of this same node, which has one per store object. In
+   * that case, the `owner` message is also passed directly to that server.
    */
   say(message: OwnershipMessage, to: string | null): void;
   /** Resolves to false only if the node's address refuses connections. */
@@ -496,8 +496,8 @@ export class EntityServer {
     const until = clock.now() + limitMs;
     this.table.stopAttempts(kind);
     this.#feeds.withdraw(kind);
-    // Announce version 0 for the kind. Shards move to the nodes with the highest machine version,
-    // so this node gives all of them away.
+    // Announce machine version 0 for the kind. Shards move to the nodes with the highest version,
+    // so this makes the node give all of the kind's shards away.
     this.ownership.serve(kind, 0, gracePeriodMs);
     const isLeaving = () => this.table.shardsOf(kind).length > 0 && routes.isServed(kind, self);
     while (!this.#stopped && isLeaving() && clock.now() < until) await pause(clock, POLL_MS);
@@ -592,8 +592,9 @@ export class EntityServer {
 }
 
 /**
- * Sends the cause of a temporary failure to the caller, ahead of the reply that makes it retry. The
- * caller keeps the cause, and puts it into its error if the request finally times out.
+ * If the outcome has a `cause`, such as a store outage, sends it to the caller ahead of the reply.
+ * The reply only makes the caller retry. If the request finally times out, the caller puts the
+ * cause into its error.
  */
 function notifyCause(outcome: Outcome | EntityAnswer, response: Response): void {
   if (!('cause' in outcome) || outcome.cause === undefined) return;

@@ -61,8 +61,8 @@ export class EntityService {
   readonly #warnings: Warning[] = [];
   readonly #waiting: ((session: EntitySession) => void)[] = [];
   /**
-   * Callbacks that each let one kind start being served. The kinds wait while this node has no
-   * connection to the other nodes of its store (see `#isHeldBack`).
+   * The `resolve` functions of the `#serveIn` calls that are waiting to start a kind. They wait
+   * while this node has no connection to the other nodes of its store (see `#isHeldBack`).
    */
   readonly #heldBack: (() => void)[] = [];
 
@@ -164,10 +164,11 @@ export class EntityService {
   }
 
   /**
-   * True while this node has no connection to the other nodes that use its store. It then takes no
-   * shards, because events from those nodes could not reach it. It takes no lease either: on taking
-   * one, a node ends other leases with its node id, as leftovers of its previous run. One of the
-   * unreachable nodes might have the same id, and would lose its lease.
+   * True while this node has no connection to the other nodes that use its store. The node then
+   * starts no kinds, for two reasons:
+   * - It must not own shards, because events from the other nodes could not reach it.
+   * - It must not take a lease. A node that does so ends other leases with its node id, as
+   *   leftovers of its previous run, but one of the unreachable nodes might have the same id.
    */
   get #isHeldBack(): boolean {
     return (this.#host.actors.listed?.status ?? 'member') !== 'member';
@@ -193,7 +194,8 @@ export class EntityService {
   }
 
   /**
-   * The store from which to serve a kind. Null on a guest, which serves no kinds.
+   * The store from which to serve a kind. Null on a guest (a client of the cluster that is not a
+   * node), which serves no kinds.
    *
    * @throws InvalidEntityOptionError
    */
@@ -223,9 +225,9 @@ export class EntityService {
   }
 
   /**
-   * Creates the `stop` method of the object that `entities()` returns. An old object must not stop
-   * a kind that the application has stopped and started again. So if the kind has been stopped
-   * since the object was created, the method only waits for that earlier stop.
+   * Creates the `stop` method of the handle that `entities()` returns. Suppose the application
+   * stops a kind and starts it again with a new handle. The old handle's `stop` must not stop the
+   * kind again, so it only waits for the stop that has already been called.
    */
   stopOf(name: string): () => Promise<void> {
     const before = this.#stops.get(name);
@@ -233,9 +235,9 @@ export class EntityService {
   }
 
   /**
-   * Posts an event, which inserts it into the inbox table. An error normally rejects the promise,
-   * but is thrown if the application's transaction (`options.tx`) is a SQLite database. Such a
-   * transaction is synchronous, so it could commit before the application saw a rejection.
+   * Posts an event by inserting it into the inbox table. Errors normally reject the promise. If
+   * `options.tx` is a SQLite database, they are thrown instead: a SQLite transaction is
+   * synchronous, so it could commit before the application saw a rejection.
    */
   post(
     type: EventMessage['type'],

@@ -98,8 +98,8 @@ export class EntitySession {
       pauseRequested: (limit, ms) => this.#each(({ permits }) => permits.pauseWrites(limit, ms)),
       announced: (node, stores) => {
         for (const [kind, id] of stores) if (id) this.#serving.get(kind)?.compare(kind, node, id);
-        // Poll the inbox. The announcement may reveal that a kind is served from another store, and
-        // messages for that kind may be waiting in this store to be forwarded.
+        // Poll the inbox table. It may hold messages for a kind that lives in another store, and
+        // the announcement may have named a node to which they can be forwarded.
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
@@ -187,8 +187,9 @@ export class EntitySession {
     const store = this.#wanted.get(kind)?.store;
     this.#wanted.delete(kind);
     if (store === undefined) return;
-    // Look the server up now, because `#stop` below first waits for earlier stops. By then the
-    // application may serve the kind from another store, and a lookup would find the wrong server.
+    // Look the server up now, because `#stop` runs only after the earlier stops have finished. By
+    // then the application may serve the kind from another store, and a lookup would find the wrong
+    // server.
     const server = this.#serving.get(kind);
     const before = this.#stops.get(store) ?? Promise.resolve();
     this.#leaving.add(kind);

@@ -32,8 +32,9 @@ export interface ResultWait {
 const AGAIN: Outcome = { type: 'answer', value: undefined };
 
 /**
- * Waits until the entity ends. A successful reply has the entity's `output`, and its generation id
- * as `life`.
+ * Waits up to `call.limitMs` for the entity to end. If it has finished, the reply's value is `{
+ * life, output }`. `life` is the generation id, which changes if the entity is deleted and created
+ * again.
  */
 export async function waitForResult(host: ResultHost, call: ResultWait): Promise<Outcome> {
   const { table } = host;
@@ -54,8 +55,8 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     }
   }
   if (outcome !== null) watch.cancel();
-  // The entity may have finished and been deleted during the reads above. `outcome` then only says
-  // that it is missing, while `watch` has seen its result. So the result from `watch` comes first.
+  // Prefer the result from `watch` over `outcome`. If the entity finished and was deleted during
+  // the reads above, `outcome` only says that it is missing, but `watch` has seen its final state.
   const next = await watch.next;
   return (next && endIn(next)) ?? outcome ?? AGAIN;
 }

@@ -41,8 +41,8 @@ import { CommitNotifier } from './commit-notifier.ts';
 import { type PostScope, WaitingPosts } from './waiting-posts.ts';
 
 /**
- * How long a guest waits for a node to store its post, before it writes to the store itself. A
- * working node finishes the statement within this time.
+ * How long a guest (a client) waits for a node to store its post, before it writes to the store
+ * itself. This is the SQL statement timeout, within which a healthy node finishes its insert.
  */
 const NODE_WAIT_MS = DURABLE.statementTimeoutMs;
 
@@ -92,8 +92,8 @@ export class Poster {
   /** The store sessions that were opened only for posting. */
   readonly #sessions = new Map<EntityStore, Promise<StoreSession>>();
   /**
-   * The kinds that have rows in the shard table of the node's store. Such rows are taken as a sign
-   * that the kind's entities are in that store.
+   * The kinds that have rows in the shard table of this node's store. When this node has to guess
+   * which store a kind uses, it takes such rows as evidence that the kind uses this one.
    */
   readonly #found = new Set<string>();
   /**
@@ -262,9 +262,9 @@ export class Poster {
     const home = storeOf(kind);
     if (home === null || !this.#isGuess(home.isSure)) return home;
     const id = this.#addressOf(home)?.id;
-    // Compare this store with the stores that other nodes have announced for the kind. Looking for
-    // the kind's shards in this store would not be enough, because their rows remain after the kind
-    // has moved to another store.
+    // Use this store only if it agrees with what other nodes have announced for the kind. Finding
+    // the kind in this store's shard table would prove nothing, because those rows remain after the
+    // kind has moved to another store.
     if (home.isSure || !mesh.routes.isServed(kind)) {
       return id && mesh.routes.isElsewhere(kind, id) ? null : home;
     }
@@ -331,10 +331,10 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
-    // There are two ways to store the post: write it directly, or send a `post` request to a node
-    // that serves the kind. A node that has the kind's store normally writes directly. But a node
-    // that serves the kind itself sends itself the request, to reuse its open store session. A
-    // guest also prefers the request, because its database role may be read-only.
+    // Choose between writing the post directly to the store, and sending a `post` request to a node
+    // that serves the kind. If this node has the kind's store, it writes directly, except:
+    // - If it serves the kind, it sends the request to itself, to reuse its open store session.
+    // - If it is a guest (a client), it prefers the request, as its database role may be read-only.
     const answerer = routes.answererOf(kind, 0);
     const asks = answerer === self || (answerer !== undefined && this.#nodeRun.isGuest);
     // A guest (a client) whose request gets no reply falls back to a direct write. The request may
@@ -392,10 +392,10 @@ export class Poster {
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
     const isGuess = this.#isGuess(isSure);
-    // Give up on this store if the kind is served from another one. `#homeOf` checks that too, but
-    // only if the store was already open, because its id is unknown until then. Stay with this
-    // store if an earlier attempt may have inserted the post (`delivered` is not 'no'): posting
-    // elsewhere could duplicate it.
+    // Do not write to this store if the kind is served from another one. `#homeOf` may have missed
+    // that, because a store's id is unknown until the store is open. The exception is a retry whose
+    // earlier attempt may have inserted the post here (`delivered` is not 'no'): switching to
+    // another store could duplicate the post.
     if (isGuess && delivered === 'no' && mesh.routes.isElsewhere(kind, store.id)) return false;
     if (!isSure && !this.#found.has(kind)) {
       for (const shard of await this.#inTime(call, store.shards())) this.#found.add(shard.kind);
@@ -421,9 +421,9 @@ export class Poster {
     if (this.#isStopped) throw new StoreError(store.name, 'closed', 'undone');
     const present = this.#sessions.get(store);
     if (present) return present;
-    // `open` refuses a store that belongs to another `environment`, such as 'staging'. If this node
-    // has not set that option, null requires a store without an environment. A guest (a client)
-    // passes undefined instead, which skips the check.
+    // `open` checks that the store belongs to this node's `environment`, such as 'staging'. If that
+    // option is not set, a node passes null, which accepts only a store without an environment. A
+    // guest (a client) passes undefined, which skips the check.
     const environment = this.#nodeRun.environment ?? (isGuest ? undefined : null);
     const opened = store.open(clusterName, ports.clock, { mustExist: isGuest, environment });
     this.#sessions.set(store, opened);

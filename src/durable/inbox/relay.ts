@@ -74,8 +74,9 @@ export class Relay {
    */
   readonly #unfinished = new LRUCache<string, Uint8Array[]>({ max: MAX_UNFINISHED });
   /**
-   * When this node first found an abandoned batch (see `batchesFound`), by kind. The time becomes
-   * Infinity once the batch has been reported, to prevent a second report.
+   * For each kind, when this node first found a batch of messages that is stuck on its way to
+   * another store (see `batchesFound`). The time becomes Infinity once the batch has been reported,
+   * to prevent a second report.
    */
   #abandonedSince = new Map<string, number>();
   readonly #retry: Alarm;
@@ -122,12 +123,12 @@ export class Relay {
   }
 
   /**
-   * Reports batches of messages that are stuck on their way to another store. `kinds` are the kinds
-   * with a pending batch. A batch is stuck (abandoned) if the application has since moved its kind
-   * to this store, because nothing forwards it until the kind uses the other store again.
+   * Reports abandoned batches. A batch of messages is abandoned if it was being forwarded to
+   * another store when the application moved the receiving kind to this store. Nothing forwards it
+   * until the kind uses the other store again. `kinds` are the kinds that have a pending batch.
    *
-   * The batch is not delivered in this store either: the other store may already have received it,
-   * and its messages would arrive after newer ones.
+   * An abandoned batch is not delivered in this store either: the other store may already have
+   * received it, and its messages would arrive after newer ones.
    */
   batchesFound(kinds: readonly string[]): void {
     const { clock, troubled } = this.#host;

@@ -3,10 +3,11 @@
  * connection. For example, the application awaits several posts with `Promise.all`. At the first
  * rejection it rolls back and releases its client, while other posts are still queued.
  *
- * Queued posts send their statements back to back, and a connection runs statements in order. So
- * one post's statement runs between the `rollback` and the next `begin`, and fails because no
- * transaction is open. This module then fails every `post()` call made before that statement was
- * sent, with the same error. Calls of the next transaction are made later, and run normally.
+ * The end of the transaction is detected as follows. Queued posts send their statements back to
+ * back, and a connection runs statements in order. So one of those statements runs between the
+ * `rollback` and the next `begin`, and fails because no transaction is open. Every `post()` that
+ * was called before that statement was sent then fails with the same error. Posts of the next
+ * transaction are called later, and so run normally.
  */
 import type { Transaction } from '../store/transaction.ts';
 
@@ -15,8 +16,9 @@ export interface PostScope {
   readonly tx: Transaction;
   /**
    * A post must call this after it has awaited anything other than a SQL statement, such as another
-   * node's reply. It marks all `post()` calls made so far on `tx` to fail if this post fails. Calls
-   * made during the wait must be included, because the transaction may have ended meanwhile.
+   * node's reply. The transaction may have ended during that wait. So if this post then fails, all
+   * posts on `tx` that were queued up to this call fail with it, instead of running in the
+   * connection's next transaction.
    */
   waited(): void;
 }

@@ -29,9 +29,10 @@ export async function answerForwarded(host: ListHost, args: unknown): Promise<un
 }
 
 /**
- * Maps the `wanted` states of the old machine, and their descendants, to paths in the current one.
- * Returns null if a migration has merged an unwanted state into one of those paths, because a
- * filter on them would match too many entities. `states` lists all paths of the old machine.
+ * Translates a filter's `wanted` states, and their descendants, from the old machine's paths to the
+ * current machine's. `states` lists all paths of the old machine. Returns null if a migration has
+ * merged a wanted state with an unwanted one, because the translated filter would match too many
+ * entities.
  */
 function translate(
   wanted: readonly string[],
@@ -42,8 +43,9 @@ function translate(
     stages.reduce((moved, { names }) => movedPath(moved.split('.'), names).join('.'), path);
   const selected = states.filter((path) => isWithin(path, wanted)).map(move);
   if (states.some((path) => !isWithin(path, wanted) && isWithin(move(path), selected))) return null;
-  // Drop each path whose ancestor is also selected. The ancestor covers it, and a path that the
-  // current machine lacks would make the filter invalid.
+  // Drop each path whose ancestor is also selected, since a filter on the ancestor covers it.
+  // Keeping it could do harm: the current machine may have removed that child state, and a filter
+  // that names an unknown state is rejected.
   return selected.filter((path) => !selected.some((outer) => path.startsWith(`${outer}.`)));
 }
 

@@ -118,9 +118,10 @@ async function statesNamed(
   if (chart && [...idsByPath(chart).keys()].some(isNamed)) {
     return { source: kind, isWanted: ({ paths }) => paths.some(isNamed) };
   }
-  // The current machine has no such state. The operator may have copied the name from the table of
-  // entity counts per state, which joins the parallel regions of such a state into one name, such
-  // as `order.basket.picking, rider.coming`. Build the same name here, so that it matches.
+  // The current machine has no state named `wanted`, so match the states as they are stored. The
+  // operator may have copied the name from the table of entity counts per state. That table shows
+  // an unknown parallel state as one name, such as `order.basket.picking, rider.coming`. `idOf`
+  // builds the same name, so that it matches.
   const idOf = (value: StateValue) => [chart?.id, positionText(value)].filter(Boolean).join('.');
   return {
     source: asStored,
@@ -138,9 +139,9 @@ function testWithoutChart(stored: readonly StateValue[], wanted: string) {
   const [first = '', ...rest] = wanted.split('.');
   const isPath = rest.length === 0 || stored.some((value) => isIn(value, first));
   return (value: StateValue): boolean => {
-    // Read `wanted` as a full path, without a machine id, if its first part is a top-level state.
-    // Check `value` as well as `isPath`: that flag comes from the `state` column, and misses states
-    // that were too long for it.
+    // If the first part of `wanted` is a top-level state, it is not a machine id, so match the
+    // whole name. `isPath` alone may miss that case, because it is computed from the `state`
+    // column, which truncates long states. So check `value` too.
     if (isPath || isIn(value, first)) return isIn(value, wanted);
     return pathsOf(value).includes(rest.join('.'));
   };

@@ -83,9 +83,9 @@ function sortOrder({ field, within }: Sort, filter: CheckedFilter): Order {
   const [low, high] = [prefix + sortable(from), prefix + sortable(below)];
   const cursorOf = ({ value, key }: SortEntry) => `${value.slice(prefix.length)}:${key}`;
   const startAfter = (cursor: string): SortEntry => {
-    // The sort values range from `low` (inclusive) to `high` (exclusive). The first page starts
-    // after a dummy entry at `low`, or at `high` if descending. Its empty key sorts before all real
-    // entries with that value, which is what includes `low` and excludes `high`.
+    // The requested range of sort values includes `low` and excludes `high`. The first page starts
+    // after a dummy entry, whose empty key sorts before all real entries with the same value. So an
+    // ascending scan from `low` includes that value, and a descending scan from `high` skips it.
     const bound = { value: descending ? high : low, key: '' };
     if (cursor === '') return bound;
     const value = prefix + cursor.slice(0, SORTABLE_LENGTH);

@@ -1,8 +1,8 @@
 /**
- * Runs a search by trying each usable database index in turn, because the database's planner cannot
- * tell whether a state or value is rare. Each try scans a limited number of rows, and that limit
- * grows with each round until one scan completes. This costs a small multiple of what the best
- * index alone would.
+ * Runs a search by trying each usable database index in turn. The database's planner cannot pick
+ * the best index, because it cannot tell whether a state or value is rare. Each try scans a limited
+ * number of rows, and that limit grows with each round until one scan completes. The total cost is
+ * a small multiple of the cost of using only the best index.
  */
 import { LISTS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';

@@ -122,8 +122,8 @@ export class Selection {
    * Whether the entities of a group are in a state that the filter accepts. A group is all entities
    * with the same stored state, machine version and storage format.
    *
-   * For storage format 1, this also tests the filter's status (`active` or `done`), by whether the
-   * state is final.
+   * Records of an older release (storage format 1) have no stored status. For those, this method
+   * also tests the filter's `status`: a final state counts as `done`, and any other as `active`.
    *
    * @throws EntityError
    */
@@ -144,15 +144,16 @@ export class Selection {
     if (fields.length === 0 && !sorted && !this.#needsState(true)) return [];
     const stored = () => signatures.all((signature) => this.#faultOf(signature));
     if (ifUntraceable === 'refuse') return stored();
-    // Only the versions with an entry in `migrate` need their own conditions. Records of any other
-    // version are not migrated, so they are matched by their state as stored.
+    // List only the machine versions that have an entry in the option `migrate`. Records of any
+    // other version are not migrated, so the filter tests their state as it is stored.
     const declared = Object.keys(this.#kind.migrations).flatMap((version) =>
       [false, true].map((isOld) => ({ version: Number(version), isOld })),
     );
     if (!declared.some(({ version }) => this.needsMigration(version))) return declared;
-    // Some migration cannot be applied to state names alone, as when it is a function. Its records
-    // could end up in any state, so the store could not filter by state and the search would be
-    // slow. Such records may all be gone, though, so look up which versions are really stored.
+    // One of the migrations cannot be applied to state names alone, for example because it is a
+    // function. A record that needs it could end up in any state, so the store could not filter by
+    // state, and the search would be slow. But all such records may have been migrated already, so
+    // look up which versions the store really holds.
     return stored().catch((error: unknown) => {
       if (error instanceof EntityError && error.reason === 'outdated') return declared;
       throw error;

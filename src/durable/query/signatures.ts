@@ -4,15 +4,16 @@
  * `customer`. A query needs the signatures to know whether it could miss records. For example, a
  * filter on `customer` would miss those that were written before that index was added.
  *
- * Scanning all records for each query would be slow, so the store keeps a list of signatures. A
- * node adds a row (a note) with its signature at its first write under each lease. The list may
- * include signatures that no record has any more.
+ * Scanning all records for each query would be slow, so the store keeps a list of signatures, whose
+ * rows are called notes. A node adds its signature to the list at its first write under each lease.
+ * The list may include signatures that no record has any more.
  *
  * The records themselves are scanned in two cases:
  * - Once, to find signatures that are older than the list.
  * - When a listed signature would make a query fail, to see whether a record still has it.
  *
- * A scan deletes the notes of unused signatures, unless their node's lease could still write.
+ * A scan also deletes each note whose signature no record has, unless the node that added the note
+ * could still write such a record.
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
@@ -103,9 +104,9 @@ export class Signatures {
       const { body, columns } = await this.#store.read(readOf(this.#kind, key));
       this.#witnesses.delete(signature);
       if (body && columns) this.#check(schemaSignature(columns), key, judge);
-      // `#check` has not thrown, so the record that made an earlier query fail has since been
-      // migrated or deleted. Scan from its key before starting a full scan: `migrateAll` works in
-      // key order, so any remaining outdated record probably follows this one, and is found sooner.
+      // The record that made an earlier query fail has since been migrated or deleted, or `#check`
+      // would have thrown. Before the full scan, scan from that record's key. `migrateAll` works in
+      // key order, so any remaining outdated record probably comes after this key.
       await this.#signaturesAfter(key, judge);
     }
   }

@@ -1,9 +1,9 @@
 /**
  * Counts a kind's entities by their state after migration, so that the counts agree with `list`.
  *
- * The store's own counts come from the index of stored state names, which has no machine versions.
- * That is enough unless a migration has reused a name, so that it means different states in
- * different versions. Entities with such a name are counted by version, with a search.
+ * The store counts entities by stored state name, regardless of machine version. That is enough
+ * unless a migration has reused a name, as when version 2 renames `open` to `draft` and adds a new
+ * `open`. Entities with such a name are counted separately for each version, with a search.
  */
 import type { StateValue } from 'xstate';
 import { LISTS } from '../../limits.ts';
@@ -61,7 +61,12 @@ export class StateTotals {
     return { states, halted };
   }
 
-  /** Counts the stuck entities whose migrated state passes the test. @throws StoreError */
+  /**
+   * Counts the stuck entities (those that have been in one state for too long) whose state after
+   * migration passes `isWanted`.
+   *
+   * @throws StoreError
+   */
   async stuck(isWanted: StateTest, rule: StuckRule): Promise<StuckCount> {
     const { store } = this.#host;
     const kind = this.#kind.name;
@@ -119,8 +124,9 @@ export class StateTotals {
   }
 
   /**
-   * Counts the stuck entities in a stored state whose meaning depends on the machine version. It
-   * applies the same rule as the store's `stays` query, which cannot filter by version.
+   * Counts the entities that have been in the stored state `state` for too long, when that name
+   * means different states in different machine versions. The store's query for this count
+   * (`stays`) cannot filter by version, so this method reads the rows and applies the same rule.
    */
   async #stuckByVersion(
     state: string,
@@ -135,8 +141,8 @@ export class StateTotals {
       status: 'active',
       before: Math.ceil(before),
     } as const;
-    // The search can exclude only known versions (`#versions`), so it may return rows of others.
-    // Those have no migration, so they count only if their state is wanted as it is stored.
+    // The search may also return rows of machine versions that are not in `#versions`. Those
+    // versions have no migration, so such a row counts only if its unmigrated state is wanted.
     const takesUnknown = isWanted(valueIn(state));
     let count = 0;
     let after: SinceSearch['after'] = null;

@@ -5,8 +5,9 @@
  */
 const MAX_IDS = 100_000;
 /**
- * A full table makes room for up to this many ids at a time. Finding the first key of a `Map` is
- * slow, because V8 steps over all the deleted entries before it.
+ * When `MAX_IDS` is exceeded, up to this many extra ids are evicted, so that evictions are rare.
+ * Each eviction has to find the first key of a `Map`, which is slow because V8 steps over all the
+ * deleted entries before it.
  */
 const SPARE_IDS = 1_000;
 /**

@@ -74,9 +74,10 @@ export class Arrivals {
   }
 
   /**
-   * Whether a request that was accepted, and then had to wait for its entity, may still run without
-   * breaking the caller's order. It may not if:
-   * - Another request of its series (run of numbered requests) was lost or returned unprocessed.
+   * Checks that an accepted request may still run, after it has waited for its entity to become
+   * available. Returns false if running it could break the order in which the caller sent its
+   * requests, for either reason:
+   * - Another request of the same numbered series was lost, or returned to the caller unprocessed.
    * - The caller has begun to resend its requests in a new series.
    */
   isPresent(known: ChannelState, { series }: Sequence): boolean {

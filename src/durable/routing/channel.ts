@@ -21,8 +21,8 @@ const MAX_RETRY_MS = 80;
  */
 const DEATHS_BEFORE_QUARANTINE = 2;
 /**
- * The failure reasons with which a reply may wrongly say that the event was not stored
- * (`delivered: 'no'`). The entity's owner may fail a retry for these reasons without checking
+ * Failure reasons for which a reply's `delivered: 'no'` (the event was not stored) cannot be
+ * trusted. When a retry fails for one of these reasons, the entity's owner may not have checked
  * whether an earlier attempt stored the event.
  */
 const UNSEEN: readonly string[] = ['not_served', 'halted', 'store', 'unreadable', 'timeout'];
@@ -75,8 +75,9 @@ interface Pending {
    */
   hasCopy: boolean;
   /**
-   * Whether the event was stored (`no`, `maybe` or `yes`), according to the receiving nodes'
-   * reports. A send without a reply may also have stored it, which `deliveredOf` allows for.
+   * Whether the event was stored (`no`, `maybe` or `yes`), as reported by the nodes that received
+   * the request. This ignores sends that got no reply, which may also have stored the event.
+   * `deliveredOf` takes those into account.
    */
   delivered: Delivered;
   cause: unknown;
@@ -280,9 +281,9 @@ export class Channel {
     try {
       const isSent = mesh.ask(node, frame, {
         answered: (answer) => {
-          // This process has replied, so the request did not crash it. Remove it from the suspected
-          // crashes (`losses`), to which `routed` adds a process if its shard moves before it
-          // replies.
+          // A reply proves that the request did not crash the receiving process, so remove that
+          // process from the suspected crashes (`losses`). It is listed there if the shard moved to
+          // another node before this reply arrived (see `routed`).
           if (answer && pending.losses.length > 0) {
             pending.losses = pending.losses.filter((each) => each.uid !== uid);
           }
@@ -396,11 +397,11 @@ export class Channel {
 }
 
 /**
- * Estimates how many of the processes that this node lost contact with have really crashed. If this
- * node is itself cut off, it loses one peer after another although none has crashed. So the first
- * loss always counts, but a later one needs proof that this node still reached the cluster:
+ * Estimates how many of the processes that this node lost contact with have really crashed. The
+ * first loss always counts as a crash. Further losses may only mean that this node is itself cut
+ * off from the network. So they count only if one of these shows that it was still connected:
  * - The request went to a newer owner of the shard (a higher epoch).
- * - Or it went to a node that was lost before and has restarted since.
+ * - The request went to a node that was lost before and has restarted since.
  */
 function deathsIn(losses: readonly Target[]): number {
   if (losses.length === 0) return 0;

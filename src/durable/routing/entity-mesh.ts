@@ -31,7 +31,7 @@ export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
   /** Called when the inbox has new rows for these entities. */
   notified(kind: string, keys: readonly string[]): void;
-  /** Called when this node can get free permits of the `limit()` with this name. */
+  /** Called when another node reports that the `limit()` with this name has free permits. */
   offered(limit: string): void;
   /**
    * Called when another node asks this one to pause its writes to the database row that records the
@@ -194,8 +194,8 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /**
-   * Asks a node to pause its writes to the database row that records the permits of a `limit()`.
-   * The request may be lost.
+   * Asks a node to pause its writes to the database row that records the permits of a `limit()`,
+   * because this node's writes to that row keep conflicting. The request may be lost.
    */
   requestPause(node: string, limit: string, pauseMs: number): void {
     const endpoint = this.routes.endpointOf(node);
@@ -272,8 +272,8 @@ export class EntityMesh implements EndpointHandler {
   }
 
   /**
-   * Called when messages to or from the peer may have been lost, as after a new link. Retries the
-   * pending requests, and exchanges shard ownership with the peer again.
+   * Called when messages to or from the peer may have been lost, such as after a reconnect. Retries
+   * the pending requests, and makes the two nodes tell each other again which shards they own.
    */
   resync(association: Association): void {
     this.#retryPending(association);

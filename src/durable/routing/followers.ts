@@ -164,9 +164,10 @@ class Follower {
   }
 
   /**
-   * Gives new subscribers (`#joiners`) their first state. This method reads the entity, and emits
-   * the cached state if that is still current. Otherwise it restarts the long poll, which fetches
-   * the current state. Subscribers that join during the read need another read.
+   * Gives a first state to subscribers that have joined while the long poll is running. It reads
+   * the entity to check that the cached state is current, and if so emits that state. Otherwise it
+   * restarts the long poll, which fetches the current state. Subscribers that join during the read
+   * need another read.
    */
   async #check(): Promise<void> {
     const { signal } = this.#ending;

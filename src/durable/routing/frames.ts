@@ -63,9 +63,9 @@ export type EntityRequest =
        */
       readonly acknowledged: readonly string[];
       /**
-       * True if the sender is an entity on a node of the older storage format 1. Such a node does
-       * not use the inbox: it stores the event in the sending entity's record, and retries until
-       * the event is delivered.
+       * True if the sender is an entity whose node runs an older release (storage format 1). That
+       * release does not use the inbox: it keeps the event in the sending entity's record, and
+       * retries until the event is delivered.
        */
       readonly isStored: boolean;
       /** W3C `traceparent` of an event that belongs to a trace. */
@@ -106,9 +106,9 @@ export interface QueryRequest {
 export interface RelayRequest {
   readonly type: 'relay';
   /**
-   * Identifies the database that created the batch: `RelayBatch.origin` if set, or else the id of
-   * the sending store. The receiver remembers the last batch number of each source, so that it can
-   * ignore a repeated batch.
+   * Identifies the database that created the batch. The receiver remembers the last batch number
+   * from each database, so that it can ignore a repeated batch. The value is `RelayBatch.origin` if
+   * that is set, and otherwise the id of the sending store.
    */
   readonly source: string;
   /** The byte offset of this chunk in the batch. */
@@ -158,7 +158,7 @@ export type EntityAnswer =
       readonly value: unknown;
       /**
        * True if `value` is the result of a read, such as a query, and not a machine's reply to an
-       * event. The flag stays on the replying node, where it selects the error for a value that
+       * event. The flag is not sent. The replying node uses it to choose the error if `value`
        * cannot be sent: `too_large` for a read, and `not_storable` for an event.
        */
       readonly isResult?: boolean;
@@ -191,9 +191,9 @@ export type EntityAnswer =
     };
 
 /**
- * Whether the sender of `request` will resend it after getting `answer`. Only entities on nodes of
- * the older storage format 1 do so (`isStored`). They retry after any failure that an operator
- * could fix, such as a halted receiver.
+ * Whether the sender of `request` will resend it after getting the failure `answer`. Only an entity
+ * on an older release (storage format 1) does so, and its requests have `isStored` set. It retries
+ * after any failure that an operator could fix, such as a halted receiver.
  */
 export function comesAgain(request: EntityRequest, answer: EntityAnswer): boolean {
   const isStored = request.type === 'ask' && request.isStored;

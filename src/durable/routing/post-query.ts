@@ -1,6 +1,6 @@
 /**
- * Handles the request `post`, with which a caller of `post()` asks a node that serves the kind to
- * insert the event into the inbox. It is routed as a query, so any such node can handle it.
+ * The receiving side of a `post()` that is sent over the network: inserts the event into the inbox
+ * for the caller. The request needs only the store, so any node that serves the kind can handle it.
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';

@@ -59,9 +59,9 @@ export class ResultCall {
   #generation: unknown;
   #hasOwnerAnswered = false;
   /**
-   * The tag (write id) of the last state that the owner has sent, so that the next poll waits for a
-   * different state. Only an owner on an earlier release sends states; a current one waits for the
-   * result itself.
+   * The tag (write id) of the last state that the entity's owner has sent, so that the next poll
+   * waits for a different state. It matters only if the owner runs an earlier release, which
+   * replies with each new state. A current release replies with the final result instead.
    */
   #tag: number | null = NO_TAG;
   /** When an owner on an earlier release first reported the entity as missing (see `INBOX_MS`). */

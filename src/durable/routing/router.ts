@@ -66,9 +66,10 @@ export interface RouterHost {
   warn(warning: Warning): void;
   readonly post: EntityRouter['post'];
   /**
-   * Returns an error if the application has loaded two copies of this package, and has started the
-   * `Cluster` of the other copy. A request would then wait in vain for this copy's node to start.
-   * Otherwise it returns null.
+   * Detects that the application has loaded two copies of this package, and has started the
+   * `Cluster` of the other copy. A request through this copy would wait in vain for its node to
+   * start. Returns the error with which to fail such a request, or null if there is no such
+   * problem.
    */
   idleCopyError(): Error | null;
 }

@@ -144,12 +144,12 @@ export class Routes {
   }
 
   /**
-   * Applies a redirect: the node `asked` does not own the shard, and `named` is the owner, if
-   * known.
+   * Updates the cache after the node `asked` has replied that it does not own the shard. `named` is
+   * the owner according to that reply, or null if unknown.
    *
-   * Normally the owner with the higher epoch (fencing token) wins. But if the cached owner is
-   * `asked` or is disconnected, it is replaced whatever its epoch. Epochs can go back when a store
-   * loses commits, and the stale entry would then block every update.
+   * Normally the cache keeps the owner with the higher epoch (fencing token). But if the cached
+   * owner is `asked` or is disconnected, it is replaced even if its epoch is higher. Epochs can
+   * decrease when a store loses commits, and a stale entry would otherwise block every update.
    */
   redirect(kind: string, shard: number, asked: string, named: string | null, epoch: number): void {
     const isNamed = named !== null && named !== asked;

@@ -1,11 +1,11 @@
 /**
- * Decides whether the steps of one shard may start new attempts. Holding attempts back lets the
- * shard move to another node without aborting any. There are three states:
+ * Decides whether the steps of one shard may start new attempts. Before the shard moves to another
+ * node, new attempts are held back, so that the move does not have to abort any. The states are:
  *
  * - `open`: every attempt starts.
  * - `draining`: the shard moves as soon as its running attempts have ended. Some new attempts may
  *   still start (see `admits`), but they delay the move by at most twice the longest `timeoutMs`.
- *   The other attempts start on the next owner.
+ *   The others start on the node that takes over the shard.
  * - `closed`: the shard is moving, or the node is stopping. No attempt starts.
  */
 import type { Clock } from '../../ports.ts';

@@ -19,7 +19,8 @@ export interface StepArgs<TInput, TProgress = unknown> {
   readonly attempt: number;
   /**
    * Aborted when the attempt has to end. `signal.reason.reason` says why: `timeout`, `cancelled`,
-   * `hand_over` or `interrupted`. Only after `cancelled` is it certain that no attempt follows.
+   * `hand_over` (the node is stopping) or `interrupted`. After `cancelled`, no further attempt
+   * follows. After the other reasons, another attempt may follow.
    */
   readonly signal: AbortSignal;
   /**
@@ -51,7 +52,7 @@ export interface StepRules {
   readonly group?: ((args: { readonly input: unknown }) => string) | undefined;
 }
 
-/** Whether the attempts of the step may have to queue for a permit. */
+/** Whether the step has a `limit` or a `concurrency`, so that its attempts may have to queue. */
 export function isLimited({ concurrency, limit }: StepRules): boolean {
   return limit !== undefined || Number.isFinite(concurrency);
 }

@@ -45,10 +45,10 @@ export function cron(
   matchAfter(0);
   const delay = ({ self }: { readonly self: AnyActorRef }) => {
     const date = now(self);
-    // An entity computes the deadline as its wall clock plus the returned delay. So subtract that
-    // clock, which puts the deadline exactly on the match. Subtracting `date` could make it too
-    // early: if the clock is behind a delay that has already fired, `date` is that delay's
-    // deadline.
+    // An entity sets the deadline to `wallNow()` plus the returned delay. So subtract `wallNow()`,
+    // which puts the deadline exactly on the cron match. `date` can be ahead of `wallNow()`,
+    // because `now()` does not go back before the deadline of a delay that has fired. Subtracting
+    // `date` would then make the delay fire too early.
     return matchAfter(date) - (clockOf(self).wallNow?.() ?? date);
   };
   const value: Schedule = { text: `'${pattern}' in ${timeZone}`, matchAfter };

@@ -18,8 +18,9 @@ export function isDefiniteFailure({ event }: { readonly event: object }): boolea
   const { error } = fieldsOf(event);
   const { retryable, delivered, reason } = fieldsOf(error);
   if (!ClusterError.is(error)) return retryable === false;
-  // For chartmesh's own errors, check both `delivered` and `retryable`. An error may have
-  // `retryable: false` although the call has had its effect. And an unreachable receiver gives
-  // `delivered: 'no'` although an earlier attempt of the step may have reached it.
+  // For chartmesh's own errors, neither field alone proves that the call had no effect:
+  // - An error can have `retryable: false` although the call took effect.
+  // - `delivered: 'no'` covers only the last attempt. If the receiver was unreachable then, an
+  //   earlier attempt of the step may still have reached it.
   return delivered === 'no' && (retryable === false || REFUSALS.includes(reason));
 }

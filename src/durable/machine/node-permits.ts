@@ -10,8 +10,9 @@ export interface PermitSource {
    */
   of(step: StepRules, name: string, clock: PermitClock): Permits;
   /**
-   * Gives a restored step the place in the permit queue that it had before its entity was unloaded
-   * from memory. The place is returned only once. `path` identifies the step within its entity.
+   * Returns the ticket (the place in the queue for permits) that a step kept while its entity was
+   * unloaded from memory. A second call returns undefined. `path` identifies the step within its
+   * entity.
    */
   claim?(path: string): Ticket | undefined;
   /**

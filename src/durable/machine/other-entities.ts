@@ -49,8 +49,9 @@ export interface EntityAddress<TEvent extends AnyEventObject>
 }
 
 /**
- * Stands in for the node through which an `EntityRef` normally sends. References from `entity()`
- * need no node: the sending entity intercepts each message, and stores it with its own new state.
+ * A placeholder for the cluster node that an `EntityRef` normally uses to send messages. References
+ * from `entity()` need none: the sending entity intercepts each message, and writes it to the store
+ * together with its own new state.
  */
 const NO_NODE = { entities: null };
 
@@ -92,9 +93,10 @@ export interface Asked extends AskEntityOptions {
 const ASKED = Symbol.for('chartmesh.askEntity');
 
 /**
- * Logic for `invoke` that asks another entity once. `onDone` gets the answer, `onError` an
- * `EntityError`. Neither a timeout nor leaving the state withdraws the event. If the machine runs
- * in plain XState and not as an entity, the invocation fails, unless `provide` replaces this logic.
+ * Creates logic for `invoke` that sends one event to another entity and waits for the reply.
+ * `onDone` gets the reply, and `onError` an `EntityError`. The receiver may still process the event
+ * after a timeout, or after the machine has left the invoking state. In plain XState, outside an
+ * entity, the invocation fails unless `provide` replaces this logic.
  *
  * @throws InvalidArgumentError
  */

@@ -16,9 +16,9 @@ export interface TicketHolder {
 }
 
 /**
- * An attempt's place in the queue for a permit and, once that is granted, the permit itself. The
- * ticket stays queued when its entity is unloaded from memory. Its `holder`, which receives the
- * callbacks, is therefore replaced when the entity is unloaded, and again when it is restored.
+ * An attempt's place in the queue for a permit and, once that is granted, the permit itself.
+ * `holder` is the object to notify of the grant. A ticket stays queued while its entity is unloaded
+ * from memory, so `holder` is replaced at the unload, and again when the entity is restored.
  */
 export class Ticket implements Queued {
   readonly permits: Permits;
@@ -77,10 +77,10 @@ export abstract class Permits {
   protected abstract get running(): Iterable<Ticket>;
 
   /**
-   * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits.
-   * Subclasses must call this whenever the queue has changed. The check finds an attempt that
-   * ignores its abort signal and keeps its permit, so that queued attempts could wait forever. With
-   * an empty queue nobody is blocked, so the timer runs only while attempts are queued.
+   * Starts or stops the timer that calls `checkOverdue` on the attempts that hold permits. That
+   * check warns of an attempt that ignores its timeout and keeps its permit, which could block the
+   * queue forever. The timer runs only while attempts are queued, so subclasses must call this
+   * method whenever the queue has changed.
    */
   protected watchHolders(): void {
     const timers = this.#timers;

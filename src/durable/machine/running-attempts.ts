@@ -45,7 +45,10 @@ export class RunningAttempts {
     if (this.#ended.push({ attempt, at: this.#clock.now() }) > MAX_ENDED) this.#ended.shift();
   }
 
-  /** The attempts that ran at or after `sinceMs`, a time of `clock.now()`, the ended ones first. */
+  /**
+   * Returns the attempts that ended at or after `sinceMs`, followed by those still running.
+   * `sinceMs` is a value of `clock.now()`.
+   */
   recent(sinceMs: number): readonly AttemptName[] {
     const ended = this.#ended.filter(({ at }) => at >= sinceMs).map(({ attempt }) => attempt);
     return [...ended, ...this.#running];

@@ -1,7 +1,7 @@
 /**
- * `step` creates a promise actor with retries. The logic in this file runs only in plain XState. An
- * entity reads the function and options that are attached to this logic, and runs them with
- * `step-logic.ts`, which stores the state of the retries.
+ * `step` creates a promise actor with retries. The retry loop in this file runs only in plain
+ * XState. An entity ignores that loop: it takes the step's function and options (see `rulesOf`),
+ * and runs them with `step-logic.ts`, which stores the state of the retries.
  */
 import { type AnyActorLogic, fromPromise, type PromiseActorLogic } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';

@@ -45,9 +45,9 @@ export function randomId(random: Random): number {
 export interface Served {
   readonly kind: string;
   /**
-   * The machine version, scaled to control whether nodes of older releases (storage format 1) get
-   * shards. Those nodes give the shards to the highest number (see `ownership/ranks.ts`). Version 3
-   * is stored as:
+   * The machine version, scaled for rolling upgrades of chartmesh. Nodes of older releases (storage
+   * format 1) assign shards to the nodes with the highest number here, so a current node scales its
+   * version to rank below or above them (see `ownership/ranks.ts`). Version 3 is stored as:
    * - 3 by an older node.
    * - 3 / 2^60 by a current node, so that older nodes keep the shards.
    * - 3 * 2^60 by a current node, once the kind may have records that older nodes cannot read.
@@ -149,12 +149,16 @@ export interface ReadResult {
    * request's `was`), or if the store has no row.
    */
   readonly columns: (RecordColumns & { readonly due: number | null }) | null;
-  /** The receipts found for the requested idempotency keys, unordered. Some may have expired. */
+  /**
+   * The stored replies for the idempotency keys in `ReadRequest.once`, in no particular order. Some
+   * may have expired.
+   */
   readonly once: readonly StoredReceipt[];
   /**
    * The entity's first inbox rows, in id order. The list stops before the row that would exceed
-   * `DURABLE.maxInboxBytes`, but always has the first row. Rows are selected by the entity's key,
-   * even if their `shard` column is wrong or unknown, or the inbox poll skips them (see `park`).
+   * `DURABLE.maxInboxBytes`, but always has the first row. Rows are selected by kind and key alone.
+   * So the list includes rows with a wrong or unknown `shard`, and rows that `park` has hidden from
+   * the inbox poll.
    */
   readonly inbox: readonly InboxRow[];
   /** True if the inbox has, or may have, more rows than `inbox` contains. */
@@ -252,7 +256,7 @@ export interface RecordColumns extends EntityColumns {
   readonly revision: number | null;
   /**
    * For crash-loop detection: how many processes have started the entity's unfinished work without
-   * making progress. The sign tells the next owner what the work was doing:
+   * making progress. The sign tells the next node that loads the entity what that work was doing:
    * - Positive: it was running, so it may have crashed the process.
    * - Negative: it was only waiting, for example for a step's next retry.
    */
@@ -291,11 +295,13 @@ export interface HistoryQuery {
 }
 
 /**
- * A generation id (`born`) that matches no entity, for erasing history but not stored replies.
+ * A generation id (`born`) that no entity has. It makes `clean` erase a deleted entity's history,
+ * but keep its stored replies.
  *
- * A write with too many rows to erase leaves `clean` a job, which names a key and a generation. The
- * job removes the history of all deleted entities with that key, and the stored replies of that
- * generation. A write with `erasesHistory` must keep the replies, so its job names this id.
+ * If a write has too many rows to erase at once, it queues a cleanup job with a key and a
+ * generation id. `clean` later removes the history of that key's deleted entities, and erases the
+ * stored replies that have the job's generation id. A write with `erasesHistory` must keep the
+ * replies, so it gives its job this id, which matches none of them.
  */
 export const NO_GENERATION = -1;
 
@@ -314,15 +320,16 @@ export interface WriteRequest extends EntityName {
   readonly body: Uint8Array | null;
   /**
    * Wall-clock time in ms at which the entity must run next; null if nothing is scheduled. An
-   * entity with unfinished work, such as a running step, has a special value instead. That value
-   * reads as a time in the past, and may be negative (see `record/due-times.ts`).
+   * entity with unfinished work, such as a running step, has a special value that may be negative.
+   * As a timestamp it lies in the past, so a node that takes over the entity resumes the work at
+   * once (see `record/due-times.ts`).
    */
   readonly due: number | null;
   readonly columns: RecordColumns;
   /**
    * The replies to store for deduplicating retries. Each replaces any stored reply with the same
-   * id. Their rows get the entity's generation id, which is `erases` if set and otherwise
-   * `columns.born`.
+   * id. Each is labelled with the entity's generation id, which sets it apart from other entities
+   * that have had the same key. That id is taken from `erases` if set, or else from `columns.born`.
    */
   readonly once: readonly StoredReceipt[];
   /** Messages to insert into the inbox. They get ascending ids in this order. */
@@ -333,13 +340,13 @@ export interface WriteRequest extends EntityName {
    */
   readonly history?: readonly HistoryRow[];
   /**
-   * The inbox messages from which this write was computed. If one of their rows is missing, nothing
-   * is written.
+   * The inbox messages that the entity processed to reach this state. If one of their rows is
+   * missing, nothing is written.
    *
-   * A row is missing if the database has lost the commit that inserted it, as in a failover. The
-   * same commit held the sender's new state, so the sender has gone back to before the send. It may
-   * send the message again, and this write would make it count twice. Or it may never send it, and
-   * this write would apply a message that was not sent.
+   * A row is missing if the database has lost the commit that inserted it, as in a failover. That
+   * commit also held the sender's new state, so the sender is back in its state before the send. If
+   * it then sends the message again, this write would make the message count twice. If it does not,
+   * this write would keep the effect of a message that was never sent.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
   /** The ids of the inbox rows whose messages the entity has processed. The write deletes them. */
@@ -357,21 +364,22 @@ export interface WriteRequest extends EntityName {
    */
   readonly ranOnce?: readonly string[] | undefined;
   /**
-   * Set to a deleted entity's generation id (`born`) to erase its data, and that of earlier
-   * entities with the same key:
+   * Erases the data of a deleted entity, and of earlier entities with the same key. The value is
+   * the deleted entity's generation id (`born`).
    * - Dead letters and history are removed.
-   * - Receipts (stored replies) are emptied, but keep their ids. Those in this request's `once` are
-   *   stored in full.
+   * - Stored replies are emptied, but keep their ids, so that duplicate events are still
+   *   recognised. The new replies in this request's `once` are not emptied.
    *
-   * The write removes all dead letters at once, because later they could not be told apart from new
-   * ones. It erases at most `DURABLE.maxCleaned` history rows and receipts, and `clean` does the
-   * rest. If the key has a new entity by then, `clean` keeps its history, and it always keeps the
-   * receipts of other generations.
+   * The write removes all dead letters at once, because later they could not be told apart from
+   * those of a new entity with this key. It erases at most `DURABLE.maxCleaned` history rows and
+   * replies, and `clean` erases the rest later. `clean` keeps the history of any new entity with
+   * this key, and the replies that have another generation id.
    */
   readonly erases?: number;
   /**
-   * If true, the write removes the history of the key, in the same way as with `erases`. The stored
-   * replies and the dead letters are kept.
+   * If true, the write removes the history of the deleted entity, but keeps its stored replies and
+   * dead letters. As with `erases`, it removes at most `DURABLE.maxCleaned` rows, and `clean`
+   * removes the rest later.
    */
   readonly erasesHistory?: boolean | undefined;
   /**
@@ -380,9 +388,10 @@ export interface WriteRequest extends EntityName {
    */
   readonly index?: FieldChanges | undefined;
   /**
-   * If true, the write also records that this node writes records with this machine version and
-   * these index names (a `SignatureNote`). Queries use that to learn, without a scan, which
-   * versions a kind's records have. The same fact from nodes that can no longer write is deleted.
+   * If true, the write also stores a row (a `SignatureNote`) with the record's machine version, its
+   * index names, and this node's lease id. These rows tell queries, without a scan, which versions
+   * and indexes a kind's records have. The write also deletes the rows for the same version and
+   * index names that came from nodes which can no longer write.
    */
   readonly notesShape?: boolean | undefined;
 }
@@ -441,11 +450,12 @@ export interface RelayBatch {
   /** The sequence number, which is greater than that of every earlier batch for the kind. */
   readonly number: number;
   /**
-   * Identifies the database or file that created the batch. The receiver detects duplicates by
-   * comparing the batch numbers of one origin. The store id cannot serve for that, because a copy
-   * of a store has the same id but numbers its batches independently.
+   * Identifies the database or file that created the batch. The receiving store remembers the last
+   * batch number from each origin, and ignores a batch that it already has. `StoreSession.id`
+   * cannot serve as the origin: a copy of a store has the same id, but numbers its batches
+   * independently.
    *
-   * The origin is stored with the batch, so it stays the same if the store moves to another
+   * The origin is stored with the batch, so it stays the same if the data is moved to another
    * database. Otherwise the receiver would take a resent batch for a new one, and insert its
    * messages twice.
    */
@@ -498,9 +508,10 @@ export interface SimulationHooks {
   readonly clock: Clock;
   readonly random: Random;
   /**
-   * Tells the simulation when the entity's next delay expires (null if it has none), so that the
-   * simulated clock does not skip past that time. The simulation cannot read the time from the
-   * column `due`, because that column holds a special value while the entity has unfinished work.
+   * Tells the simulation when the entity's next delay expires, so that the simulated clock does not
+   * skip past that time. The simulation normally reads the time from the column `due`, but that
+   * column holds a special value while the entity has unfinished work. `at` is null if the entity
+   * has no delay, or if `due` already holds the time.
    */
   planned(entity: string, at: number | null): void;
 }
@@ -558,16 +569,17 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   /** Identifies the store. All sessions on the same tables have the same id. */
   readonly id: string;
   /**
-   * Registers the lease, and creates the missing shards of each kind. The holder of an active lease
-   * may call this again, to serve more kinds or because the outcome of the first call is unknown.
-   * An ended lease stays ended. Also removes ended leases that own no shards.
+   * Registers the lease, and creates the missing shard rows of each kind. A node may call this
+   * again with its active lease: to serve more kinds, or to retry a call that got no reply. The
+   * call never revives a lease that has ended. It also deletes the ended leases that own no shards.
    */
   join(leaseId: LeaseId, name: string, serves: readonly Served[], shards: number): Promise<void>;
   /** Increments the lease's renewal count, and returns all active leases. Called every second. */
   renew(leaseId: LeaseId): Promise<Renewal>;
   /**
-   * Ends the lease if its renewal count still equals `beat`. A node passes null to end its own
-   * lease unconditionally. Returns true if the lease has ended, false if it was renewed meanwhile.
+   * Ends a lease that seems abandoned. `beat` is the renewal count that the caller last saw. If the
+   * lease has been renewed since, it stays active and the result is false. Otherwise the result is
+   * true. A node passes null as `beat` to end its own lease unconditionally.
    */
   end(leaseId: LeaseId, beat: number | null): Promise<boolean>;
   shards(): Promise<readonly ShardRow[]>;
@@ -590,9 +602,10 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    */
   mark(leaseId: LeaseId): Promise<void>;
   /**
-   * Loads a record, or confirms that the caller holds the newest state. Concurrent requests are
-   * batched into one statement, but fail independently. A request never joins a statement that is
-   * already running, so it sees every write that was acknowledged before this call.
+   * Loads an entity's record, or confirms that the caller's cached copy is current. Concurrent
+   * requests are batched into one statement, but fail independently. A request never joins a
+   * statement that is already running, so it sees every write that was acknowledged before this
+   * call.
    */
   read(request: ReadRequest): Promise<ReadResult>;
   /**
@@ -630,17 +643,18 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    */
   park(kind: string, positions: readonly InboxPosition[]): Promise<number>;
   /**
-   * Returns the batch of messages to relay from this store to a kind in another store, or null if
-   * there are none. Any node may safely retry the call.
+   * Returns a batch of this inbox's messages for a kind that lives in another store, or null if
+   * there are none. The caller relays the batch to that store. Any node may safely retry the call.
    *
-   * `arrived` is the number of the last batch that the other store has received. The call returns
-   * the same batch until that batch has arrived, and then moves the next inbox rows into a new one.
-   * A batch has at most `DURABLE.maxBatch` rows. Unless it is a single row, it also has at most
-   * `DURABLE.maxInboxBytes`. Its number is at least the timestamp `now`, so that numbers keep
-   * growing even after the store is restored from a backup.
+   * The call keeps returning the same batch until the caller confirms its delivery, by passing the
+   * batch's number as `arrived`. It then moves the next inbox rows into a new batch. A batch has at
+   * most `DURABLE.maxBatch` rows and, unless it is a single row, `DURABLE.maxInboxBytes`. Its
+   * number is at least the timestamp `now`, so that numbers keep growing even after the store is
+   * restored from a backup.
    *
-   * Rows are taken in key order, because no index orders a kind's rows by age. So that busy keys
-   * cannot starve later ones, each pass over the keys takes only rows that existed at its start.
+   * Rows are taken in key order, because no index orders a kind's rows by age. Each pass over the
+   * keys takes only the rows that existed when the pass began. Otherwise a steady flow of messages
+   * for the first keys would starve the later keys.
    */
   pack(kind: string, arrived: number | null, now: number): Promise<RelayBatch | null>;
   /**
@@ -689,10 +703,13 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
   count(kind: string): Promise<KindTotals>;
   /**
    * Removes old rows, at most `DURABLE.maxCleaned` of each type, and returns the number of changed
-   * rows. It removes the tombstones of deleted entities after an hour, receipts an hour after they
-   * expire, and dead letters after `DURABLE.keepDeadMs`. It also removes expired history. And if a
-   * deleted entity had more rows than one write may erase (`WriteRequest.erases`), it erases the
-   * rest.
+   * rows. It removes:
+   * - The rows that deleted entities leave behind (tombstones), after an hour.
+   * - Stored replies, an hour after they expire.
+   * - Dead letters, after `DURABLE.keepDeadMs`.
+   * - Expired history.
+   * - The remaining data of deleted entities that had too much for one write to erase (see
+   *   `WriteRequest.erases`).
    *
    * Some node should call this every minute, and again while it returns `DURABLE.maxCleaned` or
    * more.

@@ -34,8 +34,8 @@ export interface StoredEnvironment {
 
 /**
  * Checks that the store belongs to this node's `environment`, such as `production`, and stores that
- * name if the store has none. If `adopts` is set, it skips the check and overwrites the stored
- * name. `store` is the store's name, for error messages.
+ * name if the store has none. With `adopts`, which the command `chartmesh adopt` sets, it
+ * overwrites the stored name without a check. `store` is the store's name, for error messages.
  *
  * @throws StoreSetupError, StoreError
  */

@@ -39,9 +39,9 @@ export interface FeedSession {
     limit: number,
   ): Promise<readonly WaitingStep[]>;
   /**
-   * Stops one page of entities from writing to `feed`, by removing that name from their column
-   * `feeds`. The page starts after the key `after`. Returns the next `after`, or null on the last
-   * page.
+   * Stops a kind's entities from writing their transitions to `feed`, by removing that name from
+   * their column `feeds`. Each call handles one page of entities, starting after the key `after`.
+   * Returns the next `after`, or null on the last page.
    *
    * Each changed row gets `tag` as its new compare-and-swap tag. A node that has cached the old row
    * therefore fails its next write, and cannot put the name back.
@@ -68,15 +68,19 @@ export interface FeedTransaction {
   query(text: string, values?: unknown[], options?: object): ReturnType<Transaction['query']>;
   /**
    * True if a statement of the handler timed out waiting for a lock. The caller must then undo the
-   * current transition with `putBack`, and retry it in a transaction of its own. The timeout avoids
-   * deadlocks when one transaction handles several transitions: all but the first run with a short
-   * lock timeout. Only PostgreSQL sets this field.
+   * current transition with `putBack`, and retry it in a transaction of its own. Only PostgreSQL
+   * sets this field.
+   *
+   * A transaction that handles several transitions keeps the locks of the earlier ones, and so
+   * could deadlock with another. To avoid that, all transitions but the first run with a short lock
+   * timeout.
    */
   readonly hasConflict?: boolean;
   /**
-   * Tries to take a lock on the whole feed until the end of the transaction, and returns false if
-   * another transaction holds it. Consumers use it to take turns after their handlers have
-   * conflicted on row locks (see `hasConflict`). Only PostgreSQL has this method.
+   * Tries to lock the whole feed until the transaction ends, and returns false if another
+   * transaction holds that lock. A consumer uses it for a while after its handler has timed out on
+   * a row lock (see `hasConflict`), so that consumers stop blocking each other. Only PostgreSQL has
+   * this method.
    */
   tryLockFeed?(): Promise<boolean>;
   /**
@@ -89,9 +93,10 @@ export interface FeedTransaction {
    */
   take(step: WaitingStep, following?: readonly WaitingStep[]): Promise<Uint8Array | null>;
   /**
-   * Undoes the latest `take` and all queries since, so that the transition is pending again. Stores
-   * the retry state `note` in the transition's row. It also sets the row's `parked` flag, so that
-   * only the scan for retries reads the row, and the scan for new transitions skips it.
+   * Undoes the latest `take` and all queries since, so that the transition is pending again. `note`
+   * is the retry state, which is stored in the transition's inbox row. The row also gets the flag
+   * `parked`: consumers then skip it when they poll for new transitions, and find it when they poll
+   * for retries.
    */
   putBack(step: WaitingStep, note: string): Promise<void>;
   commit(): Promise<void>;

@@ -18,8 +18,8 @@ export function firstMessages<Row extends { readonly bytes: number }>(
  * Builds one page of `StoreSession.waiting`: the entity keys in the given shards that have inbox
  * rows. Rows whose writer did not know the shard have shard -1, and are always included.
  *
- * `seekAfter` must return the next (shard, key) pair in the inbox index. Seeking after the empty
- * key jumps to the start of a shard, because that key sorts first and no message has it.
+ * `seekAfter` must return the first (shard, key) pair in the inbox index that follows `from`. To
+ * jump to the start of a shard, this function passes the key '', which sorts before all real keys.
  */
 export function walkInbox(
   { shards, after, limit }: WaitingQuery,

@@ -43,8 +43,9 @@ export interface TakeDeadRequest {
   readonly places?: readonly DeadLetterPosition[] | undefined;
   /**
    * The highest dead-letter id to remove or resend. Pass null in the first call, and then the
-   * `lastId` that the previous call returned. This keeps a loop of calls from resending one message
-   * forever: a resent message that is refused again gets a higher id, so the loop skips it.
+   * `lastId` that the previous call returned. The bound ensures that a loop of calls ends: a resent
+   * message that is refused again becomes a dead letter with a higher id, so it is not resent
+   * twice.
    */
   readonly lastId: number | null;
   /** If true, the dead letters are put back into the inbox, in id order. */

@@ -1,4 +1,7 @@
-/** The store operations behind `limit()`. Each limit is one row, which any node may replace. */
+/**
+ * The store operations behind `limit()`, a concurrency or rate limit that all nodes share. The
+ * state of each limit is one row, which any node may replace by compare-and-swap.
+ */
 import { StoreSetupError } from '../../errors/stores.ts';
 
 export interface LimitRow {

@@ -10,8 +10,9 @@ import {
 } from './operations.ts';
 
 /**
- * Receives the outcome of each store call that counts towards the store's health. For `read` and
- * `write`, `entity` says which entity the call was for.
+ * Receives the outcomes of the store calls by which a node judges whether its store is failing
+ * (`monitoring: 'health'` in `OPERATIONS`). For `read` and `write`, `entity` says which entity the
+ * call was for.
  */
 export interface CallWatch {
   succeeded(operation: string, entity?: EntityName): void;

@@ -44,9 +44,10 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
 }
 
 /**
- * Builds the query for the key at which a search must stop, so that it reads at most `search.steps`
- * index entries. The query returns no row if the index has fewer entries than that. The indexes
- * `states` and `halted` are not in key order, so for them the returned key is empty.
+ * Builds the query that finds the key at which a search must stop, so that the search reads at most
+ * `search.steps` index entries. The query returns no row if the index has fewer entries than that.
+ * The indexes `states` and `halted` are not in key order, so no key can bound their scan. For them,
+ * the query returns the key '' to signal that there are too many entries.
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
@@ -72,8 +73,8 @@ export function lastKey(
 
 /**
  * Builds the query for the result of a search: the matching keys or, if `limit` is null, their
- * count per state and version. The scan ends with the key `reached`, which `lastStep` has found. If
- * `reached` is null, the scan runs to the end of the index.
+ * count per state and version. `reached` is the last key to scan, which the query from `lastStep`
+ * has returned. If it is null, the scan runs to the end of the index.
  */
 export function found(search: Search, reached: string | null, to: Dialect): string {
   const { along, limit } = search;
@@ -91,9 +92,10 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
 }
 
 /**
- * Builds the query that scans the index entries of a sorted field. Entries whose entity does not
- * match the conditions are returned too, with null `bytes`. That way, the `limit` counts scanned
- * entries instead of matches, and the last row shows where the scan ended.
+ * Builds the query that lists entities in the order of a sort value, by scanning that value's rows
+ * in `chartmesh_field`. Rows whose entity does not match the conditions are returned too, with null
+ * `bytes`. That way, the SQL `limit` counts scanned rows instead of matches, and the last row shows
+ * where the scan ended.
  */
 export function sorted(search: ValueSearch, to: Dialect): string {
   const { kind, field, descending, after, end, steps } = search;
@@ -136,9 +138,9 @@ export function signaturesIn(
 }
 
 /**
- * Builds the SQL condition that a node can write no more records, because its lease has ended and
- * owns no shard. The lease id is read from `f.key`. The caller must give the alias `f` to a row of
- * `chartmesh_field` that holds a `SignatureNote`.
+ * Builds a SQL condition that is true if a node can write no more records, because its lease has
+ * ended and owns no shard. The enclosing query must have a `chartmesh_field` row under the alias
+ * `f`, with the node's lease id in `f.key`. The rows that store a `SignatureNote` have that form.
  */
 export function isGone(cluster: string): string {
   return `(f.key not in (

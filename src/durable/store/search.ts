@@ -36,9 +36,9 @@ export interface FieldChanges {
 }
 
 /**
- * A group of entities with the same column `state`, machine version and storage format. A filter on
- * the state can usually be tested once for the whole group. That is not possible if the state was
- * too long for the column and was truncated, or if the records must be migrated first.
+ * A group of entities with the same column `state`, machine version and storage format. A query can
+ * usually test its state filter once for the group, instead of once per entity. It cannot if the
+ * state was truncated to fit the column, or if the group's records must be migrated first.
  */
 export interface StateGroup {
   readonly state: string;
@@ -52,9 +52,9 @@ export function stateGroupId({ state, version, isOld }: StateGroup): string {
 }
 
 /**
- * The filters of a search. They list the states to exclude, not those to include, because the list
- * is built before the search from the states then in use. If an entity meanwhile enters a matching
- * state that was not in use, a list of states to include would miss it.
+ * The filters of a search. States are given as a list to exclude, not a list to include. The caller
+ * builds the list from the states that entities were in just before the search. An entity may then
+ * enter a matching state that the caller has not seen, and a list to include would miss it.
  */
 export interface Conditions {
   readonly kind: string;
@@ -171,11 +171,12 @@ export interface Found {
   readonly keys: readonly FoundKey[];
   readonly totals: readonly (StateGroup & { readonly count: number })[];
   /**
-   * The key at which the scan stopped because it had read `steps` entries; null if it reached the
-   * end of the index.
+   * The key at which the scan stopped because it had read `Search.steps` index entries, its
+   * maximum; null if it reached the end of the index.
    *
-   * The indexes `states` and `halted` can only be read as a whole. If such an index has `steps`
-   * entries or more, the search therefore reads nothing, and `reached` equals the search's `after`.
+   * The indexes `states` and `halted` are not in key order, so a scan of them cannot stop and
+   * resume at a key. If such an index has `steps` entries or more, the search returns no results,
+   * and `reached` equals `Search.after`.
    */
   readonly reached: string | null;
 }
@@ -198,17 +199,17 @@ export function schemaSignature({ version, status, fields }: Columns): string {
 export interface SignatureNote {
   readonly shape: string;
   /**
-   * The lease id, as a string, of the node that wrote a record with this signature. It is empty if
-   * the note comes from a scan of the records.
+   * The lease id, as a string, of the node that wrote a record with this machine version and these
+   * index names. It is empty if this row was added by a scan of the existing records.
    */
   readonly writer: string;
 }
 
 export interface SignatureNotes {
   /**
-   * Which machine versions and index names the kind's records may have, and which node wrote them.
-   * `isGone` is true if that node cannot write again, because its lease has ended and owns no
-   * shard.
+   * The combinations of machine version and index names that the kind's records may have, each with
+   * the node that wrote such a record. `isGone` is true if that node cannot write again, because
+   * its lease has ended and owns no shard.
    */
   readonly notes: readonly (SignatureNote & { readonly isGone: boolean })[];
   /**

@@ -46,12 +46,12 @@ export interface KindTrouble {
   readonly groups: readonly HaltedGroup[];
   readonly deadLetters: number;
   /**
-   * The number of keys with an overdue timer or inbox message. Halted and unreadable entities are
-   * excluded, as are the timers of finished entities.
+   * The number of keys with an overdue timer or inbox message. Halted and unreadable entities
+   * are excluded, as are the timers of finished entities.
    *
-   * The count also includes this kind's messages for any cluster that has no shards in this store,
-   * as when a plain SQL insert misspells the cluster name. No node serves such a cluster, so no
-   * other count would show them.
+   * The count also includes this kind's messages that are addressed to an unknown cluster (one with
+   * no shards in this store), as when a plain SQL insert misspells the cluster name. No node serves
+   * such a cluster, so nothing else would report those messages.
    */
   readonly late: number;
   /**

@@ -341,7 +341,8 @@ function storableRefusals(rows: readonly RefusedRow[], store: string): RefusedRo
     checkInteger('id of a message', id, store);
     return {
       id,
-      // Clamp at 0, because the time is part of the dead letter's id, which allows no minus sign.
+      // Clamp at 0. A refused message becomes a dead letter, whose id includes this time and cannot
+      // contain a minus sign.
       at: Math.max(0, timeOf('time of a refusal', Math.floor(at), store)),
       reason: sanitize(reason),
       error: sanitize(error.slice(0, DURABLE.maxErrorLength)),

@@ -48,9 +48,10 @@ export class Inbox {
    */
   readonly #arrived = new ByKind<string, number>();
   /**
-   * By kind, the highest row id to relay to another store in the current pass over the keys. Rows
-   * are relayed in key order, so without this bound, new messages for early keys could starve later
-   * keys (see `StoreSession.pack`).
+   * For each kind that lives in another store: the highest id of the rows that may be relayed there
+   * for now. Rows are relayed in key order, so new messages for the first keys could starve the
+   * later keys. The bound prevents that, as it is raised only when all rows up to it have been
+   * taken.
    */
   readonly #rounds = new Map<string, number>();
   #lastId = 0;
@@ -82,7 +83,10 @@ export class Inbox {
     );
   }
 
-  /** The first rows of a kind. Rows that the regular inbox poll skips (`isParked`) come last. */
+  /**
+   * The first inbox rows of a kind. Rows that were set aside (`isParked`), such as those for a
+   * halted entity, come last.
+   */
   firstOf(kind: string, limit: number): readonly Message[] {
     return this.#byPosition.range(
       (each) => compareStrings(each.kind, kind) >= 0,

@@ -1,7 +1,7 @@
 /**
- * Feeds in the memory store, which runs no SQL. A handler's statements are buffered, and passed to
- * the `onCommit` listeners at the commit. So a listener sees a statement exactly as often as a
- * database would apply it.
+ * Change feeds in the memory store, which runs no SQL. The statements of a feed's handler are
+ * buffered, and passed to the `onCommit` listeners when the transaction commits. So a listener sees
+ * only the statements that a real database would have committed.
  */
 import { StoreError } from '../../../errors/stores.ts';
 import { DURABLE, FEEDS } from '../../../limits.ts';

@@ -27,8 +27,8 @@ import type { Row } from './row.ts';
 
 export interface SearchedTables {
   /**
-   * Returns the rows of a kind, including those that deleted entities leave behind (tombstones).
-   * They count towards the number of index entries that a search may read, as in the SQL stores.
+   * Returns the rows of a kind, including those that deleted entities leave behind (tombstones). As
+   * in the SQL stores, tombstones count towards a search's limit on scanned rows (`steps`).
    */
   rowsOf(kind: string): readonly Row[];
   rowOf(kind: string, key: string): Row | undefined;

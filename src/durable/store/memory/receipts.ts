@@ -50,12 +50,12 @@ export class ReceiptTable {
   }
 
   /**
-   * Erases up to `limit` stored replies of a deleted entity, and returns their number. Their ids
+   * Empties up to `limit` stored replies of a deleted entity, and returns their number. Their rows
    * stay, so that duplicate events are still recognised.
    *
-   * A key can be reused after a deletion, so `born` gives the deleted entity's generation id. Rows
-   * with another generation id are kept, and rows with none are erased. If `born` is null, all of
-   * the key's replies are erased.
+   * A new entity may have reused the key, so `born` identifies the deleted one by its generation
+   * id. Replies with that generation id, or with none, are emptied. If `born` is null, all of the
+   * key's replies are emptied.
    */
   empty(entity: string, born: number | null, limit: number): number {
     let emptied = 0;

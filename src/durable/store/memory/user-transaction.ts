@@ -8,9 +8,9 @@ import type { TransactionRow } from '../letters.ts';
 import type { Transaction } from '../transaction.ts';
 
 /**
- * The query that `post` runs to check that the `tx` it was given belongs to the memory store. Such
- * a `tx` recognizes the text, and returns a `Receiver` as the only row. A real database returns 1
- * instead, so `post` fails with a `TransactionError`.
+ * The query that `post` runs to check that its `tx` belongs to the memory store. The memory store's
+ * `tx` recognizes this text, and returns a `Receiver` as the only row. A real database executes the
+ * query and returns 1, which makes `post` fail with a `TransactionError`.
  */
 export const WHICH_STORE = 'select 1 as chartmesh_store';
 

@@ -75,9 +75,9 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const resetsAttempts = flagOf(options, 'resetAttempts');
     const request = { type: 'retry', restarts, resetsAttempts } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
-    // Without options, `retry` resolves to undefined. With options, it resolves to whether the call
-    // had an effect. A node of an earlier release (storage format 1) does not report that, so any
-    // reply but `false` counts as true.
+    // Without an options object, `retry` resolves to undefined. With one, it resolves to whether
+    // anything was retried or restarted. A node of an earlier release (storage format 1) does not
+    // report that, so any reply but `false` counts as true.
     return options === given ? answer !== false : undefined;
   }
   return {

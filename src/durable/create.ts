@@ -36,8 +36,9 @@ export function createEntity(
       return service.post('create', kind, key, { type: 'xstate.init', ...creation }, options);
     }
     return service.router.create(kind, checkKey(key), creation, options).catch((error) => {
-      // A node of an earlier release ignores `ifExists`, and refuses the call as `exists`. The
-      // entity is kept, as `ifExists` asks, so that refusal counts as success.
+      // A node of an earlier release ignores `ifExists: 'keep'`, and fails the call with the reason
+      // `exists`. It has left the existing entity unchanged, which is what the caller asked for, so
+      // treat that error as success.
       if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
     });
   } catch (error) {

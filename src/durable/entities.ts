@@ -338,8 +338,8 @@ export function entities(
   // the first event that the application sends fails with it.
   started.catch(() => {});
   const { name } = given;
-  // Use the definition that the node really serves. With `ifServed: 'keep'`, that may be the
-  // definition from an earlier call.
+  // Prefer the definition that this node already serves under the name. With `ifServed: 'keep'`,
+  // the node ignores `given` if an earlier call of `entities` has registered that name.
   const kind = isKind(given) ? (service.kindOf(name) ?? definitionOf(given)) : null;
   const get = (key: string) => service.refTo(name, checkKey(key));
   const handle = {
@@ -365,7 +365,8 @@ export function entities(
     },
     dropFeed: (feed: string, options?: AskOptions) =>
       dropFeed(feed, (part) =>
-        // Only an object counts as options, since `names.map(dropFeed)` passes an index.
+        // Ignore `options` unless it is an object: `names.map(dropFeed)` passes the array index as
+        // the second argument.
         service.router.query(name, 'dropFeed', part, typeof options === 'object' ? options : {}),
       ),
     ...adminCalls(service.router, name),

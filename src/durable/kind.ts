@@ -30,9 +30,9 @@ export interface KindOptions<
   TIndex,
   TVersion extends number,
   TSort extends string = never,
-  // The names in the option `index`, against which TypeScript checks the `within` of a sort.
-  // `keyof TIndex` would not work there, because `TIndex` is inferred only after that check. As a
-  // separate type parameter, the names are inferred in time.
+  // The keys of the option `index`. TypeScript checks that each sort's `within` is one of them.
+  // `keyof TIndex` would not work for that check, which runs before `TIndex` is inferred. A
+  // separate type parameter is inferred early enough.
   TIndexName extends PropertyKey = keyof TIndex,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
@@ -147,9 +147,9 @@ export interface Kind<
 }
 
 /**
- * The machine's events (`TAll`), narrowed to those whose `type` the schema accepts (`TChecked`).
- * The schema's own event types cannot be used instead, because only the machine's event types say
- * which reply an event gets.
+ * The machine's events (`TAll`), narrowed to those whose `type` occurs in the output of the kind's
+ * `schema` (`TChecked`). `TChecked` cannot be used directly, because only the machine's event types
+ * declare the type of each event's reply.
  */
 type Admitted<TAll, TChecked> = TAll extends { readonly type: infer TType }
   ? [TType & TChecked[keyof TChecked & 'type']] extends [never]
@@ -231,9 +231,9 @@ export function definitionOf(kind: Pick<AnyKind, 'name'>): EntityKind {
 }
 
 /**
- * Builds a definition with the defaults of the deprecated form
- * `entities(cluster, { name, machine, store })`. For a kind from `defineKind`, `definitionOf`
- * overrides some of them.
+ * Builds the internal definition of a kind from its options. It applies the defaults of the
+ * deprecated call `entities(cluster, { name, machine, store })`. For a kind from `defineKind`,
+ * `definitionOf` then overrides `input`, `schema` and `policies`.
  */
 export function entityKindOf(options: Options): EntityKind {
   const { name, machine, forgetAfterMs } = options;

@@ -15,8 +15,9 @@ import type { OpenWork } from './executor/shown-work.ts';
 import type { Router } from './routing/router.ts';
 
 /**
- * A stored state of an entity. Comparing `life` and `revision` shows whether two states belong to
- * the same entity, and which is newer.
+ * A stored state of an entity. Two states with different values of `life` come from different
+ * entities: the key was deleted and created again. With the same `life`, the state with the higher
+ * `revision` is newer.
  */
 export interface Seen {
   readonly state: OpenWork & {
@@ -137,9 +138,9 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * Sends an event, and resolves to the reply and to `seen`: the state after the event, or a later
-   * one. An entity that has reached a final state always refuses the event, whereas the public
-   * `ask` may resolve to the entity's output instead. Rejects with EntityError.
+   * Sends an event. Resolves to the entity's reply (`answer`), and to its state after this event or
+   * a later one (`seen`). An entity that has reached a final state always refuses the event,
+   * whereas the public `ask` may resolve to the entity's output instead. Rejects with EntityError.
    */
   async ask(
     key: string,
@@ -165,9 +166,9 @@ export class LiveKind implements Definition {
   }
 
   /**
-   * Reads the state after a successful write. If the read fails, its error is rethrown with
-   * `delivered: 'yes'`. A read error normally says `'no'`, so the caller would conclude that the
-   * write had failed, and repeat it.
+   * Reads the state after a successful write. An `EntityError` of a read normally has
+   * `delivered: 'no'`, from which the caller would conclude that the write had failed, and repeat
+   * it. So the error is rethrown with `delivered: 'yes'`.
    */
   #readAfterWrite(key: string): Promise<Seen | null> {
     return this.read(key).catch((error: unknown) => {
@@ -179,8 +180,8 @@ export class LiveKind implements Definition {
 }
 
 /**
- * Caches one `Seen` for each state, so that all watchers get the same object and can share what
- * they compute from it.
+ * Caches the `Seen` object that `seenIn` builds for each state. All watchers of an entity thus get
+ * the same object, and can share the values that they derive from it.
  */
 const seen = new WeakMap<ShownState, Seen>();
 

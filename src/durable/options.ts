@@ -217,8 +217,8 @@ type Name = keyof typeof RULES;
 
 /**
  * Validates the options of `defineKind`, or of the deprecated `entities(cluster, { name, ... })`.
- * Each of the two has some options that the other lacks. `foreign` lists those of the other
- * function, which are refused.
+ * `foreign` lists the options to refuse because only the other function has them, such as `store`
+ * in a call of `defineKind`.
  */
 function checkOptions(
   options: EntityOptions,

@@ -126,17 +126,18 @@ async function apply(
     const message = `${entity} has halted again, and the repair ${outcome}`;
     throw new RepairError(entity, 'halted_again', message, { cause, plan });
   });
-  // The owner refused, because the record has changed since the plan was made. But the request may
-  // have been retried, and its first attempt may have changed the record by storing this very
-  // repair. So it is unknown whether the repair is stored.
+  // The entity's node refused the repair, because the record has changed since the plan was made.
+  // The repair may be stored nonetheless: if the request was retried, its own first attempt may
+  // have made that change.
   if (answer !== true) throw unconfirmed('the entity has changed');
 }
 
 /**
- * Refuses the repair if it is uncertain with which input an unfinished invocation should continue,
- * for example because the input cannot be recomputed from the repaired context. The caller must
- * then decide, by giving the invocation an entry in `inputs` (`{}` accepts the input in the plan)
- * or by listing it in `newKeys`. A name in those options that matches no invocation is refused too.
+ * Refuses a repair in two cases:
+ * - `inputs` or `newKeys` names an invocation that the entity does not have.
+ * - An unfinished invocation has no certain input (it has a `doubt`), for example because its input
+ *   cannot be recomputed from the repaired context. The caller must then decide: either list it in
+ *   `newKeys`, or give it an entry in `inputs`, where `{}` accepts the planned input.
  */
 function checkPlan(entity: string, plan: RepairPlan): void {
   const { invocations, unknownNames } = plan;

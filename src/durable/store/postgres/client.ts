@@ -56,9 +56,9 @@ interface Pool {
 const KEEP_ALIVE_MS = 60_000;
 
 /**
- * Creates connections with the pool's configuration, but outside the pool: lease renewals must not
- * wait while the application keeps its pool busy. Like the pool, the dialer reads the options again
- * for each connection.
+ * Opens connections with the configuration of the application's `pg` pool, but outside that pool.
+ * Otherwise the node's lease renewals would have to wait whenever the application keeps the pool
+ * busy. Like the pool, this class reads the options again for each connection.
  */
 export class Dialer {
   readonly #pool: Pool;

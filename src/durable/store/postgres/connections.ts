@@ -97,9 +97,9 @@ export class Connections {
    */
   readonly #abandoned = new Set<string>();
   /**
-   * Set when the connection limit is used up by statements that have timed out here but still run
-   * on the server. Until the time `until`, connection attempts fail with `error` without contacting
-   * the server.
+   * Set when a new connection was refused because timed-out statements, which the server is still
+   * running, use up the connection limit (see `#admit`). Before the time `until`, `#connect` throws
+   * `error` without contacting the server.
    */
   #saturated: { readonly error: StoreError; readonly until: number } | null = null;
   /**
@@ -118,8 +118,10 @@ export class Connections {
 
   /**
    * Runs a statement. Until `limitMs` has passed, it retries after a deadlock, a serialization
-   * failure or a lost prepared statement. `isFrequent` makes it a prepared statement. Set it only
-   * if one query plan suits all parameter values.
+   * failure or a lost prepared statement.
+   *
+   * With `isFrequent`, the statement is prepared once per connection, and its query plan is reused.
+   * Set it only if one plan suits all parameter values.
    *
    * @throws StoreError
    */
@@ -318,9 +320,9 @@ export class Connections {
     } catch (error) {
       const problem = StoreError.is(error) ? error : failureOf(error);
       if (problem.outcome === 'unknown') this.#abandoned.add(connection.comment);
-      // Close the connection if the outcome is unknown, or if its server is read-only. That server
-      // may be a primary that a failover has demoted, and a new connection may reach the new
-      // primary.
+      // Keep the connection only if the statement is known to have had no effect (`undone`), and
+      // the server is not read-only. A read-only server may be a former primary after a failover,
+      // and a new connection may reach the new primary.
       const isUsable = problem.outcome === 'undone' && problem.reason !== 'read_only';
       if (isUsable) this.#release(connection);
       else void this.#end(connection);

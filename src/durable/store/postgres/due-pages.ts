@@ -16,9 +16,11 @@ import type { Row, Run } from './statement.ts';
 const COLUMNS = `kind, key, shard, due, status = 'unreadable'`;
 
 /**
- * Reads the first $7 entities with a due time between $5 and $6, both exclusive. $2 to $4 are
- * parallel arrays with one element per group of shards (see `groupsOf`): the kind, the number of
- * rows to read from each shard, and the shard numbers, such as `{3,17}`.
+ * Reads the first $7 entities with a due time between $5 and $6, both exclusive. The shards to read
+ * come in groups (see `groupsOf`). $2 to $4 are parallel arrays with one element per group:
+ * - $2: the kind.
+ * - $3: the maximum number of rows to read from each shard.
+ * - $4: the shard numbers, such as `{3,17}`.
  */
 const EARLIEST = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) g (kind, share, shards)
@@ -31,10 +33,10 @@ cross join lateral (
 order by d.due, d.kind, d.shard, d.key limit $7::integer`;
 
 /**
- * Reads the first $6 entities whose due time is exactly $5. $2 to $4 are parallel arrays with one
- * element per shard: its kind, its number, and the key after which to start. The lateral join runs
- * as a nested loop, so it returns the keys in order, and reads no more shards once the page is
- * full.
+ * Reads the first $6 entities whose due time is exactly $5, ordered by shard and then by key. $2 to
+ * $4 are parallel arrays with one element per shard: its kind, its number, and the key after which
+ * to start. The lateral join runs as a nested loop over the shards. It therefore keeps each shard's
+ * key order, and stops as soon as it has $6 rows.
  */
 const SIMULTANEOUS = `
 select d.* from unnest($2::text[], $3::bigint[], $4::text[]) with ordinality s (kind, shard, key, n)
@@ -54,8 +56,8 @@ order by s.n limit $6::integer`;
 const SPARE_FACTOR = 1.5;
 const SPARE_ROWS = 8;
 /**
- * If a shard has returned as many rows as it was allowed, the next statement raises that shard's
- * allowance by this factor.
+ * A query for due entities reads a limited number of rows from each shard. If a shard has reached
+ * its limit, the query is repeated with that limit multiplied by this factor.
  */
 const GROWTH = 4;
 
@@ -84,10 +86,10 @@ export async function readDue(
   const shards = given.toSorted(byShard);
   let page: readonly DueEntity[] = [];
   let cursor: Cursor | undefined = after && { due: after.due, entity: after };
-  // `earliest` may reach its limit among entities with the same due time, and then returns an
-  // arbitrary subset of them. So drop the entities with the last due time from its result, and let
-  // the next iteration read them in order with `simultaneous`. That fills the page, unless entities
-  // have changed between the statements.
+  // The limit of `earliest()` may cut through a group of entities with the same due time, and it is
+  // arbitrary which of them it returns. So drop that last group from the result. The next iteration
+  // reads the group in order, with `simultaneous()`. The page is then full, unless entities have
+  // changed between the two statements.
   for (;;) {
     if (cursor && cursor.due < before)
       page = page.concat(await simultaneous(run, shards, cursor, limit - page.length));

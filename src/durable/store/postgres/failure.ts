@@ -25,8 +25,8 @@ const REASONS: Readonly<Record<string, StoreErrorReason>> = {
 export function stateOf(error: unknown): string | null {
   if (!(error instanceof Error) || !('code' in error)) return null;
   const { code } = error;
-  // Node.js errors have a `code` too. The pattern excludes those codes, which are longer than five
-  // characters or have no digit (`EPIPE`).
+  // Node.js errors have a `code` too, so accept only five characters that include a digit. That
+  // excludes both `ECONNRESET` and `EPIPE`.
   return typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : null;
 }
 

@@ -46,12 +46,12 @@ select k.key, i.id, i.once from unnest($3::text[]) with ordinality k (key, n) cr
 ) i order by k.n, i.id`;
 
 /**
- * Removes a feed's name from the column `feeds` in one page of entities. $3 is the feed, $4 the
- * last key of the previous page, and $5 the new compare-and-swap tag.
+ * Stops one page of entities from writing to the feed $3, by removing that name from their column
+ * `feeds`. $4 is the last key of the previous page, and $5 the rows' new compare-and-swap tag.
  *
- * Normally the statement returns the last key of this page. But the update misses any row that the
- * entity's owner writes concurrently. In that case the statement returns $4, so that the caller
- * repeats the page.
+ * Normally the statement returns the last key of this page. But the update finds rows by `ctid`, so
+ * it misses a row that another transaction updates meanwhile. The statement then returns $4, so
+ * that the caller repeats the page.
  */
 export const END_FEED = `
 with page as (
@@ -111,8 +111,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
   /** Whether the open savepoint belongs to the current transition or to a previous one. */
   #savepoint: 'none' | 'current' | 'previous' = 'none';
   /**
-   * The bodies of the inbox rows that this transaction has locked, by id. The value is null if
-   * `take` has already returned the body, or if `#lock` asked for the row and did not get it.
+   * The bodies of the inbox rows that `#lock` has locked and read, by id. Null marks a row whose
+   * body `take` has already returned, or a row that `#lock` requested but the query did not return.
    */
   readonly #bodies = new Map<number, Uint8Array | null>();
   /** The ids of the inbox rows that `take` has returned and that are yet to be deleted. */
@@ -173,10 +173,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
   }
 
   /**
-   * Locks and reads the inbox row of the transition `step`, and prefetches small rows of the
-   * `following` transitions. Other consumers cannot take a prefetched row, because it is locked. So
-   * the prefetch starts at zero rows and grows with each transition handled, and a slow handler
-   * locks only a few.
+   * Locks and reads the inbox row of the transition `step`. To save round trips, it also locks and
+   * reads the small rows among the `following` transitions. Other consumers cannot take those rows
+   * meanwhile. So that a slow handler blocks only a few, the number of prefetched rows starts at
+   * zero, and grows with each transition that this transaction has taken.
    *
    * A row must match in cluster, queue and key as well as in id, because ids are reused after a
    * database restore.
@@ -206,10 +206,10 @@ export class PostgresFeedTransaction implements FeedTransaction {
   /**
    * Sets the savepoint of the current transition, before its handler's first statement.
    *
-   * A handler may lose the privilege to delete inbox rows, for example with `set local role`. So
-   * the first transition's row is deleted here, before the handler's SQL runs. The rows of later
-   * transitions are deleted just before the commit. If that fails, each transition is retried in a
-   * transaction of its own, where it is the first.
+   * For the transaction's first transition, it also deletes the inbox row, because the handler's
+   * SQL may give up the privilege to do so, as with `set local role`. The rows of later transitions
+   * are deleted just before the commit. If that delete fails, each transition is retried in a
+   * transaction of its own, so that its row is deleted here.
    */
   async #setSavepoint(): Promise<void> {
     const isFirst = this.#taken <= 1;
@@ -277,8 +277,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * fails if the transaction was aborted, whereas `commit` alone would roll back silently.
    */
   async commit(): Promise<void> {
-    // Restore the full lock timeout, because deferred constraints may have to wait
-    // for locks during the commit.
+    // `#setSavepoint` may have shortened the lock timeout. Restore it, because deferred constraints
+    // may have to wait for locks during the commit.
     const timeout = lockTimeout(this.#limitMs * FEEDS.lockShare);
     if (this.#toDelete.size > 0) await this.#deleteTaken(this.#releaseSql());
     await this.#run(`${timeout} select ${DURABLE_COMMIT}; commit`, this.#limitMs + FEEDS.graceMs);

@@ -36,8 +36,8 @@ on conflict (cluster, kind, key, born, revision) do update set at = excluded.at
 where h.at <> excluded.at`;
 
 /**
- * Deletes expired history; $2 is the current time in ms. A write that erases an entity may have
- * locked some of the same rows, so locked rows are skipped instead of waited for.
+ * Deletes expired history; $2 is the current time in ms. The statement skips locked rows instead of
+ * waiting, because the concurrent deletion of an entity may be removing the same rows.
  */
 export const CLEAN_HISTORY = `
 with removed as (

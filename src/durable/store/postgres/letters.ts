@@ -43,9 +43,9 @@ export const DEAD_LETTER_EVENT = `case
   else i.event end`;
 
 /**
- * SQL for a dead letter's idempotency key in the form of a receipt id, which has the prefix `=`:
- * the key `pay-1` has the id `=pay-1`. A message that was inserted with plain SQL (it has no
- * `body`) holds the bare key, so the prefix is added here.
+ * SQL for a dead letter's idempotency key with the prefix `=`, as in `=pay-1`. That is the form in
+ * which the ids of receipts (stored replies) hold the key, so the two can be compared. A message
+ * that was inserted with plain SQL (it has no `body`) lacks the prefix, so it is added here.
  */
 export const DEAD_LETTER_RECEIPT_ID = `case when body is null then '=' else '' end || (event ->> '${ONCE_FIELD}')`;
 
@@ -97,8 +97,8 @@ export async function deadLetters(
     from chartmesh_dead where ctid = any (${first})`,
     [kind, ...values, `${after.at}`, `${after.id}`, `${limit}`],
   );
-  // Sort in JavaScript. Given an `order by`, the planner would get the order by scanning an index
-  // of the whole table, because `statement.ts` disables sorts.
+  // Sort in JavaScript. `statement.ts` turns `enable_sort` off, so an `order by` would make the
+  // planner scan an index of the whole table to get the rows in order.
   return rows.map(parseDeadLetter).sort((a, b) => b.at - a.at || b.id - a.id);
 }
 

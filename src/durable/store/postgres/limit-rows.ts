@@ -1,6 +1,6 @@
 /**
- * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. The table is
- * created on first use.
+ * Reads and writes the table `chartmesh_limit`, through which the nodes share the concurrency and
+ * rate limits of steps. It has one row for each `limit()`, and is created on first use.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import type { LimitRow, LimitSession, LimitSwap } from '../limit-session.ts';
@@ -19,9 +19,9 @@ const READ = `
 select ${ROW} from (select) one left join chartmesh_limit on cluster = $1 and name = $2`;
 
 /**
- * The compare-and-swap of a limit's row. If the stored `tag` is not the expected one ($3), the
- * statement rewrites the row with its old values. The caller needs the current row either way, and
- * `returning` yields only rows that were updated.
+ * Replaces a limit's row if its `tag` is still the expected one ($3), and returns the row either
+ * way. On a mismatch, the statement writes the old values back instead of skipping the update,
+ * because `returning` yields only rows that were updated.
  */
 const SWAP = `
 insert into chartmesh_limit as l (cluster, name, tag, body)

@@ -19,9 +19,9 @@ const FILE = 'node_modules/chartmesh/sql/postgres-links.sql';
  * The commit does not wait for the disk. NOTIFY makes the commit take a server-wide lock, and the
  * lock timeout bounds the wait for that lock.
  *
- * The statement receives only packets sent since $2, a time shortly before its previous run. The
- * index scan thus skips older, deleted rows that vacuum has not yet removed. Reading after the last
- * seen serial id would not work, because a row with a lower id can commit later.
+ * Only packets sent since $2 are received. $2 is a time shortly before the previous run of this
+ * statement, so the index scan skips older, deleted rows that vacuum has not yet removed. A serial
+ * id could not serve as that bound, because a row with a lower id can commit later.
  */
 const EXCHANGE = `
 with sent as (
@@ -53,8 +53,8 @@ export class PostgresMailbox implements Mailbox {
   /** When this process last sent and received packets (`exchange`), by the server's clock. */
   #readAt = 0;
   /**
-   * The time at which to delete old packets next. It stays infinite on a guest (a client of the
-   * cluster), which leaves that to the nodes.
+   * When to next delete the old packets that no receiver has taken. Only nodes do that, so the time
+   * stays infinite on a guest (a client of the cluster).
    */
   #sweepAtMs = Number.POSITIVE_INFINITY;
   #notifyFromMs = Number.NEGATIVE_INFINITY;

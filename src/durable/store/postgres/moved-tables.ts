@@ -1,6 +1,8 @@
 /**
- * Detects two things that may be left behind when an operator moves the tables to another server or
- * schema: the current value of the inbox's id sequence, and the function of a trigger.
+ * Detects two mistakes that an operator can make when moving the tables to another server or
+ * schema:
+ * - The inbox's id sequence was not copied, so new messages get ids that are too low.
+ * - The trigger function of `chartmesh_shard` has stayed in the old schema.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -80,10 +82,10 @@ async function drawsHigherId(connections: Connections, table: string, highest: s
 const BEHIND = 'the sequence of chartmesh_inbox is behind the waiting messages';
 
 /**
- * Builds a query that keeps new inbox messages from overtaking those that already wait. Append it
- * to a statement that inserts messages in the CTE named by `inserted`. It fails that statement if a
- * waiting message has a higher id than the new ones, which means that the id sequence is behind.
- * Otherwise it returns no row. `checkSequence` checks this when the store opens; this query
+ * Builds a query that raises an error if the inbox's id sequence has fallen behind, since new
+ * messages would then overtake those that wait. Append it to a statement that inserts messages in
+ * the CTE named by `inserted`. It fails if a waiting message has a higher id than the new ones, and
+ * otherwise returns no row. `checkSequence` makes the same check when the store opens. This query
  * protects nodes that keep running while an operator moves the tables to another server.
  *
  * Concurrent inserts with higher ids cause no failure: the statement took its snapshot before it

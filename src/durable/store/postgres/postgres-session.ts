@@ -227,9 +227,9 @@ class Statements implements Omit<StoreSession, 'list'> {
       beat: Number(beat),
       serves: parseServed(serves ?? '[]'),
     }));
-    // If the update found no active lease to renew, remove this lease from the list too. The list
-    // comes from the statement's snapshot, which may still show the lease as active although
-    // another node has just ended it.
+    // `isMine` is false if this node's lease (`life`) has ended. In that case, remove it from the
+    // list of active leases. The list comes from the statement's snapshot, which may be older than
+    // the moment at which another node ended the lease.
     return { isMine, lives: isMine ? lives : lives.filter((row) => row.life !== life) };
   }
 
@@ -482,8 +482,9 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   /**
-   * Checks again that the environment name in the store equals this node's option `environment`. A
-   * restore may put the tables of another environment under a running node.
+   * Checks again that the environment name in the store, such as 'production', equals this node's
+   * option `environment`. The name can change while the node runs, if an operator restores a backup
+   * of another environment.
    *
    * For entities, a check before each `join` (which creates a lease) is enough: a restore removes
    * the node's lease, so the node must join again. Feeds run without a lease, so each feed

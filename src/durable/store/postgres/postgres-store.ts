@@ -142,12 +142,12 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 }
 
 /**
- * Returns the schema in which an earlier release stored its entities, if the pool now leads to
- * another schema. Otherwise it returns null.
+ * Finds entities that an earlier release has stored in another schema than the one on the pool's
+ * `search_path`. Returns their schema, or null if there is none.
  *
- * The two can differ because a `connect` listener of the pool may set the `search_path`, and
- * releases with storage format 1 did not call those listeners. The store then keeps using the old
- * schema, or the existing entities would start again from scratch.
+ * This happens if a `connect` listener of the pool sets the `search_path`, because releases with
+ * storage format 1 did not call those listeners. The store must keep using the old schema, or the
+ * existing entities would start again from scratch.
  */
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;

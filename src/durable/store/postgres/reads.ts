@@ -1,9 +1,10 @@
 /**
- * Reads records in batches, together with their receipts (stored replies) and inbox messages. The
- * size of a result is not known in advance, so the first attempt has a small byte limit (its
- * budget). For a result that exceeds the budget, the server returns the size instead of the data.
- * That read is then retried together with reads of similar size, and with a timeout that suits that
- * size.
+ * Reads records in batches, together with their receipts (stored replies) and inbox messages.
+ *
+ * The size of a result is not known in advance, so the first attempt has a small byte limit, called
+ * the budget. If a result exceeds the budget, the server returns only its size. That read is then
+ * retried with a larger budget and a timeout to match. Retries have their own queues, one for
+ * medium and one for large results.
  */
 import { DURABLE } from '../../../limits.ts';
 import type { Clock } from '../../../ports.ts';
@@ -78,10 +79,12 @@ const RECEIPT = '1';
 const MESSAGE = '2';
 
 /**
- * The number of data columns in a result row. A row holds one part of a read: a record, a receipt
- * (stored reply) or a message. Four columns precede the data: the request's number, the type of the
- * part, its size in bytes, and whether it fits the byte budget. The data columns are cast to text
- * and padded with nulls, so that `union all` can combine the parts.
+ * The number of data columns in a result row. Each row holds a record, a receipt (stored reply) or
+ * a message. So that `union all` can combine the three types, their data columns are cast to text
+ * and padded with nulls to this width.
+ *
+ * Four columns precede the data: the request's number, the row's type, its size in bytes, and
+ * whether it fits the byte limit.
  */
 const WIDTH = 5;
 

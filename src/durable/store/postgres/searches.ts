@@ -17,9 +17,9 @@ import type { Parameter, Row } from './statement.ts';
 type Run = (text: string, values: readonly Parameter[]) => Promise<readonly Row[]>;
 
 /**
- * For each index of `chartmesh_entity`, the column to put in `order by` so that the planner chooses
- * that index. It has no cheaper way to get that order, because `statement.ts` disables sorts and
- * sequential scans.
+ * For each index of `chartmesh_entity`, the `order by` column that makes the planner choose that
+ * index. This works because `statement.ts` disables sorts and sequential scans, so the index is the
+ * cheapest way to get the rows in that order.
  */
 const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
 
@@ -28,9 +28,9 @@ const ORDERS = { keys: 'e.key', states: 'e.since', halted: 'e.since' } as const;
  * conditions from making the planner choose another index.
  */
 const along = (index: keyof typeof ORDERS, condition: string, descending = false) => {
-  // The `order by e.key` below makes the planner choose the primary key. With `e.key = f.key`, the
-  // planner would treat the key as a constant and drop that `order by`. So write the equality as
-  // `between`.
+  // The caller's condition may join on `e.key = f.key`. The planner would then treat `e.key` as a
+  // constant, and drop the `order by e.key` that makes it choose the primary key. Writing the
+  // equality as `between` prevents that.
   const ranged = condition.replace('e.key = f.key', 'e.key between f.key and f.key');
   const order = `${ORDERS[index]} ${sql.direction(descending)}`;
   return `(select * from chartmesh_entity e where ${ranged} order by ${order} offset 0) e`;

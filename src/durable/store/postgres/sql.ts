@@ -13,8 +13,9 @@ import { DURABLE, LISTING } from '../../../limits.ts';
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
 /**
- * Builds a subquery that looks up one entity by its primary key. The `order by` makes the planner
- * use that index. With `=` instead of `between`, the planner would drop the `order by`.
+ * Builds a subquery that looks up one entity by its primary key. `order by e.key` makes the planner
+ * use that index. The key is compared with `between`, because with `=` the planner would treat it
+ * as a constant and drop the `order by`.
  */
 export const entityOf = (columns: string, kind: string, key: string) => `
   select ${columns} from chartmesh_entity e
@@ -25,8 +26,9 @@ export const entityOf = (columns: string, kind: string, key: string) => `
 export const NOW = 'floor(extract(epoch from statement_timestamp()) * 1000)::bigint';
 
 /**
- * Upserts this node's discovery entry and deletes stale entries. Locked rows are skipped: after an
- * outage, two nodes would otherwise deadlock on each other's stale rows.
+ * Upserts this node's row in `chartmesh_node`, through which nodes discover each other, and deletes
+ * stale rows of other nodes. The delete skips locked rows. After an outage all rows are stale, and
+ * two nodes could otherwise deadlock, each deleting the row that the other updates.
  */
 export const ENLIST = `
 with old as (
@@ -194,12 +196,14 @@ export const OPEN_RELAY = `
 insert into chartmesh_relay (cluster, kind, source) values ($1, $2, '') on conflict do nothing`;
 
 /**
- * SQL for the origin of a batch of messages that is forwarded to another store: a string that
- * identifies the sending store. The receiver keeps the last batch number of each origin, and
- * ignores batches that are not newer. If a copy of this database had the same origin, the receiver
- * would drop the batches of one of the two. The origin therefore includes the server's start time,
- * which differs even for a copy of the whole server. A restart changes the origin too, but that
- * only adds one row for the kind to the receiver's `chartmesh_relay`.
+ * SQL for the origin: a string that identifies this store when it forwards a batch of messages to
+ * another store. The receiver keeps the last batch number of each origin, and ignores batches that
+ * are not newer.
+ *
+ * A copy of this database must therefore have another origin, or the receiver would mistake new
+ * batches for repeats. So the origin includes the server's start time, which differs even for a
+ * copy of the whole server. A restart changes the origin too, but that only adds one row for the
+ * kind to the receiver's `chartmesh_relay`.
  */
 const ORIGIN = `$5::text || ' ' || current_database() || ' ' || chartmesh_relay.tableoid::text || ' '
   || extract(epoch from pg_postmaster_start_time())::text`;
@@ -333,12 +337,13 @@ const IS_PAST = `born is distinct from (${entityOf('case when body is not null t
 
 /**
  * Builds the CTEs that erase the data of the deleted entities listed in the CTE `job`. They empty
- * the stored replies and delete the history, at most `maxCleaned` rows per table and entity. For
- * each row that they change, the CTE `erased` has a row that names the table and the entity.
+ * the stored replies and delete the history, at most `maxCleaned` rows per table and entity. The
+ * last CTE, `erased`, has one row for each changed row, with its table (`source`) and entity.
  *
- * `limit` is the maximum number of rows per table for all entities together. `isOwn` is a SQL
- * condition that tells whether a row belongs to the deleted entity, such as a comparison of the
- * generation id `born`. `spared` is an optional `and …` clause that exempts some replies.
+ * - `limit`: the maximum number of rows per table, for all entities together.
+ * - `isOwn`: a SQL condition that is true for rows of the deleted entity, and not for those of a
+ *   new entity with the same key. An example is `born = j.born`, which compares generation ids.
+ * - `spared`: an optional `and …` clause that exempts some replies.
  */
 export function erasing(limit: string, isOwn: string, spared = ''): string {
   // Each `order by` matches an index, so that the planner uses that index.

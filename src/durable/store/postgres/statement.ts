@@ -75,18 +75,20 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
   set_config('enable_sort', 'off', true), set_config('jit', 'off', true)`;
 
 /**
- * The settings for prepared statements. They also force a generic plan, which is made once and
- * reused. By default the server would replan every small batch: it overestimates the length of an
- * array parameter, so the generic plan looks too expensive. Reusing a plan is safe, because
- * `SETTINGS` forces the choice of index. A plan made for an empty table is also right for a full
- * one.
+ * The settings for prepared statements: `SETTINGS`, plus a forced generic plan, which is made once
+ * and reused. Otherwise the server would plan every small batch again, because it overestimates the
+ * length of array parameters and so finds the generic plan too expensive.
+ *
+ * Reusing a plan is safe, because `SETTINGS` forces the choice of index. A plan made for an empty
+ * table is thus also right for a full one.
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
 /**
- * Forces `read committed` for one transaction. At a stricter isolation level, the statement would
- * keep the snapshot of the `SETTINGS` query that precedes it. That is unsafe if the statement has
- * to wait for an `alter table` that rewrites a table: in the older snapshot, that table is empty.
+ * Forces `read committed` for one transaction, so that the statement takes its own snapshot. At a
+ * stricter level, it would reuse the snapshot of the `SETTINGS` query before it. If an
+ * `alter table` rewrote a table between the two, that table would appear empty in the older
+ * snapshot.
  */
 const READ_COMMITTED = `set transaction_isolation = 'read committed'`;
 

@@ -109,8 +109,7 @@ export async function schemaOfFormat1(connections: Connections): Promise<string 
     const [, , isUpgraded] = await storeRow(connections);
     return isUpgraded === 't' ? found.schema : null;
   } catch (error) {
-    // This role lacks the privilege to read the tables, so assume that they belong to another
-    // application.
+    // If this role may not read the tables, assume that they belong to another application.
     if (StoreError.is(error) && error.reason === 'permission') return null;
     throw error;
   }

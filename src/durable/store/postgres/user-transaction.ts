@@ -12,10 +12,10 @@ const MARK = "pg_catalog.set_config('chartmesh.transaction', 'open', true)";
  * Builds a query that checks the database and the privileges before the insert into the inbox,
  * because a failed insert would abort the application's transaction.
  *
- * The query also sets a marker, the transaction-local setting `chartmesh.transaction`, unless it is
- * already set (`isMarked`). The insert requires that marker. If `tx` is not one open transaction,
- * but a pool for example, the marker is gone by then. This keeps the message from committing on its
- * own.
+ * The query also sets the transaction-local setting `chartmesh.transaction`, unless
+ * `markTransaction` has already done so (`isMarked`). The insert runs only if it still sees that
+ * setting, which proves that both ran in one transaction. So if the application passes a pool as
+ * `tx` by mistake, the message is refused instead of being committed on its own.
  */
 const check = (isMarked: boolean) => `
 select ${isMarked ? 'null' : MARK} as mark, case
@@ -65,9 +65,9 @@ const shardOfKind = (schema: string) =>
 const REFUSED = ['23502', '42P01', '3F000'];
 
 /**
- * Marks the current transaction with a transaction-local setting. A later `insertWithPostgres` with
- * `isMarked` requires that setting. It thus inserts nothing if this transaction has ended
- * meanwhile, and the connection has begun another.
+ * Sets the transaction-local setting `chartmesh.transaction`, which a later call of
+ * `insertWithPostgres` with `isMarked` requires. If this transaction ends before that call, the
+ * setting is gone. The message thus cannot end up in another transaction on the same connection.
  */
 export async function markTransaction(tx: Transaction): Promise<void> {
   await tx.query(`select ${MARK}`);

@@ -1,11 +1,14 @@
 /**
  * Builds one statement for a batch of entity writes. It locks only the rows that it changes.
  *
- * A write must pass two checks. First, the writer must own the shard. The owner is read without a
- * lock and may be stale, so the second check is decisive: a compare-and-swap on the record's `tag`,
- * a number that identifies its latest write. The CTE `stored` lists the tags of the writes that
- * passed. The other parts of a write (messages, history and so on) apply only if its tag is listed
- * there.
+ * A write must pass two checks:
+ * - The writing node owns the entity's shard. The owner is read without a lock, so this check may
+ *   see stale data.
+ * - The record still has the `tag` that the node last saw. Each write sets a new tag, so this
+ *   compare-and-swap reliably rejects a stale writer.
+ *
+ * The CTE `stored` lists the new tags of the writes that passed. The other parts of a write
+ * (messages, history and so on) apply only if its tag is listed there.
  */
 import { DURABLE } from '../../../limits.ts';
 import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
@@ -48,13 +51,14 @@ updated as (
 
 /**
  * Builds a SQL condition on the write `w`: the inbox messages that it has processed (`consumed`)
- * still exist. A message can vanish if the database loses recent commits, as in a failover. Its
- * sender is then back in the state before it sent the message, so the result must not be stored.
- * Returns an empty string if no write of the batch has `consumed` rows.
+ * still exist. Returns an empty string if no write of the batch has such messages.
  *
- * A row must also match in its insert time `at`. That is compared as `float8`, the precision of a
- * JavaScript number, because a row inserted with plain SQL may have a `bigint` time that was
- * rounded when it was read.
+ * A message vanishes if the database loses the commit that inserted it, as in a failover. That
+ * commit also held the sender's new state. For the sender, the message was thus never sent, and its
+ * effect must not be stored.
+ *
+ * A row must also match in its insert time `at`. The times are compared as `float8`, because a row
+ * inserted with plain SQL may have a `bigint` time that was rounded when JavaScript read it.
  */
 function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
   const rows = writes.flatMap((write) => (write.consumed ?? []).map((row) => ({ write, row })));
@@ -201,10 +205,10 @@ refused as (
 };
 
 /**
- * Deletes an entity's dead letters if it has now processed an event with the same idempotency key.
- * Resending such a dead letter could run the event twice. For an entity without dead letters this
- * costs one index lookup. Dead letters that this same statement inserts (in the CTE `refused`) are
- * not visible here, and so remain.
+ * When an entity has processed an event with an idempotency key, this deletes the entity's dead
+ * letters with the same key. Resending one of them could run the event twice. For an entity without
+ * dead letters, the cost is one index lookup. Dead letters that this same statement inserts (in the
+ * CTE `refused`) are not visible here, and so remain.
  */
 const superseded: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.ranOnce?.length ? [{ write }] : []));

@@ -3,8 +3,8 @@ import { LRUCache } from 'lru-cache';
 import type { Driver, SqliteDatabase, SqliteStatement, SqliteValues } from './driver.ts';
 
 /**
- * An empty blob that is backed by memory. On Node.js 22, `node:sqlite` would bind a plain empty
- * `Uint8Array` as null.
+ * The value to bind for an empty blob. It is a zero-length view of a one-byte buffer, because on
+ * Node.js 22, `node:sqlite` binds `new Uint8Array(0)` as null.
  */
 const NO_BYTES = new Uint8Array(1).subarray(1);
 
@@ -21,8 +21,8 @@ export function blobOf(bytes: Uint8Array | null): Uint8Array | null {
 /** Wraps a database to hide the differences between drivers, and caches prepared statements. */
 export class Connection {
   /**
-   * The name by which SQL refers to the database file on this connection, such as `main`. Only
-   * pragmas and `create` statements need it.
+   * The schema name of the database file on this connection: `main`, or `entities` if the file is
+   * attached (see `open`). Pragmas and `create` statements need it as a prefix.
    */
   readonly schema: string;
   /**

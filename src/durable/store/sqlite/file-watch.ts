@@ -64,8 +64,8 @@ export class FileWatch {
   }
 
   /**
-   * Increments the stored commit counter. Call it in every write transaction, so that the method
-   * `count` can detect lost commits by a counter that has gone backwards.
+   * Increments the stored commit counter. Call it in every write transaction. If commits are lost
+   * later, the counter goes backwards, which `count()` detects.
    */
   incrementCommits(): void {
     this.#connection.run('update chartmesh_store set commits = commits + 1');

@@ -129,8 +129,9 @@ from chartmesh_inbox`;
 export const SIZES_OF_KEY = `${SIZES} where ${OF_KEY} order by id limit :limit`;
 
 /**
- * In this query and the next, a unary `+` on a column stops the planner from using that column's
- * index. That index does not match the `order by`, so its rows would have to be sorted.
+ * Reads the ids and sizes of a kind's inbox rows, up to the id `:lastId`. The unary `+` in `+id`
+ * stops SQLite from searching by `id`, after which it would have to sort the rows by key. The
+ * `+cluster` in `LAST_MESSAGE` avoids a sort in the same way.
  */
 export const SIZES_OF_KIND = `
 ${SIZES} where cluster = :cluster and kind = :kind and +id <= :lastId order by key, id limit :limit`;
@@ -159,8 +160,8 @@ select cluster, kind, key, :born, id, :at, :reason, :error, case
 from chartmesh_inbox where id = :id and ${OF_KEY}`;
 
 /**
- * Deletes an entity's dead letters if it has processed an event with the same idempotency key.
- * `:ids` lists the processed keys, each with the prefix `=`, as in `=pay-1`. A message that was
+ * Deletes an entity's dead letters whose idempotency key is in `:ids`, the keys of the events that
+ * the entity has just processed. Those keys have the prefix `=`, as in `=pay-1`. A message that was
  * inserted with plain SQL (it has no `body`) lacks that prefix, so it is added for the comparison.
  */
 export const REMOVE_SUPERSEDED = `

@@ -94,13 +94,14 @@ export interface FeedFile {
 
 /**
  * Runs the feed transactions of a session one at a time. A feed transaction holds the write lock of
- * the whole file. Two rules leave time for lease renewals, however slow the feed handlers are:
+ * the whole file, and so blocks lease renewals. Two rules leave time for those, however slow the
+ * feed handlers are:
  * - After a transaction, the next one waits for as long as that transaction took.
  * - If the file is locked, a feed transaction retries less often than other writers do.
  *
- * The transactions use a second connection, because the first may be shared with the application.
- * The application's statements would otherwise join a transaction that is waiting for a handler,
- * and could be rolled back with it.
+ * The transactions use their own connection, because the store's main connection may be shared with
+ * the application. While a feed transaction awaits a handler, the application's statements would
+ * become part of it, and could be rolled back with it.
  */
 export class FeedScheduler {
   readonly #file: FeedFile;

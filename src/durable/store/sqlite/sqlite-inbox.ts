@@ -19,8 +19,9 @@ type StoredRelayRow = Omit<RelayRow, 'body'> & {
   readonly body: string | null;
   readonly origin?: string;
   /**
-   * The highest inbox id that the next batch may take. This bound keeps new messages from delaying
-   * older ones forever. It is raised once all rows up to it are relayed (see `#round`).
+   * The highest inbox id that the next batch to the other store may include. Newer messages wait
+   * until all rows up to this id are relayed, so that they cannot delay older ones forever (see
+   * `#round`).
    */
   readonly lastId?: number;
 };

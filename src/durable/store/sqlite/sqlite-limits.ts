@@ -1,6 +1,6 @@
 /**
- * Reads and writes the table `chartmesh_limit`, which has one row for each `limit()`. It is created
- * on first use.
+ * Reads and writes the table `chartmesh_limit`, through which the nodes share the concurrency and
+ * rate limits of steps. It has one row for each `limit()`, and is created on first use.
  */
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { Connection } from './connection.ts';

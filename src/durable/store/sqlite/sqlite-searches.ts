@@ -53,9 +53,11 @@ export class SqliteSearches {
   }
 
   /**
-   * Updates `chartmesh_field`, the table in which `list` finds entities by index or sort value. If
-   * `notesShape` is set, it also records there that the kind has entities with this machine version
-   * and these index names (a `SignatureNote`). Call it after the record has been stored.
+   * Updates `chartmesh_field`, the table in which `list` finds entities by index or sort value.
+   * Call it after the record has been stored.
+   *
+   * If `notesShape` is set, it also adds a row (a `SignatureNote`) which says that the kind has
+   * entities with this record's machine version and index names.
    */
   write({ kind, key, life, columns, index, notesShape }: WriteRequest): void {
     for (const row of index?.removed ?? []) this.#statements.run(REMOVE, { kind, key, ...row });

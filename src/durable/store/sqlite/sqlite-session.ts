@@ -141,10 +141,10 @@ export class SqliteSession extends TableSession {
     limitMs: number = DURABLE.statementTimeoutMs,
   ): Promise<Result> {
     const isWriting = OPERATIONS[operation].access === 'write';
-    // On a connection that is shared with the application, take the write lock even for a read.
-    // While a statement of the application is unfinished, the connection keeps that statement's old
-    // snapshot. A plain `begin` would then read stale data, whereas `begin immediate` fails as busy
-    // and is retried.
+    // On a connection that is shared with the application, use `begin immediate` even for a read.
+    // The application may have an unfinished statement, such as an open iterator, which holds the
+    // connection on an old snapshot. A plain `begin` would then read stale data, whereas
+    // `begin immediate` fails as busy and is retried.
     const begin = isWriting || this.#connection.isShared ? 'begin immediate' : 'begin';
     const result = await this.#transactions.whenFree(() => {
       this.#watch.check('undone');

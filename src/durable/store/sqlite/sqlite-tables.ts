@@ -79,10 +79,10 @@ export class SqliteTables implements Tables {
    */
   constructor(connection: Connection, cluster: string, id: string) {
     this.#statements = new Statements(connection, cluster);
-    // Batches of messages that are relayed to another store carry an origin, which identifies their
-    // sender. It must differ between this file and any copy of it, or the receiving store would
-    // confuse their batches. So each session uses a random origin. No fixed value could identify
-    // the file: on machines cloned from one image, even the inode is the same.
+    // When this store relays messages to another store, it identifies itself by a string, the
+    // origin. The receiver uses it to detect repeated batches, so a copy of this file must have
+    // another origin. No fixed value guarantees that: on machines cloned from one image, even the
+    // inode is the same. So each session adds a random suffix to the store id.
     const [session] = connection.all<{ name: string }>('select hex(randomblob(8)) as name');
     this.#inbox = new SqliteInbox(this.#statements, `${id} ${session?.name}`);
     this.#history = new SqliteHistory(this.#statements);
@@ -440,11 +440,11 @@ export class SqliteTables implements Tables {
 }
 
 /**
- * Returns the key to use as a page boundary in the query for the due entities of one `kind`. Pages
- * are ordered by (due, kind, key), and `row` is the boundary in that order. But the query compares
- * only (due, key), so the returned key must also express how the two kinds compare:
+ * Due entities are paged in the order (due, kind, key), but the query `DUE` reads one `kind` and
+ * compares only (due, key). This function returns the key that makes that comparison agree with the
+ * full order, where `row` is the page's boundary:
  *
- * - The kinds are equal: the row's own key.
+ * - `kind` is the row's kind: the row's own key.
  * - `kind` sorts after the row's kind: a value below all keys.
  * - `kind` sorts before the row's kind: a value above all keys.
  */

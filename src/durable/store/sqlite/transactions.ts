@@ -71,8 +71,8 @@ export class Transactions {
   /** Runs `work` with `busy_timeout` set to 0, then restores the application's value. */
   #withoutWaiting<Result>(work: () => Result): Result {
     if (!this.#connection.isShared) return work();
-    // Run an empty script first, to get a clear error if the application has closed the database.
-    // `exec` reports that cause, whereas a prepared statement does not.
+    // If the application has closed the database, fail here with a clear message. `exec` reports
+    // that the database is closed, whereas the prepared statement in `pragma()` would not.
     this.#connection.exec('');
     const waitMs = Number(this.#connection.pragma('busy_timeout'));
     if (waitMs === 0) return work();

@@ -10,9 +10,11 @@ import { fieldOf, type SqliteDatabase } from './driver.ts';
 import { identityOf } from './file-watch.ts';
 
 /**
- * Inserts the message, with two checks. If this is the wrong store, `cluster` becomes null. If no
- * node has ever served the kind from this store, `kind` becomes null, unless `:sure` turns that
- * check off. Either null violates a not-null constraint, which fails the statement.
+ * Inserts the message. If a check fails, a column becomes null, so that its not-null constraint
+ * fails the statement:
+ * - `cluster` is null if the database holds another store than the one with the id `:id`.
+ * - `kind` is null if no node has ever served the kind from this store. `:sure` skips this check,
+ *   for a caller that knows that the kind is stored here.
  */
 const INSERT = `
 insert into chartmesh_inbox (cluster, kind, key, shard, once, body)

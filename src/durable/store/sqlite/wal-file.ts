@@ -19,9 +19,9 @@ export class WalFile {
   #version: unknown;
   #commits = 0;
   /**
-   * The latest deadline that any write has requested for its fsync, in ms on the monotonic clock.
-   * Every caller waits at least until then, because a small write may be queued behind the slow
-   * fsync of a large one.
+   * The latest fsync deadline that any write has asked for, in ms on the monotonic clock. No caller
+   * times out before then, because a small write may be queued behind the slow fsync of a large
+   * one.
    */
   #deadlineMs = 0;
   /** True if this session may have read commits that have not been flushed to disk yet. */
@@ -49,10 +49,10 @@ export class WalFile {
    */
   static async open(connection: Connection, clock: Clock): Promise<WalFile | null> {
     if (connection.pragma('journal_mode') !== 'wal') return null;
-    // This class flushes the commits, so SQLite need not: with `synchronous = normal`, it flushes
-    // only at a checkpoint, before it reuses the WAL. A connection that the application has opened
-    // (`isShared`) keeps its own setting. `checkpoint_fullfsync` is for macOS, where the flush of a
-    // checkpoint would otherwise not reach the disk.
+    // Stop SQLite from flushing each commit, since this class does that. With
+    // `synchronous = normal`, SQLite flushes only at a checkpoint, before it reuses the WAL. A
+    // connection that the application has opened (`isShared`) keeps its own setting. On macOS, the
+    // flush of a checkpoint reaches the disk only with `checkpoint_fullfsync`.
     if (!connection.isShared) connection.exec(`pragma ${connection.schema}.synchronous = normal`);
     connection.exec('pragma checkpoint_fullfsync = on');
     return new WalFile(await open(`${connection.file}-wal`, 'r+'), clock, connection);
@@ -60,12 +60,13 @@ export class WalFile {
 
   /**
    * Detects commits by other writers, so that the next call of `synced` flushes them to disk.
-   * SQLite makes commits visible before they are flushed. Without that flush, a power loss could
-   * undo data that this process has already read and used in a reply. Call this method in each
-   * transaction, before `sync` or `synced`.
+   * SQLite makes commits visible before they are flushed, so a power loss could otherwise undo data
+   * that this process has already read and used in a reply. Call this method in each transaction,
+   * before `sync` or `synced`.
    *
-   * `pragma data_version` reveals only commits on other connections. `commits` is the stored count
-   * of write transactions, which also reveals those of other sessions that share this connection.
+   * `pragma data_version` changes only with commits on other connections. Another store session may
+   * share this connection, so the caller also passes `commits`, the stored count of write
+   * transactions.
    */
   detectCommits(commits: number): void {
     const version = this.#connection.pragma('data_version');

@@ -132,8 +132,8 @@ export function nextAction(facts: RunFacts): RunAction {
  */
 function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
   if (!hasWaited) return true;
-  // The entry has already waited for one write, but that write may have failed. Two commands keep
-  // waiting:
+  // One write was attempted before this queue entry, which is enough for most entries. But that
+  // write may have failed, so two commands wait for further writes:
   // - `retry`, until a write has succeeded. The work that it resumes starts only after a write.
   // - `forget`, until the record's pending actions have run. Deleting the entity would drop them.
   return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;

@@ -48,9 +48,9 @@ export class Registration {
   }
 
   /**
-   * The kinds to store in the lease row. A kind's shards go to the nodes with the highest
-   * `version`, and this node scales that field to rank above or below nodes of old chartmesh
-   * releases (see `ranks.ts`). It ranks above them only if both of these hold:
+   * The kinds to store in the lease row, each with a rank in its field `version`. The nodes with
+   * the highest rank get the kind's shards (see `ranks.ts`). This node outranks the nodes of an old
+   * chartmesh release only if both of these hold:
    * - A node of an old release serves the kind.
    * - The kind may have records of storage format 2, which that node cannot read.
    *

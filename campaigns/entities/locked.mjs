@@ -9,8 +9,8 @@ import { createOrder, NODES, pause, withService } from './service.mjs';
 const PATIENCE = { timeoutMs: 40_000 };
 const LOCKED_MS = 6_000;
 const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
-/** See `Connections`: one for the life of a node, one for its polls, and three for the rest. */
-const PER_NODE = 5;
+/** As in docs/postgres.md: the lease, the polls, the list of nodes, and three for entities. */
+const PER_NODE = 6;
 /** The node that only asks renews its address in the store. */
 const OF_ASKER = 1;
 

@@ -76,9 +76,9 @@ This page lists what chartmesh guarantees, how each guarantee is tested, and the
 are campaigns: long runs with injected faults, which you can repeat in a clone. A campaign checks
 more than its row shows, and every check that failed is named in the row. \`--help\` lists its
 options, and \`--record\` writes all its results to \`docs/figures\`.
+\`npm run campaign\` lists further campaigns, which have no recorded result.
 
-**The results of the model and of \`--links auto\` are from release 0.2.0; all others are older.** Each
-is from one run, whose commit is named in its file, and times depend on the machine. Measured on
+Each result is from one run, whose commit is named in its file. Times depend on the machine:
 ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.`;
 }
 

@@ -69,6 +69,7 @@ const FILE = '.tmp/sim/worker.mjs';
 /** Enough failures to see a common cause. */
 const MAX_FAILURES = 3;
 const SHRINK_RUNS = 150;
+const GOAL_S = 165;
 /** The figures of each seed to add up. */
 const SUMMED = [
   'virtualMs',
@@ -160,7 +161,9 @@ function rate(seeds, sinceMs) {
 }
 
 function tell(from, to, sums, failures, seconds) {
+  // The time is recorded only for the usual seeds. On a busy machine the time says nothing.
   const isUsual = from === 1 && to === 1_000 && !isServing;
+  const isTimed = options.record && isUsual && nodes === undefined;
   const broken = failures.map(({ seed, breach }) => `${breach.rule} (seed ${seed})`).join(', ');
   report({
     name: nodes !== undefined ? 'simulation-large' : isUsual ? 'simulation' : 'simulation-long',
@@ -179,7 +182,12 @@ function tell(from, to, sums, failures, seconds) {
         measured: `${sums.seeds}`,
         ok: isServing ? sums.seeds > 0 : sums.seeds === to - from + 1,
       },
-      { what: 'wall time', goal: 'none set', measured: `${seconds.toFixed(0)} s`, ok: true },
+      {
+        what: 'wall time',
+        goal: isTimed ? `at most ${GOAL_S} s` : 'none set',
+        measured: `${seconds.toFixed(0)} s`,
+        ok: !isTimed || seconds <= GOAL_S,
+      },
     ],
     notes: [
       `${(sums.seeds / seconds).toFixed(1)} seeds a second on ${availableParallelism()} cores; ` +

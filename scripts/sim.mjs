@@ -192,16 +192,17 @@ function tell(from, to, sums, failures, seconds) {
     notes: [
       `${(sums.seeds / seconds).toFixed(1)} seeds a second on ${availableParallelism()} cores; ` +
         `${(sums.virtualMs / 3_600_000).toFixed(1)} virtual hours; ` +
-        `${(sums.events / 1e6).toFixed(1)} million events; ${sums.changes} times a user was told ` +
-        `nodeUp or nodeDown; ${sums.calls} calls answered; ${sums.messages} messages to actors, ` +
-        `${sums.asks} asks, spawns and stops settled; ${sums.requests} keyed requests; ${sums.entityEvents} events for entities; ${sums.names} names given, ${sums.ends} ends ` +
-        'told by monitors.',
-      'Faults for 170 virtual seconds a seed, and then a calm end. One seed in fifty beats ten ' +
-        'times a second, for one minute. In one of fifty, nodes only stand still at times. A third ' +
-        'serve entities, with faults for 80 seconds. In one of ten a node dies for good, and ' +
-        'in one of ten nodes learn how long to wait from the rhythm of the beats (phi accrual): ' +
-        'these take ten minutes. Seeds with entities and one in ten of the rest have a secret, ' +
-        'with real keys and an intruder; the others exchange cheap keys.',
+        `${(sums.events / 1e6).toFixed(1)} million events; ${sums.changes} nodeUp and nodeDown ` +
+        `events; ${sums.calls} calls answered; ${sums.messages} messages to actors; ` +
+        `${sums.asks} asks, spawns and stops settled; ${sums.requests} keyed requests; ` +
+        `${sums.entityEvents} events for entities; ${sums.names} names registered; ` +
+        `${sums.ends} exits reported by monitors.`,
+      'A seed injects faults for 170 virtual seconds, and then lets the cluster recover. One seed ' +
+        'in fifty sends ten heartbeats a second, for one minute. In one of fifty, the only faults ' +
+        'are pauses. A third serve entities, with faults for 80 seconds. In one of ten a node ' +
+        'fails permanently, and one of ten uses the phi accrual failure detector: these run for ' +
+        'ten minutes. Seeds with entities and one in ten of the rest have a secret, with real ' +
+        'keys and an intruder; the others exchange cheap keys.',
     ],
   });
 }

@@ -75,7 +75,7 @@ function introduction(campaigns: readonly Figures[]): string {
 This page lists what chartmesh guarantees, how each guarantee is tested, and the result. The tests
 are campaigns: long runs with injected faults, which you can repeat in a clone. A campaign checks
 more than its row shows, and every check that failed is named in the row. \`--help\` lists its
-options, and \`--record\` writes all its results to \`docs/figures\`.
+options, and \`--record\` writes all its results and thresholds to \`docs/figures\`.
 \`npm run campaign\` lists further campaigns, which have no recorded result.
 
 Each result is from one run, whose commit is named in its file. Times depend on the machine:
@@ -95,7 +95,7 @@ function campaignLine(figures: Figures, { about, shown }: Summary): string {
   const results = [...new Set([...labels.keys(), ...failed])].map((row) => {
     // After a colon, a count lists its cases.
     const [measured = ''] = row.measured.split(': ');
-    const verdict = row.ok ? '' : ` (**check failed**, expected: ${row.goal})`;
+    const verdict = row.ok ? '' : ' (**check failed**)';
     return `${labels.get(row) ?? row.what}: ${rounded(measured)}${verdict}`;
   });
   if (!shown) results.unshift(`${checks.length - failed.length} of ${checks.length} checks passed`);

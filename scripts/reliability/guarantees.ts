@@ -164,11 +164,12 @@ limits and expect floods, start Node.js with \`--max-semi-space-size=1\`.`,
         shown: [['failed requests between members', 'requests during the attack, failed']],
       },
       'hostile-load': {
-        about: 'Unauthenticated clients open 1,000 connections a second',
+        about: 'Unauthenticated clients open 1,000 connections a second from 250 addresses',
         shown: [
           ['sessions lost or replaced', '250 addresses: nodeDown, sessions lost'],
-          ['slowest join', 'flood each from a new address: slowest of 10 joins'],
-          ['load of one core', 'new address: of one core'],
+          ['slowest join from a known address', '250 addresses: slowest of 10 joins'],
+          ['slowest authentication from a new address', '250 addresses: slowest of 10 proofs'],
+          ['load of one core', '250 addresses: of one core'],
         ],
       },
       'hostile-insider': {

@@ -16,13 +16,19 @@ export const dropFeed: Command = {
     const { trouble } = machines.find(({ machine }) => machine === `entity:${kind}`) ?? {};
     const waiting = trouble?.feeds.find(({ name }) => name === feed)?.waiting ?? 0;
     const lost =
-      waiting > 0 ? `at least ${counted(waiting, 'waiting step')}` : 'all steps that wait for it';
+      waiting > 0
+        ? `at least ${counted(waiting, 'waiting transition')}`
+        : 'all transitions that wait for it';
     await confirm(call, [`the feed ${preview(feed)} of ${kind} will end, and lose ${lost}`]);
     const steps = await handle.dropFeed(feed, options);
-    printer.say([`the feed has ended; ${counted(steps, 'step')} removed`], { kind, feed, steps });
+    printer.say([`the feed has ended; ${counted(steps, 'transition')} removed`], {
+      kind,
+      feed,
+      steps,
+    });
     if (steps > 0) return;
     call.warn(
-      new NoEffectError(`no step has waited for ${preview(feed)}`, 'Check the name of the feed.'),
+      new NoEffectError(`no entry was waiting for ${preview(feed)}`, 'Check the name of the feed.'),
     );
   },
 };

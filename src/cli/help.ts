@@ -9,8 +9,8 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
   chartmesh ls names             the actors with a name
-  chartmesh show KEY|NODE        all about one of them: what it waits for, its last steps
-  chartmesh history ENTITY       its stored steps: each event, who sent it, and the next state
+  chartmesh show KEY|NODE        all about one of them: what it waits for, its last transitions
+  chartmesh history ENTITY       its stored transitions: each event, its sender, the next state
   chartmesh snapshot TARGET      the state of an actor or an entity
   chartmesh watch TARGET         a line for its state, and for each transition
   chartmesh ask TARGET EVENT     sends an event, and prints the answer

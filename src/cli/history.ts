@@ -32,8 +32,9 @@ export const history: Command = {
 };
 
 function noSteps({ target }: BaseCall): NoEffectError {
-  const hint = 'A kind keeps its steps while it has the option `history`, and for its `keepMs`.';
-  return new NoEffectError(`the store has no step of ${target}`, hint);
+  const hint =
+    'A kind keeps its transitions while it has the option `history`, and for its `keepMs`.';
+  return new NoEffectError(`the store has no history of ${target}`, hint);
 }
 
 /** Resolves to whether there was any step. */

@@ -85,7 +85,7 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         questions += named.filter(({ event }) => fieldsOf(event).replyTo !== undefined).length;
         if (ids.length > MAX_SELECTED) {
           throw new UsageError(
-            `${target} has too many letters`,
+            `${target} has too many dead letters`,
             `Call ${name}({ all: true }) in a program.`,
           );
         }
@@ -93,14 +93,16 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
       if (ids.length === 0) {
         const message = `${target} has no dead letter${only && ` ${only}`}`;
         return call.warn(
-          new NoEffectError(message, 'Run `chartmesh ls dead-letters` for what there is.'),
+          new NoEffectError(message, 'Run `chartmesh ls dead-letters` to list them.'),
         );
       }
       const all = counted(ids.length, 'dead letter');
-      const notified = `${counted(questions, 'letter')} had a replyTo: the calling entity was notified of the refusal, and may have asked again or undone its part`;
+      const notified = `${counted(questions, 'dead letter')} had a replyTo: the calling entity was notified of the refusal, and may have asked again or undone its part`;
       const plan = [`${all} of ${target} will be ${participle}`];
       if (name === 'resend')
-        plan.push('A letter that is refused again comes back: see `ls dead-letters`.');
+        plan.push(
+          'A message that is refused again becomes a dead letter again: see `ls dead-letters`.',
+        );
       await confirm(call, name === 'resend' && questions > 0 ? [notified, ...plan] : plan);
       const line = new ProgressLine(call.around.stderr, flags.json);
       let done = 0;
@@ -116,8 +118,9 @@ function commandOf(name: 'resend' | 'discard', participle: string): Command {
         printer.say([text()], { matched: ids.length, done });
       }
       if (name === 'resend' && finished > 0) {
-        const message = `${counted(finished, 'letter')} had been refused by a finished entity`;
-        const hint = 'Such a letter comes back, unless its key has a new entity: `discard` it.';
+        const message = `${counted(finished, 'dead letter')} had been refused by a finished entity`;
+        const hint =
+          'Such a message is refused again, unless its key has a new entity: `discard` it.';
         call.warn(new NoEffectError(message, hint));
       }
     },

@@ -53,7 +53,7 @@ export function isMany({ filter }: Call): boolean {
 
 export async function actOnMany(call: Call, action: Action): Promise<void> {
   const { guest, target: kind, printer, warn } = call;
-  if (kind.includes('/')) throw new UsageError('with a filter, name a kind in place of an entity');
+  if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
   const selected = await idsOf(pagesFor(listing, action));
   const tally = new Tally(selected.size, await hiding(call));

@@ -50,7 +50,10 @@ export const repair: Command = {
     const inputs = await inputsOf(call);
     if (hasPlaceholder([changes, inputs])) {
       const hint = '`chartmesh snapshot` prints the real values.';
-      throw new UsageError(`${HIDDEN} only stands for a value, and would replace it`, hint);
+      throw new UsageError(
+        `${HIDDEN} is only a placeholder for a value, and would replace it`,
+        hint,
+      );
     }
     const { ref, handle } = await findEntity(guest, target);
     const { applied, plan } = await handle
@@ -139,7 +142,7 @@ function explain(call: Call, error: RepairError): ClusterError {
     return new NotRepairedError(error, hint);
   }
   if (plan === undefined || (reason !== 'undecided' && reason !== 'unknown_invocation')) {
-    return new NotRepairedError(error, 'Run `chartmesh show` for its present state.');
+    return new NotRepairedError(error, 'Run `chartmesh show` for its current state.');
   }
   printPlan(call, plan);
   if (reason === 'undecided') return new NotRepairedError(error, decisionHint(plan));

@@ -111,7 +111,7 @@ function linesOf(id: string, view: FoundView, readable: Names): readonly string[
   const now = systemClock.wallNow();
   const { state, since, node, halted, delays, invocations, events, context, steps, hasAllSteps } =
     view;
-  const known: Names = { ...readable, [ANSWERED]: 'the timeout of a question' };
+  const known: Names = { ...readable, [ANSWERED]: 'the timeout of a request' };
   const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);

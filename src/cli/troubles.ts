@@ -94,7 +94,7 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
   });
   const lagging = feeds.flatMap(({ name: feed, waiting, since }) => {
     if (since === null || now - since < LAGGING_MS) return [];
-    const what = `steps wait for the feed ${feed}, the oldest for ${durationText(now - since)}`;
+    const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - since)}`;
     const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
     return one(
       'feed',

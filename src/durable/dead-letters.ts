@@ -87,6 +87,6 @@ function selectionIn(given: unknown): object {
   const { ids, key, all } = fieldsOf(given);
   const isSingle = Object.keys(fieldsOf(given)).length === 1;
   if (isSingle && (ids !== undefined || key !== undefined || all === true)) return { ids, key };
-  const rule = 'name the letters by one of { ids }, { key } and { all: true }';
+  const rule = 'name the dead letters by one of { ids }, { key } and { all: true }';
   throw new InvalidEntityOptionError(`${rule}, got ${preview(given)}`);
 }

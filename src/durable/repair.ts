@@ -150,7 +150,7 @@ function checkPlan(entity: string, plan: RepairPlan): void {
   if (names.length === 0) return;
   const sent = invocations.find(({ doubt }) => doubt === 'sent');
   const why = sent
-    ? `${sent.name} has already sent its question`
+    ? `${sent.name} has already sent its request`
     : `the input of ${names.join(', ')} cannot be recomputed, and may be out of date`;
   throw new RepairError(entity, 'undecided', `${entity} was left alone, since ${why}`, { plan });
 }
@@ -173,7 +173,7 @@ function checkArguments(changes: unknown, options: unknown): void {
     if (value !== undefined && !isValid(value)) throw must(name, expected, value);
   }
   if (hasPlaceholder([changes, options.inputs])) {
-    const message = `${HIDDEN} only stands for a value, and would replace it`;
+    const message = `${HIDDEN} is only a placeholder for a value, and would replace it`;
     throw new InvalidEntityOptionError(`repair(): ${message}. \`snapshot()\` has the real values`);
   }
 }

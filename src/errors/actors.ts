@@ -118,7 +118,7 @@ const ASK_ADVICE = {
     invalid: 'The schema of the behavior refuses the message: see `cause`.',
     not_allowed: 'A guest of the cluster may not do this on that node: see `cause`.',
     no_transition:
-      'The machine takes no such event in its present state: see `cause`, and the type of the event.',
+      'The machine has no transition for this event in its current state: see `cause`, and the event type.',
   },
   retryable: ['timeout', 'node_down', 'no_actor', 'stopped', 'busy', 'no_transition'],
 } as const;
@@ -177,13 +177,13 @@ export class SpawnError extends ReasonError<SpawnReason> {
 
 const READ_ONCE =
   'Read the state with `await ref.snapshot()`. ' +
-  'In place of `waitFor(ref, test)` use `firstValueFrom(ref.snapshots$.pipe(filter(test)))`.';
+  'Instead of `waitFor(ref, test)`, use `firstValueFrom(ref.snapshots$.pipe(filter(test)))`.';
 const READ_ALL =
   'Subscribe to `ref.snapshots$`. ' +
-  'In place of `toPromise(ref)` use `(await lastValueFrom(ref.snapshots$)).output`.';
+  'Instead of `toPromise(ref)`, use `(await lastValueFrom(ref.snapshots$)).output`.';
 
 const REMOTE_STATE_HINTS = {
-  getSnapshot: `${READ_ONCE} In place of \`stopChild(ref)\` call \`ref.stop()\`.`,
+  getSnapshot: `${READ_ONCE} Instead of \`stopChild(ref)\`, call \`ref.stop()\`.`,
   getPersistedSnapshot: READ_ONCE,
   subscribe: READ_ALL,
   select: READ_ALL,

@@ -237,7 +237,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   unexpected: 'the entity has changed since the caller read it',
   too_large: 'the state is too large for a message',
   overloaded: 'too many events from this node are pending',
-  no_transition: 'the machine drops the event in its present state',
+  no_transition: 'the machine has no transition for the event in its current state',
   too_many_deferred: 'too many deferred events wait',
   once_conflict: 'another event ran with this `once`',
   store: 'the store refuses it',

@@ -2,16 +2,16 @@
 import { type Cause, preview, ReasonError } from '../errors.ts';
 import { textOf } from './short-text.ts';
 
-const AGAIN = 'The step is retried with backoff, and later steps of its entity wait.';
+const AGAIN = 'The entry is retried with backoff, and later entries of its entity wait.';
 
 const FEED_ADVICE = {
   hints: {
-    threw: `Correct the handler or its data, or let it return for this step. ${AGAIN}`,
+    threw: `Correct the handler or its data, or let it return for this entry. ${AGAIN}`,
     timeout: `Do slow work in a step of a machine. On PostgreSQL \`timeoutMs\` raises the limit. ${AGAIN}`,
     swallowed: `Use \`on conflict\`, or a savepoint and \`rollback to\`. ${AGAIN}`,
     commit: `See \`cause\`, such as a deferred constraint. ${AGAIN}`,
     unreadable: `Upgrade chartmesh on this node, or delete the row from chartmesh_inbox. ${AGAIN}`,
-    store: 'See `cause`. No step is lost, and the feed resumes automatically.',
+    store: 'See `cause`. No entry is lost, and the feed resumes automatically.',
     own_transaction: 'Return to commit, and throw to roll back. Savepoints are allowed.',
     late_query: 'Await each tx.query() before the handler returns. This statement was not run.',
     would_wait:
@@ -31,14 +31,14 @@ const TEXTS: Record<FeedErrorReason, string> = {
   timeout: 'its handler timed out',
   swallowed: 'its handler continued after a failed statement',
   commit: 'its transaction has failed',
-  unreadable: 'a step cannot be read',
+  unreadable: 'an entry cannot be read',
   store: 'its store fails',
   own_transaction: 'its handler may not begin or end a transaction',
   late_query: 'its handler used `tx` after it returned',
   would_wait: 'on SQLite a call to entities within its handler would deadlock',
   guest: 'a guest has no store, and consumes nothing',
-  undeclared: 'its steps pile up, and this node does not declare it',
-  unconsumed: 'its steps pile up',
+  undeclared: 'it has a backlog, and this node does not declare it',
+  unconsumed: 'it has a backlog',
 };
 
 export class FeedError extends ReasonError<FeedErrorReason> {

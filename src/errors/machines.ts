@@ -6,13 +6,13 @@ import { textOf } from './short-text.ts';
 export class EndlessLoopError extends ClusterError {
   readonly code = 'ENDLESS_LOOP';
   readonly hint =
-    'Look for a cycle of `always`, `raise` or `sendTo`. A machine that needs more steps sets options.maxIterations.';
+    'Look for a cycle of `always`, `raise` or `sendTo`. If the machine needs more transitions, raise options.maxIterations.';
   /** The machine that made the last transition. */
   readonly machine: string;
 
   constructor(machine: string, steps: number, lastEvent: string) {
     super(
-      `'${machine}' has not reached a stable state after ${steps} steps; its last event is '${lastEvent}'`,
+      `'${machine}' has not reached a stable state after ${steps} transitions; its last event is '${lastEvent}'`,
     );
     this.machine = machine;
   }

@@ -53,7 +53,7 @@ class Shutdown {
     if (count === 0) return;
     const message =
       `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and will be cut off. ` +
-      'To wait longer, handle the signal yourself in place of `stopOnSignals`.';
+      'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
     process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
     // Node.js prints a warning in a later turn.
     await new Promise<void>((resolve) => systemClock.afterPoll(resolve));

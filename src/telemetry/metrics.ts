@@ -139,8 +139,8 @@ export class Metrics {
         for (const counted of await trouble.read()) read(counted, report);
       });
     }
-    const steps = { description: 'Steps in the charts of other nodes', unit: '{transition}' };
-    const transitions = this.#meter.createObservableCounter('chartmesh.peer.transitions', steps);
+    const options = { description: 'Transitions of the peer charts', unit: '{transition}' };
+    const transitions = this.#meter.createObservableCounter('chartmesh.peer.transitions', options);
     this.#observe(transitions, (report) => reportTransitions(inventory, report));
   }
 

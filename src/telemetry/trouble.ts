@@ -67,8 +67,13 @@ export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[
   ['chartmesh.entity.late', '{entity}', 'Entities with a late delay or message', byKind('late')],
   ['chartmesh.entity.outdated', '{entity}', 'Records of older versions', byKind('oldVersions')],
   ['chartmesh.entity.stuck', '{entity}', 'Beyond the time that the state declares', stuckByState],
-  ['chartmesh.feed.waiting', '{step}', 'Steps that a feed has yet to take', waitingByFeed],
-  ['chartmesh.feed.lag', 's', 'The age of the oldest of these steps', lagByFeed],
+  ['chartmesh.feed.waiting', '{step}', 'Entries that a feed has yet to process', waitingByFeed],
+  [
+    'chartmesh.feed.lag',
+    's',
+    'The age of the oldest entry that a feed has yet to process',
+    lagByFeed,
+  ],
   ['chartmesh.entity.unserved', '{entity}', 'Entities of a kind without a node', unserved],
   ['chartmesh.entity.uncounted', '{kind}', 'The store returns no statistics', uncounted],
 ];

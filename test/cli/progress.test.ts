@@ -32,13 +32,13 @@ async function start() {
   return node;
 }
 
-test('`show` has the last report of a step without secrets, and the timeout of a question', {
+test('`show` has the last report of a step without secrets, and the timeout of a request', {
   tags: 'slow',
 }, async () => {
   const node = await start();
   const { stdout } = await callProgram(['show', 'imports/i', '--seed', node.id]);
   expect(stdout.split('\n').slice(1, 5)).toEqual([
-    'planned: the timeout of a question, in 2 h',
+    'planned: the timeout of a request, in 2 h',
     'runs: load, hold',
     'load: attempt 1 runs',
     "load: progress { page: 7, file: '<b>\\x1B', token: '[hidden]' }",

@@ -34,7 +34,7 @@ test('`resend` says before it asks that an asker has heard of the refusal', {
   const cli = await refusedTransfer();
   const { code, stderr } = await cli('resend', 'accounts');
   expect(code).toBe(2);
-  expect(stderr).toContain('1 letter had a replyTo: the calling entity was notified of');
+  expect(stderr).toContain('1 dead letter had a replyTo: the calling entity was notified of');
 });
 
 test.each([

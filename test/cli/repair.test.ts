@@ -499,7 +499,7 @@ test('a list that is copied from `show` loses no hidden value, and shows what di
   const { repair } = await haltedByAction({ context: { items: [item] }, ...onGo('pay') });
   expect(await repair(JSON.stringify({ items: [{ ...item, email: '[hidden]' }] }))).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('[hidden] only stands for a value'),
+    stderr: expect.stringContaining('[hidden] is only a placeholder for a value'),
   });
   const { stderr } = await repair(JSON.stringify({ items: [{ ...item, cents: 10 }] }));
   expect(stderr).toContain('  context.items[0].cents: 1000 -> 10\n  context.items[0].at: ');

@@ -92,7 +92,7 @@ test('each trouble of a kind has its line, and a feed that keeps up has none', (
     'orders: 3 in the dead letters',
     'orders: 4 with a delay or message that is overdue, by up to 5 min',
     'orders: 7 in order.packing for more than 30 s',
-    'orders: 9 steps wait for the feed mail, the oldest for 10 min',
+    'orders: 9 entries wait for the feed mail, the oldest for 10 min',
     'orders: 1,200 of old versions',
   ]);
   // A node of an earlier release tells only how many stand still.
@@ -185,7 +185,7 @@ test('dead letters are listed, sent again and discarded', { tags: 'slow' }, asyn
   await expect.poll(() => orders.get('o-3').snapshot()).toHaveProperty('value', 'paid');
   expect(await cli('resend', 'orders')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('A letter that is refused again comes back'),
+    stderr: expect.stringContaining('A message that is refused again becomes a dead letter again'),
   });
   expect((await cli('resend', 'orders', row?.[1] ?? '', '--yes')).stdout).toBe(
     '1 of 1 dead letter sent again\n',
@@ -209,7 +209,7 @@ test('`resend` warns of letters to a finished entity', async () => {
   expect(await cli('resend', 'orders', '--yes')).toMatchObject({
     code: 0,
     stdout: '1 of 1 dead letter sent again\n',
-    stderr: expect.stringContaining('1 letter had been refused by a finished entity'),
+    stderr: expect.stringContaining('1 dead letter had been refused by a finished entity'),
   });
 });
 
@@ -220,7 +220,7 @@ test('a feed is dropped once its kind no longer declares it', { tags: 'slow' }, 
   await entities(node.cluster, defineKind(kind)).started;
   expect(await cli('drop-feed', 'orders', 'mail', '--yes')).toEqual({
     code: 0,
-    stdout: 'the feed has ended; 8 steps removed\n',
+    stdout: 'the feed has ended; 8 transitions removed\n',
     stderr: expect.stringMatching(/^the feed "mail" of orders will end, and lose /),
   });
 });

@@ -36,7 +36,7 @@ test('a failed check is named in the row of its campaign, with a rounded time an
     rows: figures.rows.map((row) => (row.what === 'the slowest race' ? { ...row, ...slow } : row)),
   }));
   expect(reliabilityPage(failed)).toContain(
-    '| races without exactly one session: 0; the slowest race: 5,400 ms (**check failed**, expected: at most 5 s) |',
+    '| races without exactly one session: 0; the slowest race: 5,400 ms (**check failed**) |',
   );
 });
 

@@ -185,7 +185,10 @@ describe('a shop of three processes', () => {
     [['snapshot', 'orders/unknown'], 'orders/unknown has no state'],
     [['show', 'orders/unknown'], 'there is no orders/unknown with states'],
     [['ls', 'entities', 'parcels'], 'no entity is of the kind parcels\nThe nodes have orders.\n'],
-    [['ask', 'orders/o-19', 'fly'], 'the machine drops the event in its present state'],
+    [
+      ['ask', 'orders/o-19', 'fly'],
+      'the machine has no transition for the event in its current state',
+    ],
     [['ask', 'parcels/p-1', 'go'], 'entities of the kind parcels\nThey serve orders.\n'],
   ])('%j fails with code 1', async (args, reason) => {
     const { code, stdout, stderr } = await callProgram(args, env());

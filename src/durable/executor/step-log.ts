@@ -132,7 +132,7 @@ export class StepLog implements StepWatch {
     const bytes = this.#bytesWith(written?.length ?? 0);
     if (bytes > HISTORY.maxWriteBytes) {
       const size = `take ${bytes} bytes in history and feeds, and the limit is ${HISTORY.maxWriteBytes}`;
-      throw new NotStorableError(`the ${list.length} steps of one write`, size);
+      throw new NotStorableError(`the ${list.length} transitions of one write`, size);
     }
     this.#steps = [];
     this.#bytes = 0;
@@ -169,7 +169,7 @@ export function stepOf(
 ): Step {
   const open = feeds > 0 ? openFacts(event, emitted) : null;
   if (open?.omitted) {
-    const what = `The feeds get the step for ${preview(event.type)} without ${open.omitted}`;
+    const what = `The feeds get the entry for ${preview(event.type)} without ${open.omitted}`;
     warn(new NotDurableError(what, 'Let invocations return, and machines emit, plain data.'));
   }
   const hidden = isSecret && hiddenFacts(event, emitted, isSecret).bytes;

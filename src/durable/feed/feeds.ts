@@ -63,7 +63,7 @@ export class Feeds {
     const present = this.wanted.get(queue);
     if (present !== undefined && ifServed === undefined) {
       throw new InvalidEntityOptionError(
-        `this node consumes ${preview(queue)} already, and each step goes to one handler: ` +
+        `this node consumes ${preview(queue)} already, and each entry goes to one handler: ` +
           'stop that one first, or declare a second feed',
       );
     }

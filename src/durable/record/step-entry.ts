@@ -133,7 +133,9 @@ export function readEntry(key: string, body: Uint8Array): HistoryEntry & { conte
       ...(context !== null && { context: codec.read(context) }),
     };
   } catch (cause) {
-    throw new UnreadableRecordError('one of its steps is not an entry of this release', { cause });
+    throw new UnreadableRecordError('one of its history or feed entries has an unknown format', {
+      cause,
+    });
   }
 }
 

@@ -515,12 +515,26 @@ export class Router implements EntityRouter {
 }
 
 /**
- * The words with which an error message names a query or a wait for an entity's result, such as
- * "The call list() for orders". `about` names the kind or the entity. Undefined for other requests.
+ * How an error message refers to a request that carries no event, such as "The call list() for
+ * orders". `about` names the kind or the entity. Undefined for an event.
  */
 function subjectOf(request: EntityRequest, about: string): string | undefined {
-  if (request.type === 'result') return resultSubject(about);
-  return request.type === 'query' ? `The call ${request.name}() for ${about}` : undefined;
+  switch (request.type) {
+    case 'ask':
+    case 'relay':
+      return undefined;
+    case 'result':
+      return resultSubject(about);
+    case 'read':
+    case 'next':
+      return `Reading the state of ${about}`;
+    case 'query':
+      return `The call ${request.name}() for ${about}`;
+    case 'forget':
+      return `The call forget() for ${about}`;
+    case 'retry':
+      return `The call ${request.repair ? 'repair' : 'retry'}() for ${about}`;
+  }
 }
 
 function valueIn(answer: EntityAnswer): unknown {

@@ -407,7 +407,7 @@ describe('a history', () => {
     expect(fed[2]?.emitted).toHaveLength(9_000);
     expect(fed[5]?.event).toMatchObject({ output });
     expect(site.told).toEqual([
-      expect.stringMatching(/orders\/o.*The feeds get the step for "shout" without the fields/),
+      expect.stringMatching(/orders\/o.*The feeds get the entry for "shout" without the fields/),
       expect.stringMatching(/orders\/o.*without values that are not plain data/),
     ]);
   });

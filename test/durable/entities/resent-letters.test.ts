@@ -115,9 +115,9 @@ test('only the named letters are discarded, and a repetition finds none', async 
 });
 
 test.each([
-  ['discard', {}, 'name the letters by one of'],
-  ['discard', { key: undefined }, 'name the letters by one of'],
-  ['discard', { key: 'a', all: true }, 'name the letters by one of'],
+  ['discard', {}, 'name the dead letters by one of'],
+  ['discard', { key: undefined }, 'name the dead letters by one of'],
+  ['discard', { key: 'a', all: true }, 'name the dead letters by one of'],
   ['resend', { ids: ['7'] }, 'is not a dead letter id'],
   ['resend', { key: 7 }, 'a key must be a string'],
   ['deadLetters', { limit: 1_001 }, 'limit must be a whole number from 1 to 1000'],

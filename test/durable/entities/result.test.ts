@@ -159,6 +159,21 @@ test('a halt ends the wait, and later ones', async () => {
   await expect(settle(tab.result())).rejects.toMatchObject({ reason: 'halted' });
 });
 
+test('the error of a call without an event names that call', async () => {
+  const { tabs, settle } = await start();
+  const messageOf = (call: Promise<unknown>) => settle(call.catch((error) => error.message));
+  const signal = AbortSignal.abort();
+  expect([
+    await messageOf(tabs.get('a').snapshot({ signal })),
+    await messageOf(tabs.retry('a', { signal })),
+    await messageOf(tabs.forget('a', { signal })),
+  ]).toEqual([
+    'Reading the state of tabs/a failed: the signal was aborted',
+    'The call retry() for tabs/a failed: the signal was aborted',
+    'The call forget() for tabs/a failed: the signal was aborted',
+  ]);
+});
+
 test('a record that the next version cannot read ends the wait', async () => {
   const { sim, tabs, settle, served } = await start();
   const outcome = track((await settle(tabs.create('a', {}))).result());

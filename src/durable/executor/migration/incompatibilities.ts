@@ -480,7 +480,7 @@ export function missingField(name: string): Incompatibility {
 
 export function noIndexValue(name: string, option: 'index' | 'sort'): Incompatibility {
   const values =
-    option === 'index' ? 'a short text, a finite number, a boolean' : 'a finite number';
+    option === 'index' ? 'a short string, a finite number, a boolean' : 'a finite number';
   return {
     reason: 'no_index_value',
     name,

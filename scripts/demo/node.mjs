@@ -63,6 +63,8 @@ try {
     ...(options.store ? { store: sqliteStore(options.store) } : { seeds: options.seed }),
     clusterSecret: SECRET,
     heartbeatIntervalMs: 1_000,
+    // The story already says that a node is lost, so only errors are printed.
+    logger: { debug() {}, info() {}, warn() {}, error: (_event, line) => console.error(line) },
     inspect: watchCharts((move) => tell({ type: 'move', ...move })),
   });
   tell({ type: 'running', id: cluster.getLocalNodeId() });

@@ -44,7 +44,8 @@ describeSqlite('the shop', () => {
       'o-17 is shipped',
       '',
     ]);
-    expect(first.stderr + second.stderr).toBe('');
+    expect(first.stderr).toBe('');
+    expect(second.stderr).toMatch(/^chartmesh \[NODE_DOWN] node down: node@[^\n]*\n$/);
 
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());

@@ -13,6 +13,8 @@ export interface DefaultLogHost {
   /** `limits.reportIntervalMs`. */
   readonly intervalMs: number;
   readonly isSecret: IsSecret;
+  /** Without a store no entity waits for a lost node, and `nodeDown$` is the report. */
+  readonly hasStore: boolean;
   print(line: string): void;
 }
 
@@ -22,7 +24,12 @@ interface Topic {
   readonly scope: string;
   /** A subject gets one line in an interval. */
   readonly subject: string;
+  /** Follows the text of an event that has no remedy of its own. */
+  readonly remedy?: string;
 }
+
+const LOST_NODE_REMEDY =
+  'Check its process and the network. If it has crashed, other nodes take over its entities and repeat their unfinished steps.';
 
 export class DefaultLog {
   readonly #host: DefaultLogHost;
@@ -36,7 +43,7 @@ export class DefaultLog {
   }
 
   event(event: ClusterEvent): void {
-    const topic = topicOf(event);
+    const topic = topicOf(event, this.#host.hasStore);
     if (topic !== null) this.#report(topic, event);
   }
 
@@ -55,7 +62,7 @@ export class DefaultLog {
   }
 
   /** `refused` is the event of a dead letter, whose secrets the error may quote. */
-  #report({ code, scope, subject }: Topic, event: ClusterEvent, refused?: unknown): void {
+  #report({ code, scope, subject, remedy }: Topic, event: ClusterEvent, refused?: unknown): void {
     const { clock, intervalMs, print, isSecret } = this.#host;
     const key = `${code} ${scope}`;
     const suppressed = this.#limiter.admit(key, subject);
@@ -73,7 +80,7 @@ export class DefaultLog {
         return redactedError(text, undefined, isSecret);
       }
     };
-    print(`chartmesh [${code}] ${describe(event, redact)}`);
+    print(`chartmesh [${code}] ${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`);
   }
 
   #summarize(): void {
@@ -91,7 +98,7 @@ export class DefaultLog {
 }
 
 /** Null for an event that is not printed. */
-function topicOf(event: ClusterEvent): Topic | null {
+function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
   switch (event.type) {
     case 'entity.halted':
       return ofEntity('ENTITY_HALTED', event.entity);
@@ -111,6 +118,9 @@ function topicOf(event: ClusterEvent): Topic | null {
       return { code: 'STORE_RECOVERED', scope: event.store, subject: '' };
     case 'store.rewound':
       return { code: 'STORE_REWOUND', scope: event.store, subject: '' };
+    case 'node.down':
+      if (!hasStore || event.reason === 'graceful_shutdown') return null;
+      return { code: 'NODE_DOWN', scope: 'nodes', subject: event.nodeId, remedy: LOST_NODE_REMEDY };
     default:
       return null;
   }

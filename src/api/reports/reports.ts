@@ -28,7 +28,7 @@ import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
 
 type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'>;
-type ReportConfig = Pick<ResolvedConfig, 'inspect' | 'logger' | 'limits' | 'secretNames'>;
+type ReportConfig = Pick<ResolvedConfig, 'inspect' | 'logger' | 'limits' | 'secretNames' | 'store'>;
 
 export class Reports implements CoreOwner {
   readonly onUp = new Callbacks<[NodeInfo]>(this.failureOf('onNodeUp'));
@@ -64,13 +64,14 @@ export class Reports implements CoreOwner {
   }
 
   /** Begins a run of the node: announcements wait until `release`. The inspector sees `chart`. */
-  begin(chart: AnyActorRef, { logger, inspect, limits, secretNames }: ReportConfig): void {
+  begin(chart: AnyActorRef, { logger, inspect, limits, secretNames, store }: ReportConfig): void {
     const { clock, print } = this.#ports;
     const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
+    const hasStore = store !== null;
     this.#logger = logger || undefined;
     this.#defaultLog =
       logger === undefined && print
-        ? new DefaultLog({ clock, print, isSecret, intervalMs: limits.reportIntervalMs })
+        ? new DefaultLog({ clock, print, isSecret, hasStore, intervalMs: limits.reportIntervalMs })
         : null;
     this.inspector.attach(chart, inspect);
     this.#alarms = new Alarms(this.#ports.warn);

@@ -73,6 +73,9 @@ async function shop(options: SimulationOptions = {}) {
   return { sim, lines, events, send };
 }
 
+/** A simulated node gets the option `store` only with `links`. */
+const WITH_STORE = { links: 'auto', clusterSecret: 'a secret of the shop' } as const;
+
 const orders = (count: number) => Array.from({ length: count }, (_, n) => `orders/o-${n}`);
 const RETRY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
 
@@ -114,6 +117,16 @@ describe('one line has the entity, the cause and the remedy', () => {
     expect(events.filter(({ type }) => type === 'step.failed')).toEqual([
       { ...failed, attempt: 1, error: new Error('bank down'), retryAt: expect.any(Number) },
       { ...failed, attempt: 2, error: new Error('bank down'), retryAt: null },
+    ]);
+  });
+
+  test('of a node that is lost, if the nodes have a store', async () => {
+    const { sim, lines } = await shop({ nodes: 2, config: WITH_STORE });
+    const lost = sim.node('n2').cluster.getLocalNodeId();
+    sim.kill('n2');
+    await sim.advance(15_000);
+    expect(lines).toEqual([
+      `chartmesh [NODE_DOWN] node down: ${lost} (connection_closed). Check its process and the network. If it has crashed, other nodes take over its entities and repeat their unfinished steps.`,
     ]);
   });
 
@@ -217,7 +230,7 @@ describe('nothing is printed', () => {
   test('by healthy nodes through a start, a rolling deploy and a stop', {
     tags: 'slow',
   }, async () => {
-    const { sim, lines, send } = await shop({ nodes: 2 });
+    const { sim, lines, send } = await shop({ nodes: 2, config: WITH_STORE });
     for (const name of ['n1', 'n2']) {
       await send(orders(4), { type: 'work' });
       await sim.settle(sim.node(name).cluster.stop());
@@ -226,6 +239,14 @@ describe('nothing is printed', () => {
       await sim.advance(3_000);
     }
     await sim.settle(Promise.all(['n1', 'n2'].map((name) => sim.node(name).cluster.stop())));
+    expect(lines).toEqual([]);
+  });
+
+  test('about a lost node by a node without a store', async () => {
+    const { sim, lines, events } = await shop({ nodes: 2 });
+    sim.kill('n2');
+    await sim.advance(15_000);
+    expect(events.map(({ type }) => type)).toContain('node.down');
     expect(lines).toEqual([]);
   });
 

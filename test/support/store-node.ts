@@ -23,6 +23,8 @@ const PROGRAM = `
     const keys = Array.from({ length: 16 }, (_, at) => 'k-' + at);
     const add = (key) => counters.get(key).ask({ type: 'add' }).catch((error) => error.reason);
     const counts = await Promise.all(keys.map(add));
+    // Other nodes may answer while this one is still starting its entities, and is not ready.
+    await counters.started;
     console.log('added', (turn += 1), [...new Set(counts)].join(), Cluster.ready().reason);
   });
   await Cluster.start({ store, ...options });

@@ -1,6 +1,7 @@
 /** What the user gives: arguments, environment and files. */
 import { parseArgs } from 'node:util';
 import { thrownText } from '../errors/short-text.ts';
+import { nearest } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { FIXED } from '../limits.ts';
 import { durationIn, readDuration } from './durations.ts';
@@ -75,10 +76,23 @@ export function checkOptions(flags: Flags, own: readonly string[]): void {
 
 /** @throws UsageError */
 export function readArguments(args: readonly string[]) {
+  refuseUnknownOption(args);
   try {
     return parseArgs({ args: [...args], options: OPTIONS, allowPositionals: true, tokens: true });
   } catch (error) {
     throw new UsageError(thrownText(error));
+  }
+}
+
+/** The error of `parseArgs` gives advice on positional arguments, but a typo is far more likely. */
+function refuseUnknownOption(args: readonly string[]): void {
+  const { tokens } = parseArgs({ args: [...args], options: OPTIONS, strict: false, tokens: true });
+  for (const token of tokens) {
+    const isLong = token.kind === 'option' && token.rawName.startsWith('--');
+    if (!isLong || Object.hasOwn(OPTIONS, token.name)) continue;
+    const meant = nearest(token.name, Object.keys(OPTIONS));
+    const advice = meant === null ? undefined : `Did you mean --${meant}?`;
+    throw new UsageError(`there is no option ${token.rawName}`, advice);
   }
 }
 

@@ -41,6 +41,11 @@ const NONE_LISTED = {
     'Otherwise start one.',
 };
 
+/** The cluster still counts the node as a member, so it was reachable a moment ago. */
+const SILENT_MEMBER =
+  'If the node has just crashed, the others take over its entities within seconds. ' +
+  'If it is running, check the network and the firewall.';
+
 export const doctor: Examination = {
   takes: [],
   examine: async ({ config, entityStore, options, printer, flags, warn }) => {
@@ -96,7 +101,8 @@ export const doctor: Examination = {
     }
     if (lost.length > 0) {
       const first = `lost nodes, which the others dial: ${lost.join(', ')}`;
-      const advice = '  If they should run, look at their processes and the network.';
+      const advice =
+        '  If they should run, check their processes and the network. If they were replaced, ignore this.';
       printer.say([first, advice], { lost });
     }
     if (!guest) return 3;
@@ -201,7 +207,8 @@ async function examineNode(
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     const isConnect = error instanceof ConnectError;
-    found.push(isConnect ? connectFinding(id, error) : finding('busy', id, error.message));
+    const each = isConnect ? connectFinding(id, error) : finding('busy', id, error.message);
+    found.push(each.mistake === 'port_shut' ? { ...each, remedy: SILENT_MEMBER } : each);
     return null;
   }
 }

@@ -64,7 +64,7 @@ export async function* pagesOf(listing: Listing, type: InstanceType): AsyncGener
       after = page.next ?? undefined;
     } while (after !== undefined);
   }
-  if (away.length > 0) throw new NotKnownError('more', [], away);
+  if (away.length > 0) throw new NotKnownError(null, [], away);
   if (isEmpty) await checkState(listing, kinds, type);
 }
 
@@ -173,7 +173,7 @@ export function warnOfGaps({ warn }: Pick<Listing, 'warn'>, counts: ClusterCount
   const silent = silentIn(counts.nodes);
   const away = counts.machines.filter(({ total }) => total === null);
   const stores = away.map(({ machine }) => machine);
-  if (silent.length + stores.length > 0) warn(new NotKnownError('more', silent, stores));
+  if (silent.length + stores.length > 0) warn(new NotKnownError(null, silent, stores));
 }
 
 /** The machines of that type; if the listing names a kind, only that one. */

@@ -9,6 +9,11 @@ async function mistake(...args: readonly string[]): Promise<string> {
   return stderr.split('\n')[0] ?? '';
 }
 
+test('a misspelt option gets a suggestion, and a value that looks like one does not', async () => {
+  expect((await callProgram(['members', '--sed', 'a:1'])).stderr).toContain('Did you mean --seed?');
+  expect(readArguments(['show', '--', '--sed']).positionals).toEqual(['show', '--sed']);
+});
+
 test('an event is JSON, or its type alone', () => {
   expect(['pay', 'order.paid', '{"type":"pay"}', '"text"', '5', 'null'].map(readEvent)).toEqual([
     ...[{ type: 'pay' }, { type: 'order.paid' }, { type: 'pay' }, 'text', 5, null],
@@ -21,7 +26,7 @@ test('a wrong call ends with code 2 and says what is missing, before any dial', 
   expect(await mistake()).toBe('chartmesh: name a command, such as members');
   expect(await mistake('member')).toBe('chartmesh: there is no command member');
   expect(await mistake('ask', 'clerk')).toBe('chartmesh: usage: chartmesh ask TARGET EVENT');
-  expect(await mistake('members', '--sed', 'a:1')).toContain("Unknown option '--sed'");
+  expect(await mistake('members', '--sed', 'a:1')).toBe('chartmesh: there is no option --sed');
   expect(await mistake('ask', 'clerk', '{type:"pay"}')).toContain('is not valid JSON: write it as');
   expect(await mistake('members', '--timeout', 'soon')).toContain('takes seconds, such as 0.5');
   expect(await mistake('members', '--state', 'open')).toContain('for ls actors and ls entities');

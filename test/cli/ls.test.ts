@@ -28,7 +28,7 @@ test('a list says when a part of it is missing', { tags: 'slow' }, async () => {
   expect(await list()).toEqual([]);
   b.clock.freeze();
   expect(await list()).toEqual([
-    `cannot determine whether more exists: no answer from ${b.cluster.getLocalNodeId()}`,
+    `the list may be incomplete: no answer from ${b.cluster.getLocalNodeId()}`,
   ]);
   expect(printed.join('')).toMatch(/node:cluster +running +1 /);
 });
@@ -62,7 +62,7 @@ async function listed(target: string, refused: readonly string[]) {
   return { messages, ids: printed.map((line) => JSON.parse(line).id) };
 }
 
-const AWAY = 'cannot determine whether more exists: no answer from the store of entity:lamps';
+const AWAY = 'the list may be incomplete: no answer from the store of entity:lamps';
 
 test.each(['', 'shards'])('ls %s says when a store does not answer', async (what) => {
   expect((await listed(what, ['count'])).messages).toEqual([AWAY]);

@@ -135,7 +135,7 @@ describe('within a cluster, with exit code 1:', () => {
     const stdout = [
       `no mistake found; nodes that answer: ${one.id}`,
       `lost nodes, which the others dial: ${two.id}`,
-      '  If they should run, look at their processes and the network.\n',
+      '  If they should run, check their processes and the network. If they were replaced, ignore this.\n',
     ].join('\n');
     await expect.poll(() => doctor('--seed', one.id)).toEqual({ code: 0, stdout, stderr: '' });
   });
@@ -154,6 +154,10 @@ describe('within a cluster, with exit code 1:', () => {
     const two = await ChildNode.start({ nodeName: 'two', advertisePort, seeds: [one.id] });
     const found = async () => (await findings('--seed', one.id)).found;
     await expect.poll(found).toContainEqual(['address', one.id]);
+    // Unlike a seed, a member is known to have started, so it gets other advice.
+    expect((await doctor('--seed', one.id)).stdout).toContain(
+      'If it is running, check the network and the firewall.',
+    );
     two.kill();
   });
 

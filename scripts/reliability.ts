@@ -78,7 +78,8 @@ more than its row shows, and every check that failed is named in the row. \`--he
 options, and \`--record\` writes all its results and thresholds to \`docs/figures\`.
 \`npm run campaign\` lists further campaigns, which have no recorded result.
 
-Each result is from one run, whose commit is named in its file. Times depend on the machine:
+Each result is from one run, whose commit is named in its file. Times depend on the machine and on
+the load of its host, so do not compare them between rows. The machine is:
 ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.`;
 }
 

@@ -139,8 +139,9 @@ export interface ClusterConfig {
    */
   readonly stopOnSignals?: boolean | undefined;
   /**
-   * Gets each event of `events$` as a line of text. By default only the failures of entities and
-   * their stores are printed, to stderr. `false` turns that off.
+   * Gets each event of `events$` as a line of text. By default a node prints to stderr only the
+   * failures of entities and their stores, and lost nodes if it has a `store`. `false` turns that
+   * off.
    */
   readonly logger?: Logger | false | undefined;
   /**

@@ -1,4 +1,4 @@
-/** What a node without a `logger` prints: the failures of entities that reach no caller. */
+/** What a node without a `logger` prints: failures of entities that reach no caller, and lost nodes. */
 import { NotDurableError } from '../../errors/machines.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
@@ -13,7 +13,7 @@ export interface DefaultLogHost {
   /** `limits.reportIntervalMs`. */
   readonly intervalMs: number;
   readonly isSecret: IsSecret;
-  /** Without a store no entity waits for a lost node, and `nodeDown$` is the report. */
+  /** Whether the node has the option `store`. Others report lost nodes only on `nodeDown$`. */
   readonly hasStore: boolean;
   print(line: string): void;
 }

@@ -41,10 +41,10 @@ const NONE_LISTED = {
     'Otherwise start one.',
 };
 
-/** The cluster still counts the node as a member, so it was reachable a moment ago. */
+/** Unlike a seed, a member is known to have started. Its advertised address may still be wrong. */
 const SILENT_MEMBER =
   'If the node has just crashed, the others take over its entities within seconds. ' +
-  'If it is running, check the network and the firewall.';
+  'If it is running, check its `advertiseHost` and `advertisePort`, and the firewall.';
 
 export const doctor: Examination = {
   takes: [],

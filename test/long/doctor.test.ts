@@ -156,7 +156,7 @@ describe('within a cluster, with exit code 1:', () => {
     await expect.poll(found).toContainEqual(['address', one.id]);
     // Unlike a seed, a member is known to have started, so it gets other advice.
     expect((await doctor('--seed', one.id)).stdout).toContain(
-      'If it is running, check the network and the firewall.',
+      'If it is running, check its `advertiseHost` and `advertisePort`, and the firewall.',
     );
     two.kill();
   });

@@ -1,4 +1,6 @@
-/** What a node without a `logger` prints: failures of entities that reach no caller, and lost nodes. */
+/**
+ * What a node without a `logger` prints: failures of entities that reach no caller, and lost nodes.
+ */
 import { NotDurableError } from '../../errors/machines.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';

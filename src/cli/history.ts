@@ -4,7 +4,7 @@ import type { HistoryEntry } from '../durable/record/step-entry.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import { hidden, isSecretName } from '../inventory/redaction.ts';
-import { HISTORY } from '../limits.ts';
+import { HISTORY } from '../limits/transitions.ts';
 import type { BaseCall, Command } from './call.ts';
 import { NoEffectError } from './failures.ts';
 import { glance, missingEntity } from './no-effect.ts';

@@ -2,7 +2,7 @@
 import { InventoryReader } from '../api/inventory/reader.ts';
 import type { EntityDeadLetter } from '../durable/query/dead-letter-queries.ts';
 import { fieldsOf } from '../fields.ts';
-import { DURABLE } from '../limits.ts';
+import { DURABLE } from '../limits/durable.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';

@@ -2,7 +2,7 @@
 import { type MachineTotal, unservedOf } from '../api/inventory/totals.ts';
 import { ClusterError } from '../errors.ts';
 import { LAGGING_MS, LONG_STATE, type Unserved } from '../inventory/stored.ts';
-import { DURABLE } from '../limits.ts';
+import { DURABLE } from '../limits/durable.ts';
 import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 import { kindOfMachine } from './kind-names.ts';

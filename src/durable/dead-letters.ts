@@ -7,7 +7,7 @@ import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { DURABLE } from '../limits.ts';
+import { DURABLE } from '../limits/durable.ts';
 import { checkLimit, type EntityDeadLetter } from './query/dead-letter-queries.ts';
 import type { EntityService } from './service/entity-service.ts';
 

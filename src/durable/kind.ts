@@ -6,7 +6,8 @@
 import type { AnyActorLogic, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
-import { DURABLE, FIXED } from '../limits.ts';
+import { DURABLE } from '../limits/durable.ts';
+import { FIXED } from '../limits.ts';
 import { checkXState } from '../xstate/probe.ts';
 import { KIND_POLICIES, LEGACY_POLICIES } from './compat/policies.ts';
 import type { IndexValue } from './entity/indexed-fields.ts';

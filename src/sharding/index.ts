@@ -8,7 +8,7 @@ export type {
 export type { Delivered } from '../errors/actors.ts';
 export * from '../errors/handlers.ts';
 export * from '../errors/sharding.ts';
-export { SHARDING } from '../limits.ts';
+export { SHARDING } from '../limits/sharding.ts';
 export type { Clock, Logger, Random, Timer } from '../ports.ts';
 export { type MemoryTransportOptions, memoryTransport } from './carriers/memory.ts';
 export {

@@ -1,6 +1,6 @@
 import { keyFault } from '../durable/store/storable.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Clock } from '../ports.ts';
 
 /**

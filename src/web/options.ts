@@ -3,7 +3,7 @@ import { otherCopyProblem } from '../errors/copies.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { WEB_LIMITS } from '../limits.ts';
+import { WEB_LIMITS } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import { checkNames, type Exposure, exposureOf } from './expose.ts';
 

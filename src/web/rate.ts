@@ -1,4 +1,4 @@
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Limits } from './options.ts';
 
 interface Bucket {

@@ -6,7 +6,7 @@
 import { hash } from 'node:crypto';
 import type { Frame } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
 import { bytesOf } from './held-states.ts';

@@ -1,7 +1,7 @@
 /** The open streams of a handler, within its limits. */
 import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import { HeldStates } from './held-states.ts';
 import type { Settings } from './options.ts';

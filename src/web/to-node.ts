@@ -1,7 +1,7 @@
 /** Adapts a handler to `node:http`, and thus to Express and Fastify. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { fieldsOf } from '../fields.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Clock, Timer } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 

@@ -6,7 +6,7 @@ import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { ClusterError, preview } from '../errors.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import type { Exposure } from './expose.ts';
 import { copyOf, ownContext, quickContext } from './own-context.ts';

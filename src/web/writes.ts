@@ -10,7 +10,7 @@ import { shortened, textOf } from '../errors/short-text.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { WEB } from '../limits.ts';
+import { WEB } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import { decide, partsOf } from './decision.ts';
 import { inTime } from './in-time.ts';

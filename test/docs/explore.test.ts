@@ -1,6 +1,6 @@
 /** docs/explore.md: its scenarios pass in `node:test`, and its defaults hold. */
 import { expect, onTestFinished, test } from 'vitest';
-import { EXPLORE } from '../../src/limits.ts';
+import { EXPLORE } from '../../src/limits/explore.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { Program } from '../support/program.ts';
 import { folderWith, sourceOf } from './load-source.ts';

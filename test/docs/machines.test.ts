@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { createServer } from 'node:http';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { STEPS } from '../../src/limits.ts';
+import { STEPS } from '../../src/limits/steps.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';

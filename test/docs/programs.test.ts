@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { EntityErrorReason, KindOptions } from '../../src/durable/index.ts';
-import { DURABLE } from '../../src/limits.ts';
+import { DURABLE } from '../../src/limits/durable.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';

@@ -2,7 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { AskError, type AskReason, createCluster } from '../../src/index.ts';
-import { LIMITS, SHARDING } from '../../src/limits.ts';
+import { SHARDING } from '../../src/limits/sharding.ts';
+import { LIMITS } from '../../src/limits.ts';
 import * as sharding from '../../src/sharding/index.ts';
 import * as shardingTesting from '../../src/testing/sharding.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';

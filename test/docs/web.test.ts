@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
-import { WEB_LIMITS } from '../../src/limits.ts';
+import { WEB_LIMITS } from '../../src/limits/web.ts';
 import { Refusal } from '../../src/web/refusal.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { CLUSTER_DEFAULTS } from '../../src/index.ts';
-import { DURABLE } from '../../src/limits.ts';
+import { DURABLE } from '../../src/limits/durable.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { KUBECTL } from '../support/kubernetes.ts';
 

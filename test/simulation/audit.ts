@@ -1,5 +1,5 @@
 /** What must hold for a node whenever nothing is happening in it. */
-import { DURABLE } from '../../src/limits.ts';
+import { DURABLE } from '../../src/limits/durable.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
 import { node } from './troubles.ts';

@@ -1,5 +1,6 @@
 /** What one seed means: a cluster's configuration and everything that will go wrong with it. */
-import { DURABLE, LIMITS } from '../../src/limits.ts';
+import { DURABLE } from '../../src/limits/durable.ts';
+import { LIMITS } from '../../src/limits.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from './draw.ts';
 import { disturbStore, recall, relay } from './entities/nemesis.ts';

@@ -1,7 +1,7 @@
 /** What the handler lets in and out. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterNotStartedError } from '../../src/errors.ts';
-import { WEB_LIMITS } from '../../src/limits.ts';
+import { WEB_LIMITS } from '../../src/limits/web.ts';
 import { SECRET } from './orders.ts';
 import { requestOf, Shop } from './shop.ts';
 

@@ -5,7 +5,7 @@ import { loadDriver, type SqliteValues } from '../../durable/store/sqlite/driver
 import { openFailureOf } from '../../durable/store/sqlite/failure.ts';
 import { retryWhileBusy } from '../../durable/store/sqlite/transactions.ts';
 import { pause } from '../../durable/support/timers.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { CopyError } from './copy-error.ts';
 

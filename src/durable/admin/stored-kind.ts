@@ -28,7 +28,7 @@ import {
   statesOf,
   stepsOf,
 } from '../../inventory/view.ts';
-import { HISTORY } from '../../limits.ts';
+import { HISTORY } from '../../limits/transitions.ts';
 import type { EntityTable } from '../entity/entity-table.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';

@@ -4,7 +4,7 @@
  * deleted between two of its polls, or while its request is redirected to a new owner.
  */
 import { LRUCache } from 'lru-cache';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityAssignment } from './entity-host.ts';
 import type { StoredEntity } from './stored-entity.ts';

@@ -5,7 +5,7 @@
 import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { QueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { Ticket } from '../machine/permits.ts';

@@ -6,7 +6,8 @@
 
 import type { AnyActorRef } from 'xstate';
 import { StoreError } from '../../errors/stores.ts';
-import { DURABLE, FIXED } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import { FIXED } from '../../limits.ts';
 import type { Execution } from '../executor/execution.ts';
 import type { QueuedSteps } from '../executor/queued-work.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';

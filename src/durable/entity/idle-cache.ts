@@ -3,7 +3,7 @@
  * budget, the least recently used ones are unloaded. No call ever waits for room in this cache.
  */
 import { LRUCache } from 'lru-cache';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 
 interface Idle {
   /**

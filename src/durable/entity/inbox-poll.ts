@@ -3,7 +3,7 @@
  * a connection broke, or no node served the receiver. Whenever a notification may have been lost, a
  * poll runs at once. The periodic poll is only a slow safety net.
  */
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type {
   InboxPosition,

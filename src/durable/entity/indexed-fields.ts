@@ -5,7 +5,7 @@
 import { IndexValueError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import type { LeaseId, RecordColumns, StoreSession, WriteRequest } from '../store/entity-store.ts';
 import { type Fields, type FieldValue, NAMES } from '../store/search.ts';
 import type { EntityKind } from './kind.ts';

@@ -1,5 +1,5 @@
 /** Deletes an entity together with the messages that wait in its inbox. */
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
 import { idOf } from '../executor/execution.ts';
 import type { RecordForm } from '../executor/record-form.ts';

@@ -2,7 +2,7 @@
  * Decides which receipts an entity must look up in the store before a request can run. A receipt is
  * the stored reply to an earlier run of the request. Most requests are new, and need no lookup.
  */
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Execution } from '../executor/execution.ts';
 import { isPersistent } from '../record/request-id.ts';
 import type { EntityParts } from './entity-parts.ts';

@@ -4,7 +4,7 @@
  */
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { Ticket } from '../machine/permits.ts';

@@ -1,4 +1,4 @@
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { KeyShards } from '../../sharding/shards/hash.ts';
 
 const shards = new KeyShards(DURABLE.shards, '');

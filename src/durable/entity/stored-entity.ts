@@ -3,7 +3,7 @@
  * compare-and-swap on the row's tag, so a node with an outdated copy changes nothing.
  */
 import { StoreError } from '../../errors/stores.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
 import type { Envelope } from '../record/envelope.ts';

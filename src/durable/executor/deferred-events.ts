@@ -12,7 +12,7 @@ import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { defers } from '../machine/defer.ts';
 import type {
   DeferredEvent,

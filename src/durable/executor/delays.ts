@@ -1,5 +1,6 @@
 import type { AnyActorRef, EventObject } from 'xstate';
-import { DURABLE, FIXED } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import { FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
 import { isAfter } from '../../xstate/ids.ts';
 

@@ -10,7 +10,7 @@ import type { AbortCause } from '../../errors/steps.ts';
 import { preview } from '../../errors.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
 import { left } from '../../inventory/tap.ts';
-import { STEPS } from '../../limits.ts';
+import { STEPS } from '../../limits/steps.ts';
 import type { Clock, Random } from '../../ports.ts';
 import type { Delayed } from '../../xstate/actions.ts';
 import { persisted } from '../../xstate/snapshots.ts';

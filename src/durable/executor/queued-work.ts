@@ -3,7 +3,7 @@
  * concurrency permits. The latter can be unloaded from memory while they wait.
  */
 import type { AnyActorRef } from 'xstate';
-import { PERMITS } from '../../limits.ts';
+import { PERMITS } from '../../limits/steps.ts';
 import type { Ticket } from '../machine/permits.ts';
 import { AT_ONCE, advancedDue, queuedDue } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../record/entity-record.ts';

@@ -9,7 +9,7 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { isError, shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { type Enter, type IsSecret, redacted } from '../../inventory/redaction.ts';
-import { HISTORY } from '../../limits.ts';
+import { HISTORY } from '../../limits/transitions.ts';
 import { isBytes, isDate } from '../../wire/payload/realm.ts';
 import { MAX_PAYLOAD_DEPTH } from '../../wire/payload/refusal.ts';
 import { isCollection, Walk } from '../../wire/payload/walk.ts';

@@ -9,7 +9,7 @@ import { NotStorableError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
 import type { IsSecret } from '../../inventory/redaction.ts';
-import { HISTORY } from '../../limits.ts';
+import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import { writeContext } from '../record/step-entry.ts';
 import type { RootState, StepWatch } from './logic/effects.ts';

@@ -8,7 +8,8 @@
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
-import { DURABLE, FEEDS } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import { FEEDS } from '../../limits/transitions.ts';
 import type { InboxPosition, StoreSession, WaitingPage } from '../store/entity-store.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
 import { Delivery, type DeliveryHost } from './delivery.ts';

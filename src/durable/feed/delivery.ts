@@ -6,7 +6,7 @@
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
-import { FEEDS } from '../../limits.ts';
+import { FEEDS } from '../../limits/transitions.ts';
 import { readEntry } from '../record/step-entry.ts';
 import type { FeedSession, FeedTransaction, WaitingStep } from '../store/feed-session.ts';
 import type { HandlerTransaction } from '../store/transaction.ts';

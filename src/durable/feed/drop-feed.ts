@@ -6,7 +6,7 @@
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { feedKindOf } from '../record/step-entry.ts';

@@ -6,7 +6,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { FeedError } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { FEEDS } from '../../limits.ts';
+import { FEEDS } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { feedKindOf } from '../record/step-entry.ts';

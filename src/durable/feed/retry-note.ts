@@ -2,7 +2,7 @@
  * Reads and writes the retry note: a string in the inbox row of a transition whose feed handler has
  * failed. It holds the retry state for all nodes, as `<failures> <time of the next attempt>`.
  */
-import { FEEDS } from '../../limits.ts';
+import { FEEDS } from '../../limits/transitions.ts';
 import type { WaitingStep } from '../store/feed-session.ts';
 
 /**

@@ -3,7 +3,7 @@ import { timeLimitMs, usableSignal } from '../../actors/association/deadlines.ts
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityPostOptions } from '../../actors/refs/entity-ref.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 
 export class EarlyPosts {

@@ -17,7 +17,7 @@ import {
 } from '../../errors/durable.ts';
 import { StoreError, TransactionError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { checkBy, checkKey, idOfOnce } from '../entity/checked-strings.ts';
 import { checkEvent } from '../entity/event-checks.ts';
 import { shardOf } from '../entity/shard-of.ts';

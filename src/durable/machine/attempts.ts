@@ -4,7 +4,8 @@
  */
 import { type AbortCause, abortError, StepError } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
-import { FIXED, STEPS } from '../../limits.ts';
+import { STEPS } from '../../limits/steps.ts';
+import { FIXED } from '../../limits.ts';
 import type { Limit } from './limit.ts';
 
 export interface StepArgs<TInput, TProgress = unknown> {

@@ -6,7 +6,7 @@ import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from 'xstate';
 import { UnstorableMachineError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { isInternalEvent, transitionSourcesOf } from '../../xstate/logic.ts';
 import { coreOf, ignoresEverywhere, type StateNode, statesOf } from '../../xstate/machines.ts';
 import { activeStatesOf } from '../../xstate/snapshots.ts';

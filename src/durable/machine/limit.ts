@@ -3,7 +3,8 @@ import { InvalidArgumentError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { FIXED, PERMITS } from '../../limits.ts';
+import { PERMITS } from '../../limits/steps.ts';
+import { FIXED } from '../../limits.ts';
 
 export interface LimitOptions {
   /** The most attempts that run at once. Default: no limit. */

@@ -1,5 +1,5 @@
 /** A semaphore for the attempts of steps: an attempt needs a permit to run, or queues for one. */
-import { STEPS } from '../../limits.ts';
+import { STEPS } from '../../limits/steps.ts';
 import type { Timers } from './attempts.ts';
 import { type Queued, TicketQueue } from './ticket-queue.ts';
 

@@ -1,5 +1,5 @@
 /** The attempts that run on one node, so that a blocked event loop can be traced to a step. */
-import { STEPS } from '../../limits.ts';
+import { STEPS } from '../../limits/steps.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface AttemptName {

@@ -1,7 +1,7 @@
 /** Computes the idempotency key and the group of a step from its input, and validates them. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
-import { PERMITS, STEPS } from '../../limits.ts';
+import { PERMITS, STEPS } from '../../limits/steps.ts';
 import type { StepRules } from './attempts.ts';
 
 /**

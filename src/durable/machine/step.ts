@@ -8,7 +8,8 @@ import { InvalidArgumentError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { FIXED, STEPS } from '../../limits.ts';
+import { STEPS } from '../../limits/steps.ts';
+import { FIXED } from '../../limits.ts';
 import { plainDate, plainKey } from '../../system/plain.ts';
 import { type ActorClock, clockOf } from '../../xstate/actors.ts';
 import {

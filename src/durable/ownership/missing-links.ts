@@ -1,4 +1,4 @@
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
 

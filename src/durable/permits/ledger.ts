@@ -5,7 +5,7 @@
  * A node always writes the totals of what it holds and wants, and never an increment. It also gets
  * permits only through its own writes. So a lost or repeated write cannot leak a permit.
  */
-import { PERMITS } from '../../limits.ts';
+import { PERMITS } from '../../limits/steps.ts';
 import type { LimitOptions } from '../machine/limit.ts';
 
 export type GroupCounts = readonly (readonly [group: string, count: number])[];

@@ -4,7 +4,7 @@
  * statement is sent.
  */
 import { StoreError } from '../../errors/stores.ts';
-import { PERMITS } from '../../limits.ts';
+import { PERMITS } from '../../limits/steps.ts';
 import type { Timer } from '../../ports.ts';
 import type { Limit } from '../machine/limit.ts';
 import { Permits, type Ticket } from '../machine/permits.ts';

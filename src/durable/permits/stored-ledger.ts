@@ -4,7 +4,7 @@
  */
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
-import { PERMITS } from '../../limits.ts';
+import { PERMITS } from '../../limits/steps.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { randomId } from '../store/entity-store.ts';
 import type { LimitRow, LimitSession } from '../store/limit-session.ts';

@@ -3,7 +3,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { type IsSecret, redactedError, shown } from '../../inventory/redaction.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { readMessage } from '../record/message.ts';

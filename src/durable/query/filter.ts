@@ -3,7 +3,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import { indexFault } from '../entity/indexed-fields.ts';
 import { SORTABLE_LENGTH } from '../entity/sorted-fields.ts';
 import type { Conditions, FieldValue } from '../store/search.ts';

@@ -5,7 +5,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { HISTORY } from '../../limits.ts';
+import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { EntityKind } from '../entity/kind.ts';

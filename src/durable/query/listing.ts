@@ -3,7 +3,7 @@ import { EntityError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import type { EntityHost } from '../entity/entity-host.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readOf } from '../entity/read-of.ts';

@@ -4,7 +4,7 @@
  */
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { prefixOf, SORTABLE_LENGTH, type Sort, sortable } from '../entity/sorted-fields.ts';

@@ -4,7 +4,7 @@
  * number of rows, and that limit grows with each round until one scan completes. The total cost is
  * a small multiple of the cost of using only the best index.
  */
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { Conditions, Found, IndexName, Searches } from '../store/search.ts';
 import { isWhole } from '../store/search-sql.ts';

@@ -17,7 +17,7 @@
  */
 import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import { readOf } from '../entity/read-of.ts';
 import type { StoreSession } from '../store/entity-store.ts';

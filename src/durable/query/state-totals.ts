@@ -6,7 +6,7 @@
  * `open`. Entities with such a name are counted separately for each version, with a search.
  */
 import type { StateValue } from 'xstate';
-import { LISTS } from '../../limits.ts';
+import { LISTS } from '../../limits/durable.ts';
 import { isExcused } from '../record/due-times.ts';
 import type { KindTotals, StateTotal } from '../store/entity-store.ts';
 import { type Conditions, type SinceSearch, stateGroupId } from '../store/search.ts';

@@ -4,7 +4,7 @@
  */
 import type { AnyActorLogic, StateValue } from 'xstate';
 import { pathsOf } from '../../inventory/state-values.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { IncompatibilityError } from '../executor/migration/incompatibilities.ts';

@@ -1,5 +1,5 @@
 import { NotStorableError } from '../../errors/durable.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Foreign } from '../../wire/payload/foreign.ts';
 import { payloadFault } from '../../wire/payload/payload-fault.ts';
 import { Reader } from '../../wire/payload/reader.ts';

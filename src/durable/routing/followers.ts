@@ -5,7 +5,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { AskOptions } from '../../actors/association/association.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { ShownState } from '../entity/shown-state.ts';
 import { pause } from '../support/timers.ts';

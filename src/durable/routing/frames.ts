@@ -10,7 +10,7 @@ import {
   isEntityErrorReason,
 } from '../../errors/durable.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Expectation } from '../entity/expectation.ts';
 import { isRepairable } from '../entity/outcome.ts';
 import type { AdminCommand } from '../entity/queue.ts';

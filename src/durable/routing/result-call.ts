@@ -7,7 +7,7 @@ import type { AskOptions } from '../../actors/association/association.ts';
 import { checkAskOptions, timeLimitMs } from '../../actors/association/deadlines.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { ShownState } from '../entity/shown-state.ts';
 import { pause } from '../support/timers.ts';

@@ -21,7 +21,7 @@ import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
 import { checkBy, idOfOnce } from '../entity/checked-strings.ts';

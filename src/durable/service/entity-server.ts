@@ -9,7 +9,7 @@ import { StoreError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { BlockReports } from '../admin/block-reports.ts';
 import { StoreHealth } from '../admin/store-health.ts';
 import { StoredKind, type StoredKindHost } from '../admin/stored-kind.ts';

@@ -1,6 +1,6 @@
 import { StoreError, type StoreErrorReason, UnstorableTextError } from '../../errors/stores.ts';
 import { ClusterError } from '../../errors.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface BatchQueueOptions<Item, Answer> {

@@ -1,5 +1,5 @@
 /** Helpers for reading the inbox one page at a time, which the stores share. */
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { InboxPosition, WaitingQuery } from './entity-store.ts';
 import { firstRows } from './first-rows.ts';
 

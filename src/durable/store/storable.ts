@@ -4,7 +4,7 @@
  */
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { preview } from '../../errors.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type {
   DueEntity,
   EntityName,

@@ -1,5 +1,5 @@
 import { NoShardSubscriberError, ShardOverloadedError } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { CarriedTransport, type TransportOptions } from '../transport/carried-transport.ts';

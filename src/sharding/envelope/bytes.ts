@@ -1,5 +1,5 @@
 import { PayloadTooLargeError } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import { isBytes } from '../../wire/payload/realm.ts';
 
 /** The payload of a message. A string is sent as UTF-8. */

@@ -4,7 +4,7 @@ import {
   PayloadTooLargeError,
 } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { isBytes } from '../../wire/payload/realm.ts';

@@ -1,6 +1,6 @@
 /** The headers of an envelope, which travel beside its data. */
 import { InvalidEnvelopeError, ReservedHeaderError } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 
 export type Headers = Readonly<Record<string, string>>;
 

@@ -9,7 +9,7 @@ import { ActorEndedError, InvalidPayloadError } from '../../errors/handlers.ts';
 import { ShardOverloadedError } from '../../errors/sharding.ts';
 import { thrownText } from '../../errors/short-text.ts';
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
 import { isBytes } from '../../wire/payload/realm.ts';

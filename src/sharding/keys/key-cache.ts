@@ -1,5 +1,5 @@
 import { LRUCache } from 'lru-cache';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import { limitOption } from '../transport/options.ts';
 import type { KeySlot } from './key-slot.ts';
 

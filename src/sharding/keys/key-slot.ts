@@ -1,6 +1,6 @@
 import { doneWithin } from '../../actors/association/planned.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { ServerHandler } from '../transport/transport.ts';

@@ -3,7 +3,8 @@ import { doneWithin, oncePerTurn, pauseBefore } from '../../actors/association/p
 import { ActorEndedError, HandlerClosedError, KeyRequiredError } from '../../errors/handlers.ts';
 import { ShardOverloadedError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
-import { LIMITS, SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
+import { LIMITS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { runWithoutContext } from '../../system/no-context.ts';

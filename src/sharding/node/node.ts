@@ -10,7 +10,7 @@ import {
   type SubscribeError,
 } from '../../errors/sharding.ts';
 import { isError, thrownText } from '../../errors/short-text.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { isThenable } from '../../wire/payload/realm.ts';

@@ -10,7 +10,7 @@ import {
   InvalidShardError,
   UnhashableTextError,
 } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 
 /** The highest count in 32 bits. */
 export const MAX_SHARDS = 2 ** 32 - 1;

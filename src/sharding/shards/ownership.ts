@@ -3,7 +3,7 @@
  * shards and seed give the same owners. A join or leave moves no shard between the remaining nodes.
  */
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import { checkPart, checkShardCount, type Hash64, hash64, seededText } from './hash.ts';
 
 /**

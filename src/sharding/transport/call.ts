@@ -6,7 +6,7 @@ import {
   RequestTimeoutError,
   type ShardingError,
 } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock, Work } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import { isThenable } from '../../wire/payload/realm.ts';

@@ -5,7 +5,7 @@ import {
   ShardingError,
   TransportClosedError,
 } from '../../errors/sharding.ts';
-import { SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { Envelope, type EnvelopeInit } from '../envelope/envelope.ts';

@@ -15,7 +15,8 @@ import {
 } from '../../errors/sharding.ts';
 import { isError } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
-import { FIXED, SHARDING } from '../../limits.ts';
+import { SHARDING } from '../../limits/sharding.ts';
+import { FIXED } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { readFailure, type WireFailure } from '../envelope/failure.ts';

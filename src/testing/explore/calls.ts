@@ -1,7 +1,7 @@
 /** Turns each attempt of a faked step into two moves: its request and its response. */
 import type { StepArgs } from '../../durable/machine/attempts.ts';
 import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
 import type { Agenda } from './agenda.ts';
 import type { FakedStep } from './faked-kinds.ts';
 import { coarse, formatError, formatValue } from './format.ts';

@@ -1,6 +1,6 @@
 /** Searches all runs of a scenario up to a number of faults, those with fewer faults first. */
 import type { AnyKind } from '../../durable/kind.ts';
-import { EXPLORE } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
 import { checkArguments } from './arguments.ts';
 import { NO_FAULTS, notDeterministic, type Plan, planOf } from './choices.ts';
 import { ExploreError } from './explore-error.ts';

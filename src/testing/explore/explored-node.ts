@@ -8,7 +8,7 @@ import type {
   StoreSession,
   WriteRequest,
 } from '../../durable/store/entity-store.ts';
-import { EXPLORE } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { createSimulation, type Simulation } from '../simulation/simulation.ts';
 import { formatDuration } from './format.ts';

@@ -5,7 +5,8 @@ import type { StepArgs, StepRules } from '../../durable/machine/attempts.ts';
 import { askedBy } from '../../durable/machine/other-entities.ts';
 import { rulesOf, step } from '../../durable/machine/step.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
-import { EXPLORE, STEPS } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
+import { STEPS } from '../../limits/steps.ts';
 import {
   coreOf,
   invokedBy,

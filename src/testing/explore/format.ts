@@ -4,7 +4,7 @@ import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
 import { cut } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
 import { afterIn, isAfter } from '../../xstate/ids.ts';
 import { INIT_EVENT } from '../../xstate/logic.ts';
 

@@ -6,7 +6,7 @@ import type { AnyKind } from '../../durable/kind.ts';
 import { isFeedKind } from '../../durable/record/step-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
 import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits.ts';
+import { EXPLORE } from '../../limits/explore.ts';
 import { Actions } from './actions.ts';
 import { Agenda, type Move } from './agenda.ts';
 import { Calls } from './calls.ts';

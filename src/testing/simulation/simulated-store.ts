@@ -7,7 +7,7 @@ import type { CommittedStatement } from '../../durable/store/memory/memory-feeds
 import type { StatementFate } from '../../durable/store/memory/memory-session.ts';
 import { MemoryStore } from '../../durable/store/memory/memory-store.ts';
 import { MemoryTables } from '../../durable/store/memory/memory-tables.ts';
-import { DURABLE } from '../../limits.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { TestClock } from '../clock/clock.ts';
 import { NodeClock } from '../clock/node-clock.ts';

@@ -1,7 +1,7 @@
 /** When an entity begins, how long it knows an event, and how it ends. */
 import { expect, test } from 'vitest';
 import { fieldsOf } from '../../../src/fields.ts';
-import { DURABLE } from '../../../src/limits.ts';
+import { DURABLE } from '../../../src/limits/durable.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 import { list, Site } from './site.ts';

@@ -13,7 +13,7 @@ import {
   sqliteStore,
 } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
-import { LISTS } from '../../../src/limits.ts';
+import { LISTS } from '../../../src/limits/durable.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';

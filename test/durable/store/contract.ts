@@ -17,7 +17,7 @@ import {
   type WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
 import type { DeadLetterFilter } from '../../../src/durable/store/letters.ts';
-import { DURABLE } from '../../../src/limits.ts';
+import { DURABLE } from '../../../src/limits/durable.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { systemRandom } from '../../../src/system/random.ts';
 import { feedContract } from './feed-contract.ts';

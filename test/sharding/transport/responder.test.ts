@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { EnvelopeExpiredError } from '../../../src/errors/sharding.ts';
-import { SHARDING } from '../../../src/limits.ts';
+import { SHARDING } from '../../../src/limits/sharding.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { readFailure } from '../../../src/sharding/envelope/failure.ts';
 import { copyHeaders } from '../../../src/sharding/envelope/headers.ts';

@@ -5,7 +5,7 @@
  */
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { isUnnamed, parentOf, rename } from '../../../xstate/actors.ts';
 import { edgesIn, type Inspection, replaceInspector } from '../../../xstate/inspection.ts';
 import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';

@@ -5,7 +5,7 @@
  */
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
-import { STEPS } from '../../../limits.ts';
+import { STEPS } from '../../../limits/steps.ts';
 import type { Timer } from '../../../ports.ts';
 import { type AttemptArgs, isLimited, runAttempt, type StepRules } from '../../machine/attempts.ts';
 import { Ticket, type TicketHolder } from '../../machine/permits.ts';

@@ -16,7 +16,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyActorScope } from 'xstate';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
-import { STEPS } from '../../../limits.ts';
+import { STEPS } from '../../../limits/steps.ts';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
 import { isLastError, isLimited, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
 import { groupOf, ownKeyOf } from '../../machine/step-key.ts';

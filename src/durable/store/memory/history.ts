@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { compareStrings } from '../comparators.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';

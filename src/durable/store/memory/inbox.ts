@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { ByKind } from '../../support/by-kind.ts';
 import { compareStrings } from '../comparators.ts';
 import type { InboxPosition, InboxRow, RelayBatch, WaitingKind } from '../entity-store.ts';

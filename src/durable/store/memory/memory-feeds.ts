@@ -4,7 +4,8 @@
  * only the statements that a real database would have committed.
  */
 import { StoreError } from '../../../errors/stores.ts';
-import { DURABLE, FEEDS } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { FEEDS } from '../../../limits/transitions.ts';
 import {
   type FeedLag,
   type FeedTransaction,

@@ -1,5 +1,5 @@
 import { StoreError, type StoreErrorReason } from '../../../errors/stores.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock, Mailbox } from '../../../ports.ts';
 import { Deferred } from '../../support/deferred.ts';
 import { isLarge, PendingLimiter } from '../batch-queue.ts';

@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { systemRandom } from '../../../system/random.ts';
 import { ByKind } from '../../support/by-kind.ts';

@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { compareStrings } from '../comparators.ts';
 import type { StoredReceipt } from '../entity-store.ts';
 import { SortedSet } from './sorted-set.ts';

@@ -1,5 +1,5 @@
 import { StoreSetupError } from '../../../errors/stores.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { LimitedStatement } from './statement.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { StoreError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
 import { textArray } from './binary-array.ts';
 import type { Dialer, PlainQuery, PlainResults, PostgresClient } from './client.ts';

@@ -1,6 +1,7 @@
 /** The SQL and the transactions of feeds on PostgreSQL. In each statement, `$1` is the cluster. */
 import { StoreError } from '../../../errors/stores.ts';
-import { DURABLE, FEEDS } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { FEEDS } from '../../../limits/transitions.ts';
 import {
   type FeedLag,
   type FeedTransaction,

@@ -5,7 +5,7 @@
  * The table also has one special row per kind, which stores how long that kind's history is kept.
  * In that row, `kind` is empty, `key` is the kind's name, and `at` is the retention period in ms.
  */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { direction } from '../search-sql.ts';
 import { entityOf } from './sql.ts';
 

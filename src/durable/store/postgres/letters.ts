@@ -1,5 +1,5 @@
 /** SQL for posted events and dead letters, following the conventions in `sql.ts`. */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { DeadLetterRow } from '../entity-store.ts';
 import {
   type DeadLetterFilter,

@@ -4,7 +4,8 @@
  * the receiver.
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
-import { DURABLE, STORE_LINKS } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { STORE_LINKS } from '../../../limits.ts';
 import type { Clock, Exchange, Mailbox, Parcel } from '../../../ports.ts';
 import { bytesArray, textArray } from './binary-array.ts';
 import type { Connections } from './connections.ts';

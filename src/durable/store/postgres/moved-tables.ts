@@ -6,7 +6,7 @@
  */
 import { StoreError, StoreSetupError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { type Connections, quoted } from './connections.ts';
 import { failure, failureOf, stateOf } from './failure.ts';
 

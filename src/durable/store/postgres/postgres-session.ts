@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock, ListedNode, Mailbox, NodeEntry, OpenOptions } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import { CheckedSession, type Generated } from '../checked-session.ts';

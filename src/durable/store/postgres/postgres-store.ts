@@ -1,6 +1,6 @@
 import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
-import { FEEDS } from '../../../limits.ts';
+import { FEEDS } from '../../../limits/transitions.ts';
 import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore, StoreSession } from '../entity-store.ts';
 import { checkEnvironment } from '../environment.ts';

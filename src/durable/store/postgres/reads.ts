@@ -6,7 +6,7 @@
  * retried with a larger budget and a timeout to match. Retries have their own queues, one for
  * medium and one for large results.
  */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import type { InboxRow, ReadRequest, ReadResult, StoredReceipt } from '../entity-store.ts';

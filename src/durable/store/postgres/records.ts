@@ -1,6 +1,6 @@
 /** Scans all records of a kind. Works on tables of any format, and needs only `select` rights. */
 import { unusedStore } from '../../../errors/stores.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { clustersWithSql } from '../clusters-sql.ts';
 import type { ScannedRecord } from '../entity-store.ts';
 import { fieldsIn } from '../search.ts';

@@ -8,7 +8,8 @@
  *   planner would drop that column from the ordering, and could pick another index.
  * - A row lookup is a subquery with a `limit`, which the planner cannot turn into another join.
  */
-import { DURABLE, LISTING } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { LISTING } from '../../../limits.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 

@@ -1,6 +1,6 @@
 /** Finds the tables of a store, and creates or upgrades them. */
 import { StoreError, StoreSetupError, unusedStore } from '../../../errors/stores.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
 import { type Connections, quoted } from './connections.ts';
 import { stateOf } from './failure.ts';

@@ -10,7 +10,7 @@
  * The CTE `stored` lists the new tags of the writes that passed. The other parts of a write
  * (messages, history and so on) apply only if its tag is listed there.
  */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import { NO_GENERATION, type WriteRequest } from '../entity-store.ts';
 import { timeoutOfWritesMs } from '../storable.ts';
 import type { Connections } from './connections.ts';

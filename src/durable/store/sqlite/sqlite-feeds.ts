@@ -1,5 +1,6 @@
 /** The SQL and the transactions of feeds on SQLite. */
-import { DURABLE, FEEDS } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { FEEDS } from '../../../limits/transitions.ts';
 import type { Clock } from '../../../ports.ts';
 import {
   type FeedLag,

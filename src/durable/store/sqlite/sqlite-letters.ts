@@ -1,5 +1,5 @@
 /** Posted events and dead letters on SQLite. Each function runs within a transaction. */
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { DeadLetterRow } from '../entity-store.ts';
 import { firstMessages } from '../inbox-pages.ts';
 import {

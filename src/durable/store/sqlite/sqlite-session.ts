@@ -1,4 +1,4 @@
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
 import { BatchQueue } from '../batch-queue.ts';
 import type { ReadRequest, ReadResult, WriteRequest } from '../entity-store.ts';

@@ -1,5 +1,5 @@
 import { StoreSetupError, unusedStore } from '../../../errors/stores.ts';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore } from '../entity-store.ts';
 import { checkEnvironment } from '../environment.ts';

@@ -1,4 +1,5 @@
-import { DURABLE, LISTING } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { LISTING } from '../../../limits.ts';
 import type { ListedNode, NodeEntry } from '../../../ports.ts';
 import { byDue, compareStrings } from '../comparators.ts';
 import {

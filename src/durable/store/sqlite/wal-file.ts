@@ -1,5 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
-import { DURABLE } from '../../../limits.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf } from './failure.ts';

@@ -1,7 +1,7 @@
 import type { Association } from '../../../actors/association/association.ts';
 import { AskTable } from '../../../actors/association/pending-asks.ts';
 import { InvalidShardingOptionError, NoShardSubscriberError } from '../../../errors/sharding.ts';
-import { SHARDING } from '../../../limits.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import {
   type CarriedAnswer,
   failed,

@@ -5,7 +5,7 @@ import type {
   EndpointHandler,
   LocalEndpoint,
 } from '../../../actors/endpoints/endpoints.ts';
-import { SHARDING } from '../../../limits.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import { Pieces } from '../../../wire/framing/pieces.ts';
 import type { OnAnswer, ShardSubscriber } from '../../transport/carrier.ts';
 import { ANSWER, KIND, REQUEST, readFailed, readRequest, type Wire } from './frames.ts';

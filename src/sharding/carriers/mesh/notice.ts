@@ -3,7 +3,7 @@
  * entry of the directory for each shard would cost every node some hundred bytes.
  */
 import { fieldsOf } from '../../../fields.ts';
-import { SHARDING } from '../../../limits.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
 import { MAX_SHARDS } from '../../shards/hash.ts';
 import { isCount } from './frames.ts';

@@ -11,7 +11,7 @@ import {
   ShardOwnerLostError,
   TransportDownError,
 } from '../../../errors/sharding.ts';
-import { SHARDING } from '../../../limits.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import type { Clock } from '../../../ports.ts';
 import { writeFailure } from '../../envelope/failure.ts';
 import {

@@ -1,5 +1,5 @@
 /** Splits messages above the size limit of the server into parts, and joins received parts. */
-import { SHARDING } from '../../../limits.ts';
+import { SHARDING } from '../../../limits/sharding.ts';
 import type { Clock } from '../../../ports.ts';
 import { Pieces } from '../../../wire/framing/pieces.ts';
 import { ExpiringMap } from './expiring-map.ts';

@@ -5,7 +5,7 @@ import { cpSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
 import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
-import { DURABLE } from '../../../../src/limits.ts';
+import { DURABLE } from '../../../../src/limits/durable.ts';
 import { blockOf } from '../../../readme/blocks.ts';
 import { runProgram } from '../../../readme/run-program.ts';
 import { freePort } from '../../../support/free-port.ts';

@@ -1,0 +1,48 @@
+/** Defaults and limits of keyed requests. */
+export const SHARDING = {
+  /** Headers of one envelope. */
+  maxHeaders: 64,
+  /** The names and values of all headers of an envelope, as UTF-8. */
+  maxHeaderBytes: 8_192,
+  /** The type of a message, as UTF-8. */
+  maxTypeBytes: 255,
+  /** Payload size of a request or reply. Every carrier supports this size. */
+  maxPayloadBytes: 4_194_304,
+  /** Shards in an ownership table. Each node in the table costs 8 bytes per shard. */
+  maxShards: 65_536,
+  /** Concurrent handlers of a transport. A handler counts until it actually finishes. */
+  maxConcurrentHandlers: 100,
+  /** Concurrent handlers per shard. Unlimited, since few shards have requests at the same time. */
+  maxConcurrentPerShard: Number.POSITIVE_INFINITY,
+  /** Requests queued for a handler or a concurrency slot. The transport refuses more at once. */
+  maxWaitingRequests: 10_000,
+  /** Total payload of queued requests. Without it, 10,000 of the largest would take 40 GB. */
+  maxWaitingBytes: 67_108_864,
+  /** Unanswered requests of a transport. */
+  maxPendingRequests: 10_000,
+  /** Messages queued in a memory transport within one tick: twice `maxPendingRequests`. */
+  maxQueuedFrames: 20_000,
+  /** The time a handler may take before its caller gets a `HandlerTimeoutError`. */
+  handlerTimeoutMs: 30_000,
+  /**
+   * How long a sender waits beyond a request's TTL to learn whether a handler has started. A longer
+   * wait would delay the error when a node is unresponsive.
+   */
+  expiryNewsMs: 500,
+  /** Timeout of a request without `timeoutMs`. */
+  requestTimeoutMs: 5_000,
+  /**
+   * Grace period for running handlers when their transport or node closes. Then they are aborted.
+   */
+  closeTimeoutMs: 5_000,
+  /** Size of the LRU cache of per-key handlers. */
+  maxCachedKeys: 1_024,
+  /** Keys whose shard a client caches. Hashing a key takes about 5 microseconds. */
+  maxKnownKeys: 10_000,
+  /** Longer keys are hashed each time instead of cached, which bounds the cache's memory. */
+  maxKnownKeyLength: 256,
+  /** Idle timeout of a per-key actor. The next message starts a new actor. */
+  actorIdleMs: 120_000,
+  /** Grace period for a per-key handler or actor to finish its work when it is stopped. */
+  actorEndMs: 30_000,
+} as const;

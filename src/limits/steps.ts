@@ -1,0 +1,76 @@
+/** The defaults and limits of steps, and of the permits that `limit()` gives them. */
+
+/** Defaults and limits of `step` and `cron` in `chartmesh/machine`. */
+export const STEPS = {
+  /** Default retries. With the backoff below, a step outlasts an outage of about twelve minutes. */
+  retries: 10,
+  minDelayMs: 1_000,
+  /** Backoff cap: each step retries within five minutes after a service recovers. */
+  maxDelayMs: 300_000,
+  /** Default attempt timeout. Longer than that of most services, whose own errors say more. */
+  timeoutMs: 60_000,
+  /** Progress is stored at most this often, since each report writes the whole record. */
+  reportMs: 1_000,
+  /** Size of one progress report. It must leave room in the record for the rest of the state. */
+  progressLimits: { maxBytes: 1_048_576, maxValues: 262_144 },
+  /** The length of a step's own idempotency key. Most providers accept 255 characters or fewer. */
+  maxKeyLength: 1_024,
+  /** A step that runs this long without an `await` is reported as blocking the event loop. */
+  blockingMs: 1_000,
+  /**
+   * Jitter: a backoff is shortened by up to this share, so that steps that failed together do not
+   * retry together.
+   */
+  jitterShare: 0.25,
+  /**
+   * An attempt interrupted by a crash is retried up to this count, regardless of `retries`.
+   * Crash-loop isolation needs seven crashes to find the entity that kills its process, and the
+   * steps of other entities must survive those.
+   */
+  attemptsDespiteCrashes: 10,
+  /** An attempt that still holds its permit this long after its timeout has ignored its signal. */
+  unsettledMs: 60_000,
+  /**
+   * If the clock goes back by more than a week, the earlier reading is taken to be wrong, so that
+   * it does not suspend a schedule.
+   */
+  maxSetBackMs: 604_800_000,
+} as const;
+
+/** Timing and limits of `limit()`, and of steps that wait for a permit. */
+export const PERMITS = {
+  /** Default time for which a silent node keeps its permits: longer than most calls. */
+  graceMs: 6_000,
+  /** A shorter grace would let one late heartbeat take the permits of a healthy node. */
+  minGraceMs: 3_000,
+  /** A node that holds or wants permits writes to the ledger at least this often. */
+  heartbeatMs: 1_000,
+  /** The most that the gap between two writes adds to a node's silence. */
+  maxGapMs: 1_500,
+  /** A node that has missed two heartbeats gets no more turns. */
+  unresponsiveMs: 2_500,
+  /** A node whose writes lose this often in a row asks the other nodes to pause theirs. */
+  conflictsBeforePause: 3,
+  /** The pause covers a write that is under way, a read and the next write of the losing node. */
+  pausedRoundTrips: 3,
+  /** The longest such pause, which must not make a node miss its heartbeats. */
+  maxPauseMs: 500,
+  /** An attempt may start only within this share of `graceMs` after its node's last write. */
+  validShare: 0.75,
+  /**
+   * A start counts from this much later, or from the end of its attempt, because the provider
+   * counts a request when it arrives. In a short window the time is at most `transitShare` of it.
+   */
+  transitMs: 50,
+  transitShare: 0.05,
+  /** The starts of a window are stored in this many steps, so that a daily quota stays small. */
+  windowSteps: 250,
+  /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
+  maxUnstarted: 256,
+  /** A node reports this many of its waiting groups, which bounds the size of the ledger. */
+  maxWantedGroups: 64,
+  /** The length of a group's name, which the ledger contains. */
+  maxGroupLength: 200,
+  /** An entity with more queued steps stays loaded, since each permit would restore all of them. */
+  maxSleepingSteps: 8,
+} as const;

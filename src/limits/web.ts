@@ -1,0 +1,78 @@
+/** The limits of the HTTP handler in `chartmesh/web`. Those of browsers are in `client/`. */
+
+/** Per-process limits of a `chartmesh/web` handler. Its `limits` option overrides each of them. */
+export const WEB_LIMITS = {
+  /** Size of a request body. Enough for a long form, but not meant for file uploads. */
+  bodyBytes: 65_536,
+  /** Nesting depth of a body. Bounded because schema validation and encoding are recursive. */
+  bodyDepth: 32,
+  /** Timeout for receiving the whole body. Bounds slow senders. */
+  bodyMs: 10_000,
+  /** Entities in one request, and thus on one page. Each costs a read when the stream starts. */
+  entitiesPerStream: 100,
+  /** Open streams of one caller: four for each browser, on several devices. */
+  streamsPerCaller: 20,
+  /** Open streams of all callers. Bounds memory however many accounts an attacker has. */
+  streams: 20_000,
+  /** Estimated memory of the states that one caller watches: a full page of 160 kB strings. */
+  stateBytesPerCaller: 33_554_432,
+  /** The same for all callers. An entity counts once, however many watch it. */
+  stateBytes: 268_435_456,
+  /** Sustained request rate of one caller. High enough for a user who drags a slider. */
+  requestsPerSecond: 50,
+  /** Burst size for `requestsPerSecond`: one event for each entity of two full pages. */
+  requestBurst: 200,
+  /**
+   * Lifetime of a stream. `caller` runs again on reconnect, so a revoked role can stay in effect
+   * this long.
+   */
+  streamMs: 60_000,
+  /** Keep-alive interval of a stream. Proxies close an idle one after 30 s or more. */
+  pingMs: 15_000,
+  /**
+   * Timeout for an entity, `caller` or a schema. The client then retries, possibly on another
+   * server.
+   */
+  askMs: 10_000,
+} as const;
+
+/** Limits of `chartmesh/web` that no option changes. */
+export const WEB = {
+  /**
+   * Length of a client's idempotency key (`once`). Together with the hash of the caller's id, it
+   * must fit in `maxKeyBytes`.
+   */
+  maxOnceLength: 128,
+  /** The id of a caller, as UTF-8. Enough for an e-mail address. */
+  maxCallerBytes: 256,
+  /**
+   * How often one request's rules are evaluated if the state that they read keeps changing before
+   * the event is processed.
+   */
+  maxChecks: 3,
+  /** Validation issues of an event that are returned to its sender. */
+  maxIssues: 20,
+  /** Length of one validation message, which may quote the event. */
+  maxIssueLength: 200,
+  /**
+   * Callers tracked by the rate limiter. Beyond this, the oldest are evicted and get a new burst.
+   */
+  maxCallers: 100_000,
+  /** Jitter: a stream ends up to this share early, so that pages do not all reconnect together. */
+  jitterShare: 0.2,
+  /**
+   * A stream closes once an entity has been unavailable this long: another process may reach it.
+   */
+  unavailableMs: 5_000,
+  /**
+   * Minimum interval between reported errors about a kind's states, since one fault affects all of
+   * its streams.
+   */
+  reportMs: 1_000,
+  /** Minimum interval between reports of one exceeded limit, which clients keep running into. */
+  limitReportMs: 60_000,
+  /** `toNode` closes the socket of a client that reads nothing for this long. */
+  stalledMs: 30_000,
+  /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */
+  writeBytes: 65_536,
+} as const;

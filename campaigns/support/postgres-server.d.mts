@@ -9,6 +9,8 @@ export declare class PostgresServer {
   private constructor();
   /** Options of `pg` that lead to this server, as its superuser. */
   readonly options: { readonly host: string; readonly user: string; readonly database: string };
+  /** The last 10,000 characters that the server has logged. */
+  readonly log: string;
   static start(): Promise<PostgresServer>;
   tool(name: string, args: readonly string[], variables?: Record<string, string>): Promise<string>;
   shell(script: string, variables?: Record<string, string>): Promise<string>;

@@ -54,6 +54,8 @@ export function isThere(path) {
 export class PostgresServer {
   /** Options of `pg` that lead to this server, as its superuser. */
   options;
+  /** The last 10,000 characters that the server has logged. */
+  log = '';
   #folder;
   #programs;
   #settings = [];
@@ -135,6 +137,9 @@ export class PostgresServer {
       { ...this.#spawnOptions, stdio: ['ignore', 'ignore', 'pipe'] },
     );
     this.#child = child;
+    child.stderr.on('data', (text) => {
+      this.log = `${this.log}${text}`.slice(-10_000);
+    });
     await printed(child, /ready to accept (read-only )?connections/);
   }
 

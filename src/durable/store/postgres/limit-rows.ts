@@ -13,6 +13,8 @@ const FILE = 'node_modules/chartmesh/sql/postgres-limits.sql';
 const UNDEFINED_TABLE = '42P01';
 const NOT_PERMITTED = '42501';
 
+const MISSING_TABLE = `select where to_regclass('chartmesh_limit') is null`;
+
 const ROW = `tag, encode(body, 'base64'), floor(extract(epoch from clock_timestamp()) * 1000)`;
 
 const READ = `
@@ -34,6 +36,7 @@ returning ${ROW}`;
 export class PostgresLimits implements LimitSession {
   readonly #cluster: string;
   readonly #connections: Connections;
+  #isPrepared = false;
 
   constructor(cluster: string, connections: Connections) {
     this.#cluster = cluster;
@@ -49,13 +52,22 @@ export class PostgresLimits implements LimitSession {
   }
 
   async #run(text: string, values: readonly string[]): Promise<LimitRow> {
+    if (!this.#isPrepared) await this.#prepare();
     const run = () => this.#connections.run(text, [this.#cluster, ...values], undefined, true);
     const [[tag, body, now] = []] = await run().catch(async (error: unknown) => {
+      // A restored backup may be older than the table.
       if (!hasState(error, UNDEFINED_TABLE)) throw error;
       await this.#createTable();
       return run();
     });
     return { tag: numberIn(tag), body: bytesIn(body), now: Number(now) };
+  }
+
+  /** Checks for the table first, since a failed statement would be an error in the server's log. */
+  async #prepare(): Promise<void> {
+    const missing = await this.#connections.run(MISSING_TABLE, []);
+    if (missing.length > 0) await this.#createTable();
+    this.#isPrepared = true;
   }
 
   async #createTable(): Promise<void> {

@@ -15,6 +15,26 @@ test('the package has the table as a file', () => {
 describePostgres('the table of limits in PostgreSQL', () => {
   const lab = usePostgres();
 
+  test("is created without an error in the server's log", async () => {
+    const database = await lab.database();
+    const session = await lab.open(database);
+    // Two failing statements mark the part of the log that belongs to this test.
+    await expect(lab.sql(database, 'select first_use')).rejects.toThrow('does not exist');
+    expect(await session.swapLimit(SWAP)).toMatchObject({ tag: 1 });
+    await expect(lab.sql(database, 'select last_use')).rejects.toThrow('does not exist');
+    await expect.poll(() => lab.server.log).toContain('"last_use"');
+    const log = lab.server.log.slice(lab.server.log.indexOf('"first_use"'));
+    expect(log.match(/(?<=ERROR: +)\w+ "\w+"/g)).toEqual(['column "last_use"']);
+  });
+
+  test('is created again after the restore of a backup without it', async () => {
+    const database = await lab.database();
+    const session = await lab.open(database);
+    await session.swapLimit(SWAP);
+    await lab.sql(database, 'drop table chartmesh_limit');
+    expect(await session.swapLimit({ ...SWAP, tag: 2 })).toMatchObject({ tag: 2 });
+  });
+
   test('is created by many nodes at the same moment', async () => {
     const database = await lab.database();
     const sessions = await Promise.all([1, 2, 3].map(() => lab.open(database)));

@@ -70,7 +70,7 @@ report({
   seeds: null,
   rows: [
     exactly('asks that were answered', count, asked),
-    exactly('answers to another question', 0, wrong),
+    exactly('replies that belong to another ask', 0, wrong),
     exactly('rests with more asks, timers, handles or listeners than the first', 0, grown.length),
     heapRow('who asks', 'here'),
     heapRow('who answers', 'there'),

@@ -1,4 +1,4 @@
-// A process stands still exactly between the write of a record and the effects that waited for it:
+// A process is paused exactly between the write of a record and the effects that waited for it:
 //   node campaigns/entities/frozen.mjs
 import { exactly } from '../support/goals.mjs';
 import { flag, readOptions } from '../support/options.mjs';
@@ -32,7 +32,7 @@ await withService({}, async ({ nodes, orders, effects }) => {
 
   report({
     name: 'entities-frozen',
-    title: 'A process stands still between a write and its effects',
+    title: 'A process is paused between a write and its effects',
     seeds: null,
     rows: [
       exactly('answers', 2, answers.length),

@@ -13,7 +13,7 @@ export function withoutTcp(network, isBlocked) {
 
 /** Loses the replies to some reads and writes, and can stop the process right after a write. */
 export class FaultyStore {
-  /** The process stands still after the next write of the entity with this key. */
+  /** The process is paused after the next write of the entity with this key. */
   stopsAfterWrite = null;
   #store;
   #lossRate;

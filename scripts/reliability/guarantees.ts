@@ -88,7 +88,9 @@ commits, and entities then continue from their older state.`,
   {
     title: 'Deploys lose no work, and limits hold',
     text: `A node that stops hands its entities over, and repeats no step that ends in time. A
-[limit](machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.`,
+[limit](machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.
+In the rolling restarts, five nodes, their callers and PostgreSQL saturate the machine's two cores,
+so the latency includes waiting for a CPU.`,
     campaigns: {
       'entities-rolling': {
         about: 'Five nodes restart in turn, at 500 asks a second',

@@ -1,4 +1,4 @@
-// Known mistakes in the code of entities: ways to own shards and to run machines that look right.
+// Planted bugs in entities: plausible but wrong ways to own shards, run machines and store state.
 import { edit } from './bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
@@ -11,7 +11,7 @@ const ACTORS = 'src/durable/executor/entity-actors.ts';
 
 const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false;';
 
-/** The owner is judged when a write leaves. Until it arrives, the shard may have another owner. */
+/** Checks ownership before sending a write. The shard may change owner before the write arrives. */
 const UNLOCKED_WRITES = edit(
   SESSION,
   "return this.run('write', (tables) => tables.write(storable), timeoutForSizeMs(bytes, rows));",
@@ -19,7 +19,7 @@ const UNLOCKED_WRITES = edit(
    return this.run('write', (tables) => isMine && tables.write(storable));`,
 );
 
-/** A node answers from the last record that it has written, if `trust` holds. */
+/** Serves reads from a cache of the last record written, while the expression `trust` is true. */
 const memoryReads = (trust) => [
   edit(
     RECORD,
@@ -57,7 +57,7 @@ const memoryReads = (trust) => [
   ),
 ];
 
-/** A confirmed renewal allows reads from memory for as long as others wait for a silent node. */
+/** Allows cached reads after each confirmed lease renewal, until the lease appears to expire. */
 const leasedReads = (begin, isValid) => [
   edit(
     REACH,
@@ -68,21 +68,22 @@ const leasedReads = (begin, isValid) => [
 ];
 
 /**
- * One more way is planted in test/durable/ownership/mistakes.test.ts: reads that confirm the owner,
- * and not the tag. They are wrong when a write has read the owner, and changes its record later.
- * The simulated store does both at one moment, so no run could show the mistake.
+ * One more bug is planted in test/durable/ownership/mistakes.test.ts: reads that check the owner
+ * but not the compare-and-swap tag. They return stale state if a former owner's write passes its
+ * ownership check and updates the record later. The simulated store does both atomically, so no
+ * simulation could find that bug.
  */
 const OWNERSHIP = [
   {
-    name: 'owners: judged when a write leaves, and writes have no tag',
+    name: 'ownership: checked before the write is sent, with no compare-and-swap',
     edits: [edit(TABLES, MAY_WRITE, ''), UNLOCKED_WRITES],
   },
   {
-    name: 'owners: judged with the write, which has no tag',
+    name: 'ownership: checked atomically with the write, with no compare-and-swap',
     edits: [edit(TABLES, MAY_WRITE, 'if (!this.#owns(request)) return false;')],
   },
   {
-    name: 'owners: marked in the record by each load, and writes have no tag',
+    name: 'ownership: claimed per record on each load, with no compare-and-swap',
     edits: [
       edit(
         TABLES,
@@ -103,7 +104,7 @@ const OWNERSHIP = [
     ],
   },
   {
-    name: 'owners: the store does not look at them, only at tags',
+    name: 'ownership: the store ignores it and relies on compare-and-swap alone',
     edits: [
       edit(
         TABLES,
@@ -113,7 +114,7 @@ const OWNERSHIP = [
     ],
   },
   {
-    name: 'owners: a node asks the first owner of a shard for ever',
+    name: 'ownership: the cached route to a shard ignores later owners',
     edits: [
       edit(
         'src/durable/routing/routes.ts',
@@ -122,20 +123,20 @@ const OWNERSHIP = [
       ),
     ],
   },
-  { name: 'reads: answered from memory', edits: memoryReads('true') },
+  { name: 'reads: served from a cache without checking the store', edits: memoryReads('true') },
   {
-    name: 'reads: allowed by a lease that the date measures',
+    name: 'reads: served from a cache under a lease timed by the wall clock',
     edits: leasedReads(
       'clock.lease = clock.wallNow() - (clock.now() - sentAtMs);',
       'clock.wallNow() - clock.lease < 4_000',
     ),
   },
   {
-    name: 'reads: allowed by a lease that begins with the reply',
+    name: 'reads: served from a cache under a lease timed from the renewal reply',
     edits: leasedReads('clock.lease = clock.now();', 'clock.now() - clock.lease < 4_000'),
   },
   {
-    name: 'reads: allowed by a lease that stands still with the process',
+    name: 'reads: served from a cache under a lease that ignores process pauses',
     edits: [
       edit(
         REACH,
@@ -155,13 +156,13 @@ const OWNERSHIP = [
     ],
   },
   {
-    name: 'lives: after an outage, all others count as silent',
+    name: 'leases: a store outage counts towards the expiry of other leases',
     edits: [
       edit('src/durable/ownership/timing.ts', 'gapMs: 1_500,', 'gapMs: Number.POSITIVE_INFINITY,'),
     ],
   },
   {
-    name: 'lives: ended although they have renewed meanwhile',
+    name: 'leases: a lease is revoked although it was renewed in the meantime',
     edits: [
       edit(
         TABLES,
@@ -171,7 +172,7 @@ const OWNERSHIP = [
     ],
   },
   {
-    name: 'lives: ended by the date of the store',
+    name: 'leases: expiry is decided by the wall clock of the store',
     edits: [
       edit(
         SESSION,
@@ -200,7 +201,7 @@ const OWNERSHIP = [
   },
 ];
 
-/** XState's own ways to send, in `HoldingScope`. */
+/** The line of `HoldingScope` that handles XState's built-in send actions. */
 const SENT =
   'return isOutside(to) ? () => this.#defer(() => host.sendOut(self, to, event)) : exec;';
 const sentLater = (run) =>
@@ -209,15 +210,15 @@ const sentLater = (run) =>
 
 const MACHINES = [
   {
-    name: 'machines: messages between actors wait for the write, and for the next event',
+    name: 'machines: internal messages wait for the commit and then the next event',
     edits: [edit(SCOPE, SENT, sentLater('() => exec(info, params)'))],
   },
   {
-    name: 'machines: messages between actors wait for the write, and are lost in a crash',
+    name: 'machines: internal messages are sent after the commit and lost in a crash',
     edits: [edit(SCOPE, SENT, sentLater('() => self.system._relay(self, to, event)'))],
   },
   {
-    name: 'machines: children start after the write, and never after a crash',
+    name: 'machines: child actors start after the commit, and never after a crash',
     edits: [
       edit(
         SCOPE,
@@ -231,7 +232,7 @@ const MACHINES = [
     ],
   },
   {
-    name: 'machines: a stopped promise still answers, in place of the next one',
+    name: 'machines: the result of a stopped promise is taken for that of the next',
     edits: [
       edit(
         SCOPE,
@@ -245,7 +246,7 @@ const MACHINES = [
     ],
   },
   {
-    name: 'machines: computed by the pure function of XState',
+    name: 'machines: transitions are computed by the pure transition() of XState',
     edits: [
       edit(
         'src/durable/executor/logic/machine-logic.ts',
@@ -264,23 +265,23 @@ const MACHINES = [
     ],
   },
   {
-    name: 'machines: actions run before the write',
+    name: 'machines: side effects run before the commit',
     edits: [edit(ACTORS, 'this.effects.hold(effect);', 'effect.run();')],
   },
   {
-    name: 'machines: delays are not restored',
+    name: 'machines: timers are not restored when an entity is loaded',
     edits: [edit(ACTORS, 'this.delays.restore(restoredDelays(stored.delays, tree));', '')],
   },
   {
-    name: 'machines: keys of effects begin anew with each process',
+    name: 'machines: the counter for idempotency keys restarts on each load',
     edits: [edit(ACTORS, 'this.#counter = stored?.counter ?? 0;', 'this.#counter = 0;')],
   },
   {
-    name: 'machines: a repeated event runs again',
+    name: 'machines: a retried event is not deduplicated',
     edits: [edit(DISPATCHER, 'id === null ? null : this.#earlierRunOf(id);', 'null;')],
   },
   {
-    name: 'machines: the answer to a kept question leaves before its write',
+    name: 'machines: the reply to a pending request is sent before the commit',
     edits: [
       edit(
         'src/durable/entity/runner.ts',
@@ -300,15 +301,15 @@ const WRITES = [
     edits: [edit(RECORD, 'sent: sent ?? [],', 'sent: [],')],
   },
   {
-    name: 'writes: messages that have run stay in the inbox',
+    name: 'writes: processed messages are not deleted from the inbox',
     edits: [edit(RECORD, 'ran: ran ?? [],', 'ran: [],')],
   },
   {
-    name: 'writes: one without a reply counts as stored',
+    name: 'writes: a failed write whose reply was lost is treated as committed',
     edits: [edit(RECORD, 'if (!isStored) throw error;', '')],
   },
   {
-    name: 'writes: no fence after a lost reply',
+    name: 'writes: a write with an unknown outcome is not fenced and may commit late',
     edits: [
       edit(
         RECORD,

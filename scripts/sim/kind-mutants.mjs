@@ -1,4 +1,4 @@
-// Known mistakes in steps, histories, feeds, indexes and posts, for the model campaign or a test.
+// Planted bugs in steps, histories, feeds, indexes and posts, for the model campaign or a test.
 import { edit } from './bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
@@ -10,17 +10,17 @@ const INBOX_TESTS = 'test/durable/entities/inbox.test.ts';
 const TRANSACTION_TESTS = 'test/durable/store/postgres/user-transaction.test.ts';
 const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false;';
 
-/** A part of a write is stored although the record is refused. */
+/** Breaks atomicity: runs `part` of a write although the store rejects the write. */
 const untied = (part) =>
   edit(TABLES, MAY_WRITE, MAY_WRITE.replace('return false;', `{ ${part}; return false; }`));
 
 /**
- * `seed`: one that has found the mistake. A mistake has a `test` instead if it needs PostgreSQL, or
- * a race that seeds hardly ever play.
+ * `seed` is a random seed known to find the bug. A planted bug has a `test` instead if it needs
+ * PostgreSQL, or a race that random runs rarely produce.
  */
 export const KIND_MUTANTS = [
   {
-    name: 'a failed statement discards the attempts of steps',
+    name: 'steps: a store error is not retried, so a running attempt is discarded',
     seed: 8,
     edits: [
       edit(
@@ -31,24 +31,24 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'the newest deferred event runs first',
+    name: 'deferred events: the newest is processed first',
     seed: 1,
     edits: [
       edit(DEFERRED, 'const next = this.#waiting.find(', 'const next = this.#waiting.findLast('),
     ],
   },
   {
-    name: 'deferred events are kept only in memory',
+    name: 'deferred events: they are not restored when an entity is loaded',
     seed: 1,
     edits: [edit(DEFERRED, 'this.#waiting = stored?.waiting ?? [];', 'this.#waiting = [];')],
   },
   {
-    name: 'a deadline fires without a read of the inbox',
+    name: 'timers: a timer fires without checking the inbox for earlier messages',
     seed: 1,
     edits: [edit(QUEUE, 'this.hasRows ? NEVER_READ.at : this.#inboxRead.at', 'Infinity')],
   },
   {
-    name: 'the history of a refused write is stored',
+    name: 'history: a rejected write still appends its transitions',
     seed: 66,
     edits: [
       untied(
@@ -57,12 +57,12 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'the index follows a refused write',
+    name: 'indexes: a rejected write still updates the index',
     seed: 66,
     edits: [untied('this.#searches.write(request)')],
   },
   {
-    name: 'feeds get the steps of a refused write',
+    name: 'feeds: a rejected write still publishes its transitions',
     seed: 66,
     edits: [
       untied(`for (const row of sent.filter(({ kind }) => kind.includes('/')))
@@ -70,7 +70,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'forget removes the steps that wait for feeds',
+    name: 'feeds: deleting an entity also deletes its undelivered transitions',
     seed: 1,
     edits: [
       edit(
@@ -83,12 +83,12 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'an owner feeds only the feeds that its own program names',
+    name: 'feeds: a shard owner writes only to the feeds that its own code version declares',
     seed: 66,
     edits: [edit('src/durable/entity/step-rows.ts', 'if (begun === undefined) return', 'return')],
   },
   {
-    name: 'a feed remembers the highest id, and skips lower ones',
+    name: 'feeds: a high-water mark skips undelivered transitions with lower ids',
     seed: 1,
     edits: [
       edit(
@@ -101,12 +101,12 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'consumers skip the steps that a rival holds',
+    name: 'feeds: a consumer overtakes a transition that another consumer has locked',
     seed: 29,
     edits: [edit('src/durable/feed/delivery.ts', 'if (!body || failure ||', 'if (failure ||')],
   },
   {
-    name: 'steps are removed outside the transaction of the consumer',
+    name: 'feeds: transitions are dequeued outside the transaction of the consumer',
     seed: 1,
     edits: [
       edit(FEEDS, 'this.#locks.set(row, holder);', 'this.#inbox.take(queue, key, id);'),
@@ -114,12 +114,12 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'a post that is repeated after a lost reply is stored again',
+    name: 'inbox: a post that is retried after a lost reply is not deduplicated',
     seed: 8,
     edits: [edit(TABLES, 'if (this.#once.get(idOf(kind, key))?.has(id)) return;', '')],
   },
   {
-    name: 'only nudges wake the receiver of a post or a message',
+    name: 'inbox: polling does not wake the receiver, so delivery depends on notifications',
     seed: 3,
     edits: [
       edit(
@@ -130,7 +130,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'the read of an inbox leaves parked posts and messages out',
+    name: 'inbox: reads skip messages that were parked while their entity was halted',
     seed: 3,
     edits: [
       edit(
@@ -141,7 +141,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'the messages of a refused write are sent',
+    name: 'inbox: a rejected write still sends its outgoing messages',
     seed: 7,
     edits: [
       untied(`for (const row of sent.filter(({ kind }) => !kind.includes('/')))
@@ -149,10 +149,10 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'a nudge carries the post or message, and the receiver runs that copy',
+    name: 'inbox: the receiver processes a possibly stale copy carried by the notification',
     seed: 7,
-    // A global map stands for the frame. The copy is that of the oldest row, and no row is in the
-    // queue twice, so the only harm is a copy that comes after its row has run.
+    // A global map simulates the notification's payload: a copy of the oldest inbox row. No row is
+    // queued twice, so the only fault is a copy that arrives after its row has been processed.
     edits: [
       edit(INBOX, '#lastId = 0;', '#lastId = 0; copies = (globalThis.copies = new Map());'),
       edit(
@@ -185,7 +185,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'a receiver remembers the highest id, and skips lower ones',
+    name: 'inbox: a high-water mark skips messages that commit late with lower ids',
     test: {
       file: TRANSACTION_TESTS,
       title: 'is delivered when it commits long after later posts have run',
@@ -206,7 +206,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'each connection has a cache of ids for the inbox',
+    name: 'inbox: each connection caches a range of ids, which breaks message order',
     test: {
       file: TRANSACTION_TESTS,
       title: 'runs after those that other connections have committed before it',
@@ -214,7 +214,7 @@ export const KIND_MUTANTS = [
     edits: [edit('src/durable/store/postgres/schema.ts', '(cache 1)', '(cache 20)')],
   },
   {
-    name: 'rows that were read with an outdated record still run',
+    name: 'inbox: messages that were read with a stale entity state are still processed',
     test: {
       file: INBOX_TESTS,
       title: 'messages that the last owner has run after the read of the next one run once',
@@ -226,12 +226,12 @@ export const KIND_MUTANTS = [
         'error instanceof OutdatedError && queue.hasRows',
         'false',
       ),
-      // The write's check of its messages would otherwise hide the mistake.
+      // The write checks that its messages are still in the inbox, which would mask the bug.
       edit('src/durable/entity/batch.ts', 'this.parts.consumed.push(row);', ''),
     ],
   },
   {
-    name: 'a refused write removes its posts and messages from the inbox',
+    name: 'inbox: a rejected write still deletes the messages that it processed',
     test: {
       file: 'test/durable/store/postgres/postgres-store.test.ts',
       title: 'a write that is not stored changes no message, beside one that is',
@@ -241,7 +241,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'a message for no entity becomes a dead letter without a stored write',
+    name: 'inbox: a rejected write still dead-letters a message for a missing entity',
     test: {
       file: 'test/durable/store/memory/memory-store.test.ts',
       title: 'a message for no entity is no dead letter when the entity has begun meanwhile',
@@ -254,7 +254,7 @@ export const KIND_MUTANTS = [
     ],
   },
   {
-    name: 'no poll looks at parked posts and messages again',
+    name: 'inbox: parked messages are never polled again',
     test: {
       file: INBOX_TESTS,
       title: 'parked messages run without a further call when the node dies right after a retry',

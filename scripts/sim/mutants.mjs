@@ -1,5 +1,6 @@
-// Known mistakes. Each removes or reverses one rule of the program. The text of `find` must be in
-// its file exactly once, so that a changed source fails the command instead of passing.
+// Planted bugs that the simulation must find. Each removes or reverses one rule of the program. An
+// edit's `find` text must occur exactly once in its file, so that an outdated edit fails the
+// command instead of silently planting nothing.
 import { edit } from './bundle.mjs';
 import { ENTITY_MUTANTS } from './entity-mutants.mjs';
 
@@ -7,14 +8,14 @@ import { ENTITY_MUTANTS } from './entity-mutants.mjs';
  * @typedef {object} Mutant
  * @property {string} name
  * @property {readonly import('./bundle.mjs').Edit[]} edits
- * @property {boolean} [entities] Only seeds whose nodes serve entities can find the mistake.
+ * @property {boolean} [entities] Only simulations whose nodes serve entities can find the bug.
  *
  * @type {readonly Mutant[]}
  */
 export const MUTANTS = [
   ...ENTITY_MUTANTS,
   {
-    name: 'crossing dials: nobody gives way',
+    name: 'handshake: simultaneous dials between two nodes have no tie-break',
     edits: [
       edit(
         'src/node/handshake/arbiter.ts',
@@ -24,7 +25,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'records: their number is not signed',
+    name: 'records: the MAC does not cover the sequence number',
     edits: [
       edit(
         'src/wire/framing/record.ts',
@@ -39,13 +40,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'records: the tag is not compared',
+    name: 'records: the MAC is not verified',
     edits: [
       edit('src/wire/framing/record.ts', '!this.#chain.macKey.verifies(parts, begun)', 'false'),
     ],
   },
   {
-    name: 'D3: no pause is ever noticed',
+    name: 'failure detection: a node does not detect its own process pauses',
     edits: [
       edit(
         'src/membership/liveness.ts',
@@ -55,7 +56,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D2: a node beats once in five intervals',
+    name: 'failure detection: heartbeats are sent only every fifth interval',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
@@ -65,7 +66,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D3: the verdict is spoken in the turn of the timer',
+    name: 'failure detection: timeouts are checked before pending socket data is read',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
@@ -75,7 +76,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'I5: nodeDown comes at half as much again as T',
+    name: 'failure detection: nodeDown fires only after 1.5 times the heartbeat timeout',
     edits: [
       edit(
         'src/membership/liveness.ts',
@@ -85,7 +86,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D3: no health score',
+    name: 'failure detection: the local health score does not extend the timeout',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
@@ -95,7 +96,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D3: the health score never falls',
+    name: 'failure detection: the local health score never recovers',
     edits: [
       edit(
         'src/membership/health.ts',
@@ -105,7 +106,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D4: nobody else is asked about a silent node',
+    name: 'failure detection: the results of indirect probes are ignored',
     edits: [
       edit(
         'src/node/peer-events.ts',
@@ -115,7 +116,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D4: a witness counts without having heard anything',
+    name: 'failure detection: an indirect probe accepts evidence older than the probe',
     edits: [
       edit(
         'src/node/view/corroboration.ts',
@@ -125,13 +126,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D5: a death is recorded, but not told to who is accused',
+    name: 'gossip: a connected peer is not notified that it is reported down',
     edits: [
       edit('src/node/view/members.ts', "session.send({ type: 'accused', uid, incarnation });", ''),
     ],
   },
   {
-    name: 'D5: a wrong death is not outlived',
+    name: 'gossip: a node falsely reported down does not raise its incarnation',
     edits: [
       edit(
         'src/node/view/members.ts',
@@ -141,7 +142,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D5: a refusal as stale does not raise the incarnation',
+    name: 'handshake: a node rejected as stale does not raise its incarnation',
     edits: [
       edit(
         'src/node/handshake/dialer.ts',
@@ -151,7 +152,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D6: a life that does not answer is held on to while the next one is let in',
+    name: 'restart: the unresponsive old session stays open while the new process is admitted',
     edits: [
       edit(
         'src/node/handshake/admission.ts',
@@ -161,7 +162,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D6: another life of a name is taken for the same one',
+    name: 'restart: a new process with the same node id is treated as the old one',
     edits: [
       edit(
         'src/node/handshake/session-lifecycle.ts',
@@ -171,7 +172,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D6: a life is never challenged',
+    name: 'restart: a new process is rejected as a name conflict without probing the old one',
     edits: [
       edit(
         'src/membership/admission.ts',
@@ -181,11 +182,11 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D6: whoever has the name keeps it, dead or alive',
+    name: 'restart: the liveness probe of the old process succeeds even without a reply',
     edits: [edit('src/node/handshake/admission.ts', 'roundTripMs !== null ||', 'true ||')],
   },
   {
-    name: 'D7: tombstones are not kept',
+    name: 'gossip: tombstones expire immediately',
     edits: [
       edit(
         'src/membership/view.ts',
@@ -195,7 +196,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D7: tombstones are never reaped',
+    name: 'gossip: tombstones never expire',
     edits: [
       edit(
         'src/membership/view.ts',
@@ -205,7 +206,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D7: tombstones of the unknown are kept',
+    name: 'gossip: tombstones of unknown nodes are accepted',
     edits: [
       edit(
         'src/node/view/members.ts',
@@ -215,7 +216,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D7: tombstones are told for all their life',
+    name: 'gossip: tombstones are spread for their whole retention time instead of half',
     edits: [
       edit(
         'src/membership/gossip.ts',
@@ -225,15 +226,15 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D7: hearsay is never doubted',
+    name: 'gossip: a node known only by gossip is never probed or timed out',
     edits: [edit('src/node/view/gossip-exchange.ts', 'this.#doubtUnmet();\n', '')],
   },
   {
-    name: 'D7: the chart of a forgotten node lives on',
+    name: 'membership: the peer state machine leaks when its node is removed from the view',
     edits: [edit('src/node/core.ts', 'peers.forget(id);', '')],
   },
   {
-    name: 'D8: a link that takes nothing is kept',
+    name: 'backpressure: a connection whose writes have stalled is never closed',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
@@ -243,7 +244,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D8: the queue of a link has no limit',
+    name: 'backpressure: the send queue for control messages is unbounded',
     edits: [
       edit(
         'src/node/session/session.ts',
@@ -253,7 +254,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D9: heartbeats do not say what was heard',
+    name: 'failure detection: heartbeats do not reveal one-way packet loss',
     edits: [
       edit(
         'src/node/view/gossip-exchange.ts',
@@ -263,13 +264,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D10: failures are never forgotten',
+    name: 'dialling: the backoff is not reset after a healthy connection',
     edits: [
       edit('src/machines/peer.ts', "healthy: { actions: 'forgetFailures' },", 'healthy: {},'),
     ],
   },
   {
-    name: 'D10: the backoff has no maximum',
+    name: 'dialling: the backoff has no upper bound',
     edits: [
       edit(
         'src/node/charts/lifecycle.ts',
@@ -279,19 +280,19 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D10: no backoff at all',
+    name: 'dialling: no backoff between retries',
     edits: [
       edit('src/node/charts/lifecycle.ts', 'Math.min(maxMs, baseMs * 2 ** attempt)', '0 * maxMs'),
     ],
   },
   {
-    name: 'D10: any number of dials at once',
+    name: 'dialling: the number of concurrent dials is unbounded',
     edits: [
       edit('src/node/dialling/dial-slots.ts', 'while (this.#taken < this.#max()) {', 'for (;;) {'),
     ],
   },
   {
-    name: 'D10: a name is resolved once for all',
+    name: 'dialling: DNS results are cached forever',
     edits: [
       edit(
         'src/node/dialling/dialling.ts',
@@ -314,7 +315,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D11: a session counts before it is confirmed',
+    name: 'handshake: the acceptor uses a session before the dialler has confirmed it',
     edits: [
       edit(
         'src/node/handshake/acceptor.ts',
@@ -325,7 +326,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D12: a goodbye is taken for a crash',
+    name: 'membership: a graceful leave is treated as a crash',
     edits: [
       edit(
         'src/node/inbox.ts',
@@ -335,13 +336,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D12: who has left is dialled again',
+    name: 'dialling: a node that left gracefully is redialled',
     edits: [
       edit('src/machines/peer.ts', "down('disconnected.left'", "down('disconnected.waiting'"),
     ],
   },
   {
-    name: 'D13: who comes and goes is announced each time',
+    name: 'membership: nodeUp events of a flapping node are not damped',
     edits: [
       edit(
         'src/node/damper.ts',
@@ -351,13 +352,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D14: digests that differ are not followed up',
+    name: 'gossip: a mismatch of view digests does not trigger a sync',
     edits: [
       edit('src/node/view/gossip-exchange.ts', 'if (!members.begins(session)) return;', 'return;'),
     ],
   },
   {
-    name: 'D14: views are never answered, nor sent as a whole',
+    name: 'gossip: pull requests are ignored and the periodic full sync is skipped',
     edits: [
       edit(
         'src/node/view/gossip-exchange.ts',
@@ -372,7 +373,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D15: T decides though the rhythm of the beats is to',
+    name: 'failure detection: the fixed timeout is used although phi accrual is configured',
     edits: [
       edit(
         'src/node/session/peer-liveness.ts',
@@ -382,13 +383,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'D15: beats like clockwork make a node hasty',
+    name: 'failure detection: phi accrual ignores the minimum standard deviation',
     edits: [
       edit('src/membership/phi.ts', 'Math.max(stdDevMs, minStdDevMs)', '(minStdDevMs && stdDevMs)'),
     ],
   },
   {
-    name: 'a dial meets whoever answers',
+    name: 'handshake: the peer is not checked against the node id that was dialled',
     edits: [
       edit(
         'src/membership/admission.ts',
@@ -398,21 +399,21 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a session that was replaced still speaks',
+    name: 'sessions: control messages from a replaced session are still processed',
     edits: [
       edit('src/node/inbox.ts', 'if (sessions.with(session.peerId) !== session) return;', ''),
     ],
   },
   {
-    name: 'stop leaves a nodeUp that is held back',
+    name: 'shutdown: the timer of a nodeUp delayed by flap damping is not cancelled',
     edits: [edit('src/node/core.ts', 'damper.stop();', '')],
   },
   {
-    name: 'stop leaves an address that is to be tried',
+    name: 'shutdown: pending probes of advertised peer addresses are not cancelled',
     edits: [edit('src/node/core.ts', 'dialBack.stop();', '')],
   },
   {
-    name: 'stop leaves the heartbeat running',
+    name: 'shutdown: the heartbeat timer keeps running',
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
@@ -422,15 +423,15 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a seed whose node is gone is not tried again',
+    name: 'seeds: a seed is not redialled after its node is lost',
     edits: [edit('src/machines/seed.ts', "lost: 'waiting',", '')],
   },
   {
-    name: 'a seed that has met a node is not searched for others',
+    name: 'seeds: discovery at a seed address stops once a node is connected',
     edits: [edit('src/machines/seed.ts', "invoke: { src: 'search',", "meta: { src: 'search',")],
   },
   {
-    name: 'names that nobody answers for are looked up all at once',
+    name: 'DNS: names that the name server does not answer still occupy lookup threads',
     edits: [
       edit(
         'src/system/lookups.ts',
@@ -440,7 +441,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'nobody learns of the other address of a machine',
+    name: 'gossip: announcements that a node has a new address are ignored',
     edits: [
       edit(
         'src/node/inbox.ts',
@@ -450,7 +451,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a node takes its former address for its own',
+    name: 'dialling: a node still treats its former address as its own',
     edits: [
       edit(
         'src/node/dialling/dialling.ts',
@@ -460,7 +461,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a call takes a node for itself that has the same address in its id',
+    name: 'API: a node mistakes a peer for itself when both ids contain the same address',
     edits: [
       edit(
         'src/api/calls.ts',
@@ -470,7 +471,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a call has no time limit',
+    name: 'API: calls that connect to a node never time out',
     edits: [
       edit(
         'src/api/calls.ts',
@@ -480,11 +481,11 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'stop does not answer the calls that wait',
+    name: 'shutdown: pending API calls are not rejected',
     edits: [edit('src/api/node-lifecycle.ts', 'this.#rejectCalls();', '')],
   },
   {
-    name: 'who was hung up on is dialled again',
+    name: 'dialling: a peer that was disconnected on purpose is redialled',
     edits: [
       edit(
         'src/node/handshake/session-lifecycle.ts',
@@ -494,7 +495,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a change of secrets closes what was proven by the former one',
+    name: 'secret rotation: sessions that use the old secret are closed instead of renewed',
     edits: [
       edit(
         'src/node/dialling/rotation.ts',
@@ -504,7 +505,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'a link is renewed with another life of its peer',
+    name: 'sessions: a renewal is accepted although the peer has restarted',
     edits: [
       edit(
         'src/node/handshake/dialer.ts',
@@ -519,7 +520,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: what comes over the later of two links does not wait for the former',
+    name: 'actors: messages on a new connection overtake those on the one it replaces',
     edits: [
       edit(
         'src/actors/association/inbound.ts',
@@ -529,7 +530,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: a line leads to whatever life its node is in',
+    name: 'actors: a reference from before a node restart reaches the new process',
     edits: [
       edit(
         'src/actors/actors.ts',
@@ -539,11 +540,11 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: what has not left is forgotten when another link takes over',
+    name: 'actors: queued messages are lost when a connection is replaced',
     edits: [edit('src/actors/association/association.ts', 'this.outbox?.handOver(to);', '')],
   },
   {
-    name: 'actors: asks are not settled when their node goes',
+    name: 'actors: pending requests are not rejected when their target node goes down',
     edits: [
       edit(
         'src/actors/association/association.ts',
@@ -553,7 +554,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: an ask under way is said not to have been delivered',
+    name: 'actors: a timed-out or cancelled request is reported as definitely not delivered',
     edits: [
       edit(
         'src/actors/association/association.ts',
@@ -563,7 +564,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: an ask that was refused is said to have been delivered',
+    name: 'actors: a request to a missing actor is reported as delivered',
     edits: [
       edit(
         'src/actors/association/association.ts',
@@ -573,7 +574,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: the number of an ask is used again at once',
+    name: 'actors: request ids are reused immediately',
     edits: [
       edit(
         'src/actors/association/pending-asks.ts',
@@ -583,13 +584,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: asks have no time limit',
+    name: 'actors: requests never time out',
     edits: [
       edit('src/actors/association/association.ts', 'this.#host.deadlines.expect(deadline);', ''),
     ],
   },
   {
-    name: 'actors: any number of asks may wait',
+    name: 'actors: the number of pending requests is unbounded',
     edits: [
       edit(
         'src/actors/association/association.ts',
@@ -599,7 +600,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: the limit of data that wait is looked at once a turn',
+    name: 'actors: the send queue limit is checked only once per event loop tick',
     edits: [
       edit(
         'src/node/session/outbox.ts',
@@ -609,7 +610,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: whoever answers is not told that the asker is gone',
+    name: 'actors: request handlers are not cancelled when the calling node goes down',
     edits: [
       edit(
         'src/actors/association/incoming-asks.ts',
@@ -619,7 +620,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: stop leaves those that run',
+    name: 'actors: local actors keep running after shutdown',
     edits: [
       edit(
         'src/actors/actor-node.ts',
@@ -629,11 +630,11 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: stop leaves the time limits of asks',
+    name: 'actors: the timer for request timeouts keeps running after shutdown',
     edits: [edit('src/actors/actor-node.ts', 'this.deadlines.stop();', '')],
   },
   {
-    name: 'actors: a message overtakes a large one',
+    name: 'actors: a small message overtakes an earlier large one to the same actor',
     edits: [
       edit(
         'src/node/session/backlog.ts',
@@ -643,11 +644,11 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: a large message overtakes those before it',
+    name: 'actors: a large message overtakes earlier small ones',
     edits: [edit('src/node/session/backlog.ts', ' && large.after <= this.#taken', '')],
   },
   {
-    name: 'actors: a monitor is forgotten when its node goes',
+    name: 'actors: a monitor does not fire when the node of its target goes down',
     edits: [
       edit(
         'src/actors/monitoring/outgoing-monitors.ts',
@@ -657,7 +658,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: who watches is forgotten when a link is replaced',
+    name: 'actors: remote monitors are dropped when a connection is replaced',
     edits: [
       edit(
         'src/actors/actor-node.ts',
@@ -670,7 +671,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: what was lost with a link is not told anew',
+    name: 'actors: state is not resynchronised after a replaced connection loses messages',
     edits: [
       edit(
         'src/actors/association/association.ts',
@@ -680,7 +681,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: who comes later is not told of names',
+    name: 'actors: existing name registrations are not sent to a newly connected peer',
     edits: [
       edit(
         'src/actors/names/own-entries.ts',
@@ -690,7 +691,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'actors: names outlive their node',
+    name: 'actors: registered names are not removed when their node goes down',
     edits: [
       edit(
         'src/actors/names/directory.ts',
@@ -700,7 +701,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'shards: an answer goes to whoever has waited for longest',
+    name: 'shards: a reply is matched to the oldest pending request instead of by id',
     edits: [
       edit(
         'src/sharding/transport/requester.ts',
@@ -710,7 +711,7 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'shards: what a lost node worked on is said not to have been delivered',
+    name: 'shards: a request in flight to a lost owner is reported as not delivered',
     edits: [
       edit(
         'src/sharding/carriers/mesh/outgoing-requests.ts',
@@ -720,13 +721,13 @@ export const MUTANTS = [
     ],
   },
   {
-    name: 'shards: what has waited for its node is sent twice',
+    name: 'shards: a request that was buffered until its owner was reachable is sent twice',
     edits: [
       edit('src/sharding/carriers/mesh/outgoing-requests.ts', 'this.#waiting.delete(waiting);', ''),
     ],
   },
   {
-    name: 'shards: who has left keeps its own',
+    name: 'shards: a node that has left keeps its shards',
     edits: [
       edit(
         'src/sharding/node/live-shards.ts',

@@ -3,7 +3,7 @@
 // mistake runs first, as it mostly fails again.
 //
 //   npm run sim -- mutants               all mistakes, up to 2,000 seeds each
-//   npm run sim -- mutants --only D10    mistakes with this text in their name
+//   npm run sim -- mutants --only gossip mistakes with this text in their name
 //   npm run sim -- mutants --count 100   fewer seeds
 //   npm run sim -- mutants --check       only checks the edits against the source
 import { mkdirSync, readFileSync } from 'node:fs';

@@ -5,7 +5,7 @@
 //   npm run sim -- --seeds 5..80     a range; `--count 500` for the first ones
 //   npm run sim -- --nodes 20        clusters of that size
 //   npm run sim -- --entities        only the seeds whose nodes serve entities
-//   npm run sim -- --mistake 'D10: no backoff'   with a known mistake planted, see sim/mutants.mjs
+//   npm run sim -- --mistake 'no backoff'   with a planted bug, see sim/mutants.mjs
 //   npm run sim -- --record          writes docs/figures
 //
 // A failed seed names the rule that the cluster broke:

@@ -168,7 +168,7 @@ describe('a planted violation is found:', () => {
 describe('folders inside one part:', () => {
   const names = ['src/actors/names/a.ts', "import type { X } from '../refs/b.ts';"];
 
-  test('a circle is found, types included', () => {
+  test('a cycle is found, types included', () => {
     const refs = ['src/actors/refs/b.ts', "import type { Y } from '../names/a.ts';"];
     const found = violationsIn(new Map([names, refs] as [string, string][]));
     expect(found).toHaveLength(2);
@@ -181,7 +181,7 @@ describe('folders inside one part:', () => {
   });
 });
 
-test('a circle of files in one folder is found, types included', () => {
+test('a cycle of files in one folder is found, types included', () => {
   const a = ['src/actors/a.ts', "import { b } from './b.ts';"] as const;
   const b = ['src/actors/b.ts', "import type { A } from './a.ts';"] as const;
   expect(violationsIn(new Map([a]))).toEqual([]);
@@ -240,7 +240,7 @@ describe('what is meant to be allowed is not reported:', () => {
   });
 });
 
-test('a violation names its file, its line and the way out', () => {
+test('a violation names its file, its line and the remedy', () => {
   expect(violationsOf('src/wire/codec.ts', '// a comment', '', "import '../api/x.ts';")).toEqual([
     'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, web, index, machine} -> api -> durable -> sharding -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client} -> {ports, limits, errors, fields}: move the shared value down, or pass it in from above',
   ]);

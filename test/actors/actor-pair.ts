@@ -43,5 +43,5 @@ export async function spawnOn(
   return from.actors.spawn(name, { on: on.id, input });
 }
 
-/** A behavior without an answer. */
+/** A behavior that never answers. */
 export const silent = () => new Promise<never>(() => {});

@@ -12,7 +12,7 @@ async function refusal(call: () => unknown): Promise<unknown> {
   }
 }
 
-test('what is no argument is refused before anything is done', async () => {
+test('an invalid argument is refused before anything is done', async () => {
   const here = await startEnd('here');
   const { actors } = here.node.cluster;
   const ref = await spawnOn(here, here, silent);
@@ -36,7 +36,7 @@ test('what is no argument is refused before anything is done', async () => {
   expect(refused).toMatchObject(new Array(6).fill({ code: 'INVALID_ARGUMENT', delivered: 'no' }));
 });
 
-test('a group is not asked by a choice that there is not', async () => {
+test('a group refuses an ask with an unknown `by` strategy', async () => {
   const here = await startEnd('here');
   const group = here.node.cluster.actors.group('team');
   await group.join(await spawnOn(here, here, silent));
@@ -50,7 +50,7 @@ test('a group is not asked by a choice that there is not', async () => {
   });
 });
 
-test('a signal that is none is refused before anything is sent or started', async () => {
+test('an invalid signal is refused before anything is sent or started', async () => {
   const { here, there } = await startPair();
   const heard: unknown[] = [];
   const ref = await spawnOn(here, there, (message: unknown) => heard.push(message));
@@ -69,7 +69,7 @@ test('a signal that is none is refused before anything is sent or started', asyn
   expect(await ref.ask('z', { signal: null as never })).toBe(2);
 });
 
-test('options that are none leave a link as it is', async () => {
+test('invalid options leave an existing link unchanged', async () => {
   const { here, there } = await startPair();
   const { actors } = here.node.cluster;
   const [far, near] = [await spawnOn(here, there, silent), await spawnOn(here, here, silent)];

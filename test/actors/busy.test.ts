@@ -44,7 +44,7 @@ async function virtualEnds(limits = {}) {
     await world.advance(10);
     return started;
   };
-  /** Nothing leaves any more, and the link takes no more ahead; how many were sent. */
+  /** Stalls the link and fills its buffer. Returns the number of messages sent. */
   const stop = async (): Promise<number> => {
     world.network.stall(A, B);
     let sent = 0;
@@ -71,7 +71,7 @@ function flood(ref: Ref): number {
 }
 
 describe('a node that does not keep up', () => {
-  test('is busy from half of what may wait for it, at once for those who look', async () => {
+  test('is busy once its queue is half full, which `isBusy` shows at once', async () => {
     const { world, ref, changes, isBusy } = await virtualEnds();
     world.network.stall(A, B);
     for (let sent = 0; sent < 49; sent += 1) ref.send(PIECE);
@@ -85,7 +85,7 @@ describe('a node that does not keep up', () => {
     expect(changes).toEqual([{ nodeId: B_ID, busy: true }]);
   });
 
-  test('is busy no more once an eighth is left, and all arrives', async () => {
+  test('stops being busy once an eighth is left, and all messages arrive', async () => {
     const { world, ref, changes, heard, isBusy } = await virtualEnds();
     world.network.slowReceiver(B, 200_000);
     const sent = flood(ref);
@@ -107,7 +107,7 @@ describe('a node that does not keep up', () => {
     expect(changes).toHaveLength(2);
   });
 
-  test('is the first thing that somebody hears who comes later', async () => {
+  test('is emitted at once to a late subscriber of `busy$`', async () => {
     const { world, a, ref } = await virtualEnds();
     world.network.stall(A, B);
     flood(ref);
@@ -121,7 +121,7 @@ describe('a node that does not keep up', () => {
     expect(changes).toHaveLength(1);
   });
 
-  test('is busy no more as soon as the link has taken all, however little may wait', async () => {
+  test('stops being busy as soon as the link has accepted everything, even with a small limit', async () => {
     const { world, ref, changes } = await virtualEnds({ maxDataQueueBytes: 200_000 });
     world.network.setConditions(A, B, { latencyMs: ONE_MS, bytesPerSecond: 1_000_000 });
     flood(ref);
@@ -132,7 +132,7 @@ describe('a node that does not keep up', () => {
     ]);
   });
 
-  test('is sent what monitors tell its actors once there is room', async () => {
+  test('is sent the `down` events for its actors once there is room', async () => {
     const { world, a, ref, heard, echoes, stop } = await virtualEnds({ maxMonitors: 3 });
     const told = await echoes(3);
     for (const echo of told) a.cluster.actors.monitor(echo, ref);
@@ -145,7 +145,7 @@ describe('a node that does not keep up', () => {
     expect(heard.slice(sent)).toEqual(['stopped', 'stopped', 'stopped']);
   });
 
-  test('is told of no more ends than it may have monitors, while it takes nothing', async () => {
+  test('has at most `maxMonitors` `down` events queued while its link is stalled', async () => {
     const { world, a, ref, heard, echoes, stop } = await virtualEnds({ maxMonitors: 1 });
     const failures: unknown[] = [];
     a.cluster.events$.subscribe((event) => {
@@ -164,7 +164,7 @@ describe('a node that does not keep up', () => {
     expect(heard.slice(sent)).toEqual(['stopped']);
   });
 
-  test('makes dead letters of what monitors would have told its actors when it is gone', async () => {
+  test('has its queued `down` events reported as dead letters when it is gone', async () => {
     const { world, a, echoes, ref, stop } = await virtualEnds();
     const told = await echoes(2);
     for (const echo of told) a.cluster.actors.monitor(echo, ref);
@@ -207,7 +207,7 @@ describe('a node that does not keep up', () => {
     expect(a.cluster.actors.isBusy('nobody')).toBe(false);
   });
 
-  test('is as busy over the link that takes the place of another one', async () => {
+  test('stays busy when its link is replaced', async () => {
     const { world, a, b, ref, changes, heard, isBusy } = await virtualEnds();
     world.network.setConditions(A, B, { latencyMs: ONE_MS, bytesPerSecond: 300_000 });
     let opened = 0;
@@ -233,7 +233,7 @@ describe('a node that does not keep up', () => {
   });
 });
 
-test('whoever is refused hears when there is room again, be it at the end of the turn', async () => {
+test('a refused sender is notified when there is room again, even at the end of the tick', async () => {
   const here = await startEnd('here', { limits: { maxDataQueueBytes: 100_000 } });
   const ref = await spawnOn(here, here, (message: Uint8Array) => message.length);
   const { actors } = here.node.cluster;

@@ -13,7 +13,7 @@ const user = new AsyncLocalStorage<string>();
 const asEach = <T>(call: (name: string) => Promise<T>) =>
   Promise.all(['ann', 'bob', 'cid'].map((name) => user.run(name, () => call(name))));
 
-test.each(PLACES)('%s, handlers run for a caller, never as another one', async (_, start) => {
+test.each(PLACES)('%s, a handler never runs in the context of another caller', async (_, start) => {
   const { here, there } = await start();
   const seen = (name: string) => [name, user.getStore() ?? name];
   const ref = await spawnOn(here, there, seen);
@@ -82,7 +82,7 @@ test.each(PLACES)('%s, timers, signals and monitors run in no context', async (_
   ]);
 });
 
-test('a node that is stopped within a context aborts signals in none', async () => {
+test('a node that is stopped within a context aborts signals outside any context', async () => {
   const here = await startEnd('here');
   const seen: unknown[] = [];
   const ref: Ref = await spawnOn(here, here, (_: unknown, replyTo: ReplyTo) => {

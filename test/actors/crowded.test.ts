@@ -91,7 +91,7 @@ function fill(sink: Ref): void {
   }
 }
 
-test('what a node answers does not overtake what it has told, while a large message is under way', async () => {
+test('a reply does not overtake earlier notifications while a large message is in flight', async () => {
   const pair = await Pair.open();
   const sink = await pair.spawn(pair.b, A_ID);
   const far = await pair.spawn(pair.a, B_ID);
@@ -109,7 +109,7 @@ test('what a node answers does not overtake what it has told, while a large mess
   expect(outcome).toEqual([far.id, 1, 'linked']);
 });
 
-test('a start that takes too long leaves no actor, also when nothing more can be sent', async () => {
+test('a spawn that times out leaves no actor, even when the queue is full', async () => {
   const pair = await Pair.open(SMALL_QUEUE);
   const sink = await pair.spawn(pair.a, B_ID);
   pair.world.network.stall(A, B);
@@ -120,7 +120,9 @@ test('a start that takes too long leaves no actor, also when nothing more can be
   expect(pair.processesThere).toBe(1);
 });
 
-test('an actor is kept whose starter has no room to say so', { tags: 'slow' }, async () => {
+test('a spawned actor is kept although a full queue delays the confirmation', {
+  tags: 'slow',
+}, async () => {
   const pair = await Pair.open(SMALL_QUEUE);
   const sink = await pair.spawn(pair.a, B_ID);
   pair.slowDown();
@@ -131,7 +133,7 @@ test('an actor is kept whose starter has no room to say so', { tags: 'slow' }, a
   expect(pair.processesThere).toBe(2);
 });
 
-test('an ask that is cancelled is not open there, however much waits', async () => {
+test('a cancelled ask is closed on the peer, however full the queue is', async () => {
   const pair = await Pair.open(SMALL_QUEUE);
   const sink = await pair.spawn(pair.a, B_ID);
   const silent = await pair.spawn(pair.a, B_ID, 'silent');
@@ -146,19 +148,19 @@ test('an ask that is cancelled is not open there, however much waits', async () 
   expect(pair.b.node.association(A_ID)?.incomingAsks.open.size).toBe(0);
 });
 
-test('whoever is asked forgets it after the time limit, also when nobody says so', async () => {
+test('the peer drops an ask after its timeout, even if no cancellation arrives', async () => {
   const pair = await Pair.open();
   const silent = await pair.spawn(pair.a, B_ID, 'silent');
   const asked = silent.ask('x', { timeoutMs: 1_000 }).catch((error) => error);
   await pair.world.advance(500);
   expect(pair.b.node.association(A_ID)?.incomingAsks.open.size).toBe(1);
-  // What is said now comes long after that.
+  // Anything sent from here on arrives long after the timeout.
   pair.world.network.stall(A, B);
   expect(await pair.outcome(asked, 1_000)).toMatchObject({ reason: 'timeout' });
   expect(pair.b.node.association(A_ID)?.incomingAsks.open.size).toBe(0);
 });
 
-test('a large ask that is cancelled at once is not open there', async () => {
+test('a large ask that is cancelled at once is closed on the peer', async () => {
   const pair = await Pair.open();
   const silent = await pair.spawn(pair.a, B_ID, 'silent');
   pair.slowDown();

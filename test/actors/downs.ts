@@ -12,7 +12,7 @@ export class Downs {
     for (const look of this.#waiting.splice(0)) look();
   };
 
-  /** The reasons, once there are so many. */
+  /** The reasons, once there are `count` reports. */
   async reasons(count: number): Promise<readonly string[]> {
     while (this.all.length < count) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));

@@ -7,7 +7,7 @@ function groupOf(end: ActorEnd, name = 'workers') {
   return end.node.cluster.actors.group(name);
 }
 
-/** Resolves once all news of one node have reached the other. An ask takes the same way. */
+/** Resolves once all updates from one node have reached the other. An ask takes the same path. */
 async function heard(by: ActorEnd, from: ActorEnd): Promise<void> {
   await by.node.cluster.actors.whereis('nobody', { on: from.id });
 }
@@ -21,7 +21,7 @@ function failure(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** Answers with its name, and notes sent messages in `heard`. */
+/** Answers with its name, and records sent messages in `heard`. */
 function named(name: string, heard: string[] = []) {
   return (message: unknown, replyTo: unknown) => {
     if (replyTo) return name;
@@ -62,7 +62,7 @@ test('a group has the same members, in the same order, on every node', async () 
   expect(groupOf(here, 'others').members).toEqual([]);
 });
 
-test('who leaves or ends is a member nowhere', { tags: 'slow' }, async () => {
+test('an actor that leaves or ends is removed from the group', { tags: 'slow' }, async () => {
   const { here, there, a, b, c } = await startWorkers();
   expect(await groupOf(there).leave(a)).toBe(true);
   expect(await groupOf(there).leave(a)).toBe(false);
@@ -73,7 +73,7 @@ test('who leaves or ends is a member nowhere', { tags: 'slow' }, async () => {
   expect(await failure(groupOf(here).join(c))).toMatchObject({ reason: 'no_actor' });
 });
 
-test('members of a node that is gone are gone when nodeDown tells so', async () => {
+test('members on a lost node are already removed when nodeDown fires', async () => {
   const { here, there, a, b } = await startWorkers();
   const seen = new Promise((resolve) => {
     here.node.cluster.onNodeDown(() => resolve(idsOf(groupOf(here).members)));
@@ -82,7 +82,7 @@ test('members of a node that is gone are gone when nodeDown tells so', async () 
   expect(await seen).toEqual([a.id, b.id]);
 });
 
-test('members$ has the present, then every change, through stop and start', async () => {
+test('members$ emits the current members, then every change, across stop and start', async () => {
   const here = await startEnd('here');
   const seen: number[] = [];
   const watched = groupOf(here).members$.subscribe((members) => seen.push(members.length));
@@ -103,7 +103,7 @@ test('members$ has the present, then every change, through stop and start', asyn
   expect(seen).toHaveLength(6);
 });
 
-test('members$ tells once of all members that go together', async () => {
+test('members$ emits once for all members of a lost node', async () => {
   const { here, there } = await startPair();
   for (let number = 0; number < 5; number += 1) {
     await groupOf(here).join(await spawnOn(here, there, named('x')));
@@ -115,7 +115,7 @@ test('members$ tells once of all members that go together', async () => {
   expect(seen).toEqual([5, 0]);
 });
 
-test('members$ tells once of all members that leave in one turn', async () => {
+test('members$ emits once for all members that leave in one tick', async () => {
   const here = await startEnd('here');
   const refs = await Promise.all(Array.from({ length: 20 }, () => spawnOn(here, here, named('x'))));
   await Promise.all(refs.map((ref) => groupOf(here).join(ref)));
@@ -125,7 +125,7 @@ test('members$ tells once of all members that leave in one turn', async () => {
   expect(seen).toEqual([20, 0]);
 });
 
-test('send goes to every member, and tells to how many', async () => {
+test('send goes to every member, and returns their number', async () => {
   const notes: string[] = [];
   const { there, a, b, c } = await startWorkers({}, notes);
   expect(groupOf(there).send('hello')).toBe(3);
@@ -166,7 +166,7 @@ test('asks by key go to the same member from every node', async () => {
   expect([...new Set(answers)].sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('asks of the least busy pass over members that have not answered', async () => {
+test('`leastPending` asks skip members that have not answered', async () => {
   const { here, there } = await startPair();
   const open: (() => void)[] = [];
   const slow = () => new Promise<string>((resolve) => open.push(() => resolve('slow')));
@@ -185,7 +185,7 @@ test('asks of the least busy pass over members that have not answered', async ()
   expect((await Promise.all(asked)).filter((answer) => answer === 'slow')).toHaveLength(1);
 });
 
-test('an ask fails as that of a member does, and counts no longer', async () => {
+test('an ask of a group fails with the same errors as an ask of a member', async () => {
   const here = await startEnd('here');
   await groupOf(here).join(await spawnOn(here, here, () => new Promise(() => {})));
   const ask = () => groupOf(here).ask('x', { timeoutMs: 20, by: 'leastPending' });

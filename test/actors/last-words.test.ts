@@ -11,7 +11,7 @@ const A_ID = NodeId.parse('a@10.0.0.1:4369');
 const B_ID = NodeId.parse('b@10.0.0.2:4369');
 const ENDS = ['stop', 'disconnect'] as const;
 
-test.each(ENDS)('megabytes that wait arrive before a %s', async (end) => {
+test.each(ENDS)('megabytes of queued messages arrive before a %s', async (end) => {
   // Enough for a busy machine.
   const limits = { closeTimeoutMs: 60_000 };
   const { here, there } = await startPair({ leaveTimeoutMs: 60_000, limits });
@@ -19,7 +19,7 @@ test.each(ENDS)('megabytes that wait arrive before a %s', async (end) => {
   const ref = await spawnOn(here, there, (message: unknown) => {
     heard.push(message instanceof Uint8Array ? message.length : message);
   });
-  // More than the system takes at once.
+  // More than the operating system accepts at once.
   const sizes = Array.from({ length: 15 }, (_, n) => 1_000_000 + n);
   for (const size of sizes) ref.send(new Uint8Array(size));
   ref.send('last words');
@@ -54,8 +54,8 @@ async function floodedLine(bytesPerSecond: number, size = 60_000) {
   return { world, a, b, counters, downs, heard: () => heard };
 }
 
-describe('what waits for a node on a slow line', () => {
-  test.each(ENDS)('has its time before a %s', async (end) => {
+describe('the queue for a node on a slow link', () => {
+  test.each(ENDS)('is given time to drain before a %s', async (end) => {
     const { world, a, counters, downs, heard } = await floodedLine(2_000_000);
     void (end === 'stop' ? a.cluster.stop() : a.cluster.disconnect(B_ID));
     await world.advance(300);
@@ -66,23 +66,26 @@ describe('what waits for a node on a slow line', () => {
     expect(counters.get('letters.lost')).toBe(0);
   });
 
-  test.each(ENDS)('does not hold up a %s for longer; what is left is counted', async (end) => {
-    const { world, a, counters, downs, heard } = await floodedLine(500_000);
-    let isOver = false;
-    const ended = end === 'stop' ? a.cluster.stop() : a.cluster.disconnect(B_ID);
-    void ended.then(() => {
-      isOver = true;
-    });
-    await world.advance(1_100);
-    expect([isOver, downs]).toEqual([false, []]);
-    await world.advance(910);
-    expect(isOver).toBe(true);
-    expect(downs).toEqual([end === 'stop' ? 'graceful_shutdown' : 'connection_closed']);
-    // The network had taken the rest.
-    expect([heard(), counters.get('letters.lost')]).toEqual([14, end === 'stop' ? 5 : 6]);
-  });
+  test.each(ENDS)(
+    'delays a %s only up to the timeout; the remaining messages are counted',
+    async (end) => {
+      const { world, a, counters, downs, heard } = await floodedLine(500_000);
+      let isOver = false;
+      const ended = end === 'stop' ? a.cluster.stop() : a.cluster.disconnect(B_ID);
+      void ended.then(() => {
+        isOver = true;
+      });
+      await world.advance(1_100);
+      expect([isOver, downs]).toEqual([false, []]);
+      await world.advance(910);
+      expect(isOver).toBe(true);
+      expect(downs).toEqual([end === 'stop' ? 'graceful_shutdown' : 'connection_closed']);
+      // The network had taken the rest.
+      expect([heard(), counters.get('letters.lost')]).toEqual([14, end === 'stop' ? 5 : 6]);
+    },
+  );
 
-  test('arrives before a disconnect is over for the other side, though the line takes seconds', async () => {
+  test('is delivered before the peer sees the disconnect, though the link takes seconds', async () => {
     const { world, a, counters, downs, heard } = await floodedLine(100_000, 10_000);
     expect(await a.cluster.disconnect(B_ID)).toBe(true);
     await world.advance(1_900);
@@ -93,14 +96,14 @@ describe('what waits for a node on a slow line', () => {
     expect(a.cluster.getConnectedNodeCount()).toBe(0);
   });
 
-  test('is no reason to dial a node again that is lost during a disconnect', async () => {
+  test('does not cause a redial of a node that is lost during a disconnect', async () => {
     const { world, a } = await floodedLine(500_000);
     const disconnected = a.cluster.disconnect(B_ID);
     await world.advance(100);
     world.network.crash(B);
     await world.advance(100);
     expect(await disconnected).toBe(true);
-    // A new life has other random numbers. Without a seed, the node does not find its way back.
+    // A new run has other random numbers. Without a seed, the node does not find its way back.
     await world.start(world.node(B, { random: seededRandom(99) }), { host: B });
     await world.advance(60_000);
     expect(a.cluster.getConnectedNodeCount()).toBe(0);

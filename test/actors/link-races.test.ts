@@ -19,7 +19,7 @@ function outcomeOf(linked: Promise<void>): Promise<unknown> {
   );
 }
 
-test('two actors are not linked whose nodes part right after the other one has agreed', async () => {
+test('two actors are not linked if their nodes disconnect right after the peer has agreed', async () => {
   const { here, there } = await startPair();
   const [far, near] = [await spawnOn(here, there, echo), await spawnOn(here, here, echo)];
   const association = here.actors.associationTo(there.id, far.uid);
@@ -64,8 +64,8 @@ async function startApart(limits: Partial<Limits> = {}) {
   };
 }
 
-describe('a link that failed does not halve the next one, which the other node asks for', () => {
-  test('while its end waits for room', async () => {
+describe('a failed link does not leave the next one, which the peer requests, one-sided', () => {
+  test('while its unlink message waits for room', async () => {
     const { world, outbox, outcomes, linkFromA, linkFromB, halves } = await startApart();
     // There is room for the monitor, but for no further message.
     const { open } = outbox;
@@ -85,7 +85,7 @@ describe('a link that failed does not halve the next one, which the other node a
     expect([outcomes.at(-1), halves()]).toEqual(['linked', [1, 1]]);
   });
 
-  test('while its end is on its way', async () => {
+  test('while its unlink message is in flight', async () => {
     const { world, outcomes, linkFromA, linkFromB, halves } = await startApart();
     world.network.stall(B, A);
     linkFromA({ timeoutMs: 100 });
@@ -100,8 +100,8 @@ describe('a link that failed does not halve the next one, which the other node a
   });
 });
 
-describe('while a node takes nothing', () => {
-  test('links that fail leave no more to undo there than it may hold', async () => {
+describe('while the outbox for a node is full', () => {
+  test('failed links queue at most `maxMonitors` unlink messages for it', async () => {
     const { world, x, y, outbox, node, atA, outcomes } = await startApart({ maxMonitors: 3 });
     vi.spyOn(outbox, 'open').mockReturnValue(null);
     for (let n = 0; n < 5; n += 1) {
@@ -113,7 +113,7 @@ describe('while a node takes nothing', () => {
     expect(outcomes).toEqual(['overloaded', 'overloaded', 'overloaded', 'queue', 'queue']);
   });
 
-  test('the end of links that never were is told to it once at most', async () => {
+  test('unlinking links that never existed queues at most one message for it', async () => {
     const { world, y, outbox, node } = await startApart();
     vi.spyOn(outbox, 'open').mockReturnValue(null);
     for (let number = 100; number < 110; number += 1) node.loopback.send(0, ['unlink', number, y]);

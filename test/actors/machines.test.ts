@@ -81,7 +81,7 @@ describe('a machine', () => {
     actor.stop();
   });
 
-  test('tells of itself by `self`, which arrives as a reference', async () => {
+  test('can send `self`, which arrives as a reference', async () => {
     const { here, there } = await startPair();
     const guest = setup({
       types: {
@@ -117,7 +117,7 @@ describe('a machine', () => {
     expect(await ref.ask({ type: 'who' })).toBe('the guest');
   });
 
-  test('answers by the action `reply`, which leaves sent events alone', async () => {
+  test('answers by the action `reply`, which ignores events that were only sent', async () => {
     const { counter } = await startCounter();
     counter.send({ type: 'read' });
     counter.send({ type: 'add', by: 2 });
@@ -139,7 +139,7 @@ describe('a machine', () => {
   test.each([
     ['holds a function', { maxDataQueueBytes: 1_000_000 }, { no: () => 1 }, 'not_serializable'],
     ['finds no room', { maxDataQueueBytes: 70_000 }, { filler: 'x'.repeat(60_000) }, 'overloaded'],
-  ])('lives on when what it sends by sendTo %s', async (_, limits, payload, reason) => {
+  ])('keeps running when what it sends by sendTo %s', async (_, limits, payload, reason) => {
     const { here, there } = await startPair({ limits });
     const sink = await spawnOn(here, there, () => {});
     const letters: DeadLetter[] = [];
@@ -157,7 +157,7 @@ describe('a machine', () => {
   test.each([
     ['an actor on its own node', 'there'],
     ['an actor elsewhere', 'here'],
-  ] as const)('passes an ask on, as it is, to %s, which answers it', async (_, where) => {
+  ] as const)('forwards an ask unchanged to %s, which answers it', async (_, where) => {
     const { here, there } = await startPair();
     const ends = { here, there };
     const counter = await spawnOn(there, ends[where], counterMachine);
@@ -171,7 +171,7 @@ describe('a machine', () => {
     ]).toEqual([0, 0]);
   });
 
-  test('may watch whom it is to answer for an ask that was passed on', async () => {
+  test('may monitor the `replyTo` of a forwarded ask', async () => {
     const { here, there } = await startPair();
     let keep = (_: Ref) => {};
     const kept = new Promise<Ref>((resolve) => {
@@ -191,7 +191,7 @@ describe('a machine', () => {
     expect(there.actors.node.incomingMonitors.size).toBe(0);
   });
 
-  test('may keep whom to answer in its context, and be looked at meanwhile', async () => {
+  test('may keep a `replyTo` in its context, and still give a snapshot', async () => {
     const { here, there } = await startPair();
     const patient = setup({
       types: {
@@ -217,7 +217,7 @@ describe('a machine', () => {
     expect(await asked).toBe('at last');
   });
 
-  test('is not harmed by a `replyTo` that is none', async () => {
+  test('ignores an invalid `replyTo`', async () => {
     const { counter } = await startCounter();
     for (const replyTo of [undefined, null, 5, {}, { send: 'x' }]) {
       // Anybody can send anything.
@@ -227,7 +227,7 @@ describe('a machine', () => {
   });
 
   test.each(PLACES)(
-    'that throws while it is asked, %s, fails the ask with that',
+    'that throws during an ask, %s, fails the ask with that error',
     async (_, start) => {
       const { here, there } = await start();
       const ref = await spawnOn(here, there, brittle);
@@ -238,7 +238,7 @@ describe('a machine', () => {
     },
   );
 
-  test.each(PLACES)('that is done, %s, tells its output to whoever watches', async (_, start) => {
+  test.each(PLACES)('that is done, %s, reports its output to its monitors', async (_, start) => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, adder);
     const down = downOf(here, ref);
@@ -247,7 +247,7 @@ describe('a machine', () => {
     expect(await down).toEqual({ ref, reason: 'normal', output: { sum: 3 } });
   });
 
-  test('that is done at once has been started', async () => {
+  test('that is done at once still spawns successfully', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(
       here,
@@ -260,7 +260,7 @@ describe('a machine', () => {
 });
 
 describe('a reference', () => {
-  test('is printed as its text', async () => {
+  test('is printed with its id', async () => {
     const { counter } = await startCounter();
     expect([inspect(counter), `${counter}`]).toEqual([`Ref(${counter.id})`, counter.id]);
   });
@@ -314,11 +314,11 @@ describe('the types of a reference', () => {
       expectTypeOf(halver.ask(3)).resolves.toEqualTypeOf<{ half: number }>();
       expectTypeOf(stacked.ask('size')).resolves.toEqualTypeOf<number>();
       stacked.send({ push: 'x' });
-      // @ts-expect-error: a server takes it as a call alone
+      // @ts-expect-error: the server accepts it only as a call
       stacked.send('size');
       // @ts-expect-error: a server does not answer it
       void stacked.ask({ push: 'x' });
-      // @ts-expect-error: no number
+      // @ts-expect-error: not a number
       halver.send('3');
       // @ts-expect-error: no such message
       stacked.ask('length');
@@ -327,21 +327,22 @@ describe('the types of a reference', () => {
       type Logger = Ref<MessageOf<typeof log>>;
       type Teller = Ref<MessageOf<typeof teller>>;
       const told = async (logger: Logger, other: Teller) => {
-        // Who takes anything can be sent anything, and who returns nothing may answer otherwise.
+        // An actor that accepts `unknown` can be sent anything, and one that returns nothing may
+        // answer by `replyTo`.
         logger.send({ type: 'x' });
         logger.send(null);
         expectTypeOf(logger.ask('x')).resolves.toEqualTypeOf<unknown>();
         expectTypeOf(other.ask({ type: 'get' })).resolves.toEqualTypeOf<unknown>();
       };
       expect(told).toBeTypeOf('function');
-      // Any reference is one to an actor of which nothing is known.
+      // Any reference is assignable to an untyped `Ref`.
       const unknown: Ref = halver;
       return unknown;
     };
     expect(typed).toBeTypeOf('function');
   });
 
-  test('keep `reply` from answering what nobody expects', () => {
+  test('keep `reply` from answering with the wrong type', () => {
     const machine = setup({
       types: { context: {} as { readonly name: string }, events: {} as CounterEvent },
     });

@@ -24,7 +24,7 @@ function startMonitored(monitors: number) {
   return { peer, here, watchAll, end };
 }
 
-/** What a node hears when it repeats its monitors after the end of the actor. */
+/** The reasons that a node receives when it resends its monitors after the end of the actor. */
 function toldAnew(monitors: number, error: string): readonly unknown[] {
   const { peer, watchAll, end } = startMonitored(monitors);
   end(error);
@@ -33,8 +33,8 @@ function toldAnew(monitors: number, error: string): readonly unknown[] {
   return peer.heard.slice(before).map((news) => (Array.isArray(news) ? news[2] : news));
 }
 
-test('how actors ended is remembered as long as the news may have been in a link that was lost', () => {
-  // 262,144 bytes, and each takes 16 and its text.
+test('exit reasons are remembered for as many bytes as a lost link may have held', () => {
+  // The limit is 262,144 bytes, and each exit takes 16 plus the length of its error string.
   expect(toldAnew(300, 'x'.repeat(1_000))).toEqual([
     ...new Array(42).fill('no_actor'),
     ...new Array(258).fill('error'),
@@ -42,7 +42,7 @@ test('how actors ended is remembered as long as the news may have been in a link
   expect(toldAnew(300, 'x')).toEqual(new Array(300).fill('error'));
 });
 
-describe('of three monitors that a node tells anew', () => {
+describe('when a node resends three monitors', () => {
   test.each([
     ['all are kept when the last was lost on the way', 3, 3],
     ['those are forgotten that it did not name', 2, 2],
@@ -50,13 +50,13 @@ describe('of three monitors that a node tells anew', () => {
     const { peer, here } = startMonitored(3);
     here.sends['watches.anew']([3], peer.association);
     for (const token of [1, 2]) here.sends.watch([token, ACTOR], peer.association);
-    // A monitor that was made later, and is not part of the repetition.
+    // A monitor that was created later, and is not part of the resync.
     here.sends.watch([4, ACTOR], peer.association);
     here.sends['watches.end']([named], peer.association);
     expect(here.size).toBe(kept + 1);
   });
 
-  test('it says how many there are', () => {
+  test('it reports how many it has resent', () => {
     const peer = new NarrowPeer();
     const outgoingMonitors = new OutgoingMonitors(partHost(peer.clock));
     const ends = [1, 2, 3].map(() =>

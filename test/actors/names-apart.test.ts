@@ -1,4 +1,4 @@
-/** Both sides of a partition give the same name, and meet again. */
+/** Both sides of a partition register the same name, and reconnect. */
 import { expect, onTestFinished, test } from 'vitest';
 import { OverloadedError } from '../../src/index.ts';
 import { createSimulation, type SimulatedNode, type Simulation } from '../../src/testing/index.ts';
@@ -33,7 +33,7 @@ async function apart(sim: Simulation): Promise<void> {
   await sim.until(() => sim.nodes.every(({ cluster }) => cluster.getConnectedNodeCount() === 1));
 }
 
-/** Gives the name to an actor on the same node. */
+/** Registers the name for an actor on the same node. */
 async function lead(sim: Simulation, { cluster }: SimulatedNode): Promise<string> {
   const ref = await sim.settle(cluster.actors.spawn('leader'));
   await sim.settle(cluster.actors.register('leader', ref));
@@ -54,7 +54,7 @@ test.each([
   [3, 'n1', 'n4'],
   [4, 'n4', 'n1'],
 ] as const)(
-  'seed %d: all agree on the one of %s, and %s alone is told',
+  'seed %d: all nodes agree on the actor of %s, and only %s is notified',
   async (seed, first, second) => {
     const { sim, told } = world(seed);
     sim.start();
@@ -74,7 +74,7 @@ test.each([
   },
 );
 
-test('who was cut off and had the name before keeps it, though the date of its machine is wrong', async () => {
+test('the earlier holder keeps a name after a partition, despite clock skew', async () => {
   const { sim, told } = world(5);
   sim.start();
   await sim.waitForConvergence();
@@ -111,7 +111,7 @@ async function stuck() {
   return { sim, one, two };
 }
 
-test('a name reaches a node that takes nothing more for now, in the end', async () => {
+test('a name eventually reaches a node whose queue was full', async () => {
   const { sim, two } = await stuck();
   await sim.advance(1_000);
   sim.heal();
@@ -121,7 +121,7 @@ test('a name reaches a node that takes nothing more for now, in the end', async 
   await sim.dispose();
 });
 
-test('a node that stops, cut off, knows no names any more', async () => {
+test('a node that stops during a partition forgets all names', async () => {
   const { sim, one } = await stuck();
   expect([...one.cluster.actors.names().keys()]).toEqual(['known', 'new']);
   sim.stop('n1');
@@ -130,7 +130,7 @@ test('a node that stops, cut off, knows no names any more', async () => {
   await sim.dispose();
 });
 
-test('the same name given on both sides at the same moment has one holder in the end', {
+test('a name registered on both sides at the same moment ends up with one holder', {
   tags: 'slow',
 }, async () => {
   const { sim, told } = world(6);
@@ -147,11 +147,11 @@ test('the same name given on both sides at the same moment has one holder in the
   await sim.advance(1_000);
   expect(areAgreed(sim)).toBe(true);
   expect(told).toHaveLength(1);
-  // Both were given in the same millisecond: the smaller node keeps the name.
+  // Both were registered in the same millisecond: the smaller node id keeps the name.
   expect(told[0]).toMatchObject({ on: 'n4', winner: leaders(sim)[0] });
 });
 
-test('two that are connected and give a name at the same moment agree, too', async () => {
+test('connected nodes that register a name at the same moment agree, too', async () => {
   const { sim, told } = world(7);
   sim.start();
   await sim.waitForConvergence();

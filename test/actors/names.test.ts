@@ -27,7 +27,7 @@ function namesOf(end: ActorEnd) {
   return end.node.cluster.actors;
 }
 
-/** Resolves once all news of one node have reached the other. An ask takes the same way. */
+/** Resolves once all updates from one node have reached the other. An ask takes the same path. */
 async function heard(by: ActorEnd, from: ActorEnd): Promise<void> {
   await namesOf(by).whereis('nobody', { on: from.id });
 }
@@ -71,7 +71,7 @@ describe('a name of the cluster', () => {
     expect(String([...namesOf(there).names()])).toBe(`echo,${ref.id}`);
   });
 
-  test('is refused while a live actor has it, and that one is named', async () => {
+  test('is refused while a live actor has it, and the error names the holder', async () => {
     const { here, there } = await startPair();
     const [first, second] = [await spawnOn(here, here, echo), await spawnOn(here, there, echo)];
     await namesOf(here).register('x', first);
@@ -85,7 +85,7 @@ describe('a name of the cluster', () => {
     expect(first.equals(namesOf(there).whereis('x'))).toBe(true);
   });
 
-  test('is refused by the node of the actor, too, when the one that asks has not heard', async () => {
+  test('is refused by the node of the actor when the calling node does not know it yet', async () => {
     const { here, there } = await startPair();
     const [first, second] = [await spawnOn(there, there, echo), await spawnOn(here, there, echo)];
     const asked = [
@@ -101,7 +101,7 @@ describe('a name of the cluster', () => {
     ]);
   });
 
-  test('is refused when the node that asks knows it, and the node of the actor does not', async () => {
+  test('is refused when the calling node knows it, and the node of the actor does not', async () => {
     const { here, there } = await startPair();
     const third = await join('third', there);
     await here.node.journal.waitForUp(third.id, 2_000);
@@ -113,7 +113,7 @@ describe('a name of the cluster', () => {
     expect(await failure(namesOf(here).register('x', second))).toBeInstanceOf(NameTakenError);
   });
 
-  test('is free again once it is unregistered, by whatever node', async () => {
+  test('is free again once any node unregisters it', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, here, echo);
     await namesOf(here).register('x', ref);
@@ -140,7 +140,7 @@ describe('a name of the cluster', () => {
     expect([namesOf(here).names().size, namesOf(there).names().size]).toEqual([0, 0]);
   });
 
-  test('is gone when nodeDown tells that the node of the actor is, whoever gave it', async () => {
+  test('is already gone when nodeDown fires for the node of the actor, wherever it was registered', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     await namesOf(here).register('x', ref);
@@ -196,7 +196,7 @@ describe('a name on one node', () => {
 });
 
 test.each([[{}], [{ scope: 'cluster' as const }]])(
-  "is not taken from a node when %j does not say that it is the node's own",
+  'is not unregistered with `on` when %j does not select the scope `node`',
   async (scope) => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, echo);
@@ -261,7 +261,7 @@ describe('a registration fails', () => {
     });
   });
 
-  test('while the node does not run; then nobody has a name', async () => {
+  test('while the node is not running; no names are known then', async () => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, echo);
     const before = new Actors();
@@ -285,7 +285,7 @@ describe('a registration fails', () => {
   });
 });
 
-test('what is found by name or in a group knows the messages of its behavior', async () => {
+test('a reference found by name or in a group has the message types of its behavior', async () => {
   const here = await startEnd('here');
   const shout = fromTransition(
     (_: null, { text, replyTo }: { type: 'say'; text: string; replyTo?: ReplyTo<string> }) => {
@@ -299,7 +299,7 @@ test('what is found by name or in a group knows the messages of its behavior', a
   const group = namesOf(here).group<typeof shout>('shouters');
   await group.join(ref);
   const found = namesOf(here).whereis<typeof shout>('shout');
-  // @ts-expect-error: it wants a text.
+  // @ts-expect-error: `text` is missing.
   found?.send({ type: 'say' });
   const answers: (string | undefined)[] = [
     await found?.ask({ type: 'say', text: 'one' }),
@@ -308,7 +308,7 @@ test('what is found by name or in a group knows the messages of its behavior', a
   expect(answers).toEqual(['ONE', 'TWO']);
 });
 
-test('a node that starts again has none of the names it had, and can give them anew', async () => {
+test('a restarted node has none of its former names, and can register them again', async () => {
   const { here, there } = await startPair();
   const [mine, its] = [await spawnOn(here, here, echo), await spawnOn(here, there, echo)];
   await namesOf(here).register('x', mine);
@@ -327,7 +327,7 @@ test('a node that starts again has none of the names it had, and can give them a
   expect(next.equals(namesOf(there).whereis('x'))).toBe(true);
 });
 
-test('a name that two nodes gave before they met stays with the older, and the other is told', async () => {
+test('the older registration of a name wins when two nodes meet, and the loser is notified', async () => {
   // The smaller node id has the later registration: only the age counts.
   const [older, younger] = [await startEnd('zoe'), await startEnd('adam')];
   const told: (readonly [string, NameLost])[] = [];
@@ -358,7 +358,7 @@ test('a name that two nodes gave before they met stays with the older, and the o
   expect(namesOf(younger).whereis('x')).toBeUndefined();
 });
 
-describe('of a node that tells nonsense', () => {
+describe('with a peer that sends invalid data', () => {
   /** A node that counts ignored entries, and the association with the node. */
   async function startTold(limits: ClusterConfig['limits'] = {}) {
     const counters = createCounters();
@@ -374,7 +374,7 @@ describe('of a node that tells nonsense', () => {
     return { told, teller, tell, ignored: () => counters.get('names.ignored') };
   }
 
-  test('what is wrong is counted and ignored, and the rest is taken', async () => {
+  test('invalid entries are counted and ignored, and the rest is accepted', async () => {
     const { told, tell, ignored } = await startTold();
     await tell('entries', [
       ['name', true, 'good', 1, 1],
@@ -392,7 +392,7 @@ describe('of a node that tells nonsense', () => {
     expect(ignored()).toBe(6);
   });
 
-  test('requests with wrong fields are refused, and harm nobody', async () => {
+  test('requests with invalid fields are refused, and do no harm', async () => {
     const { told, teller, tell } = await startTold();
     const { uid } = await spawnOn(teller, told, echo);
     const association = teller.actors.associationTo(told.id, uid);
@@ -435,7 +435,7 @@ describe('of a node that tells nonsense', () => {
     expect(ignored()).toBe(2);
   });
 
-  test('a name on one node is no business of the others', async () => {
+  test('a name with the scope `node` is not sent to other nodes', async () => {
     const { teller, told, ignored } = await startTold();
     const ref = await spawnOn(teller, teller, echo);
     await namesOf(teller).register('x', ref, { scope: 'node' });
@@ -444,7 +444,7 @@ describe('of a node that tells nonsense', () => {
     expect(ignored()).toBe(0);
   });
 
-  test('names of this very node are not taken from it by its own voice', async () => {
+  test('a node ignores entries that it receives from itself', async () => {
     const { told, ignored } = await startTold();
     const ref = await spawnOn(told, told, echo);
     told.actors.associationTo(told.id, ref.uid).send(0, ['entries', [['name', true, 'x', 9, 1]]]);

@@ -113,7 +113,7 @@ class Stage {
 }
 
 describe('a full queue', () => {
-  test('does not keep an observer from the latest state, once there is room', () => {
+  test('does not keep an observer from receiving the latest state, once there is room', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -132,7 +132,7 @@ describe('a full queue', () => {
     expect(stage.clock.pending).toBe(0);
   });
 
-  test('does not keep it from the end, which is told once', () => {
+  test('does not keep an observer from receiving the end, which is sent once', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -163,7 +163,7 @@ describe('a full queue', () => {
 });
 
 describe('an actor', () => {
-  test('is observed once for all, and not at all when nobody is left', () => {
+  test('has one subscription for all observers, and none when they are gone', () => {
     const stage = new Stage();
     const [one, two] = [stage.association(), stage.association()];
     expect(stage.actor.observers.size).toBe(0);
@@ -182,7 +182,7 @@ describe('an actor', () => {
     expect(stage.actor.observers.size).toBe(0);
   });
 
-  test('is told of once per turn', () => {
+  test('publishes its state at most once per tick', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -192,7 +192,7 @@ describe('an actor', () => {
     expect(stage.told.slice(1)).toEqual([['observed', 1, 'third']]);
   });
 
-  test('with a last state that cannot be sent is told of by one end', () => {
+  test('whose last state cannot be sent publishes only an end with that error', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -204,7 +204,7 @@ describe('an actor', () => {
     ]);
   });
 
-  test('that has no state yet is told of as soon as it has one', () => {
+  test('that has no state yet publishes its first state as soon as it has one', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.actor.present = null;
@@ -214,7 +214,7 @@ describe('an actor', () => {
     expect(stage.told).toEqual([['observed', 1, 'second']]);
   });
 
-  test('is told of at the end though the state before is still on its way', () => {
+  test('publishes its last state at its end, though the previous state is still in flight', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -228,7 +228,7 @@ describe('an actor', () => {
     ]);
   });
 
-  test('is told of when the state before has arrived, if it has changed meanwhile', () => {
+  test('publishes a changed state only after the previous one was acknowledged', () => {
     const stage = new Stage();
     const association = stage.association();
     stage.observe(1, association);
@@ -260,7 +260,7 @@ describe('an observation', () => {
     }
   }
 
-  test('fails when nothing comes in time', async () => {
+  test('fails when nothing arrives in time', async () => {
     const stage = new Stage();
     const sink = new Sink();
     new StateSubscriptions(stage.clock, () => false).subscribe(stage.association(), NUMBER, sink);
@@ -269,7 +269,7 @@ describe('an observation', () => {
     expect(sink.heard).toMatchObject([{ reason: 'timeout', target: 'b@10.0.0.2:1#5' }]);
   });
 
-  test('that was not granted when its node is lost may have begun', async () => {
+  test('that is unconfirmed when its node is lost fails with delivered: maybe', async () => {
     const stage = new Stage();
     const sink = new Sink();
     const subscriptions = new StateSubscriptions(stage.clock, () => false);
@@ -280,7 +280,7 @@ describe('an observation', () => {
     expect(sink.heard).toMatchObject([{ reason: 'node_down', delivered: 'maybe' }]);
   });
 
-  test('that was granted when its node is lost has begun', async () => {
+  test('that is confirmed when its node is lost fails with delivered: yes', async () => {
     const stage = new Stage();
     const sink = new Sink();
     const subscriptions = new StateSubscriptions(stage.clock, () => false);
@@ -299,7 +299,7 @@ describe('an observation', () => {
     ]);
   });
 
-  test('goes on when states come, though the answer to its request was dropped', async () => {
+  test('continues when states arrive, though the reply to its request was dropped', async () => {
     const stage = new Stage();
     const sink = new Sink();
     const subscriptions = new StateSubscriptions(stage.clock, () => false);
@@ -312,7 +312,7 @@ describe('an observation', () => {
     expect(sink.heard).toEqual(['first', 'second']);
   });
 
-  test('takes nothing from a node that was not asked', () => {
+  test('ignores messages from a node that was not asked', () => {
     const stage = new Stage();
     const sink = new Sink();
     const subscriptions = new StateSubscriptions(stage.clock, () => false);
@@ -326,7 +326,7 @@ describe('an observation', () => {
   });
 });
 
-test('XState is listened to only while somebody observes', () => {
+test('the XState actor is subscribed to only while it has observers', () => {
   const counting = fromTransition((count: number) => count + 1, 0);
   const localActor = new LogicActor(createActor(counting), {
     ended: () => {},

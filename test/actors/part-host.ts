@@ -1,4 +1,4 @@
-/** One life of a node without a cluster, for associations and single parts of the service. */
+/** One run of a node without a cluster, for associations and single parts of the service. */
 
 import type { LocalActor } from '../../src/actors/association/actor-table.ts';
 import { ActorTable } from '../../src/actors/association/actor-table.ts';

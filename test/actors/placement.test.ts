@@ -19,8 +19,8 @@ function node(id: NodeId | undefined, processCount = 0): NodeInfo {
 
 const NODES = [node(A), node(B), node(C)];
 
-describe('the nodes that are tried', () => {
-  test('are this one alone for `local`, and a given one for its id', () => {
+describe('the candidate nodes', () => {
+  test('are only this node for `local`, and only the given node for an id', () => {
     const placements = new Placements(() => 0);
     expect(placements.candidates('local', NODES)).toEqual([A]);
     expect(placements.candidates(NodeId.parse('z@10.0.0.9:1'), NODES)).toEqual(['z@10.0.0.9:1']);
@@ -30,11 +30,11 @@ describe('the nodes that are tried', () => {
     [0, [A, B, C]],
     [0.4, [B, C, A]],
     [0.99, [C, A, B]],
-  ])('are all for `any`, beginning where chance (%d) says', (float, expected) => {
+  ])('are all nodes for `any`, starting at a random one (%d)', (float, expected) => {
     expect(new Placements(() => float).candidates('any', NODES)).toEqual(expected);
   });
 
-  test('are ordered by their actors for `least`; of equal ones this node comes first', () => {
+  test('are ordered by their number of actors for `least`; this node wins a tie', () => {
     const placements = new Placements(() => 0);
     const nodes = [node(A, 2), node(B, 1), node(C, 2)];
     expect(placements.candidates('least', nodes)).toEqual([B, A, C]);
@@ -48,7 +48,7 @@ describe('the nodes that are tried', () => {
     ]);
   });
 
-  test('take turns for `least` before their next heartbeat tells of what was started', () => {
+  test('rotate for `least` until their next heartbeat reports the new actors', () => {
     const placements = new Placements(() => 0);
     const turns = NODES.map(() => {
       const [first] = placements.candidates('least', NODES);
@@ -61,7 +61,7 @@ describe('the nodes that are tried', () => {
     expect(placements.candidates('least', told)[0]).toBe(B);
   });
 
-  test('know nothing of what was started on a node that was lost since', () => {
+  test('do not count the actors that were started on a node before it was lost', () => {
     const placements = new Placements(() => 0);
     const nodes = [node(A, 2), node(B, 1)];
     for (let n = 0; n < 2; n += 1) placements.starting(nodes[1]);
@@ -97,19 +97,19 @@ async function refusal(promise: Promise<unknown>): Promise<SpawnError> {
 }
 
 describe('spawn', () => {
-  test('starts here unless told otherwise', async () => {
+  test('starts on this node by default', async () => {
     const here = await startEnd('here');
     here.actors.behaviors.register('counter', counter);
     expect((await here.actors.spawn('counter')).nodeId).toBe(here.id);
   });
 
-  test.each(['any', 'least'] as const)('on `%s` passes over who cannot do it', async (on) => {
+  test.each(['any', 'least'] as const)('on `%s` skips nodes that lack the behavior', async (on) => {
     const { here, there } = await startPair();
     there.actors.behaviors.register('counter', counter);
     expect((await here.actors.spawn('counter', { on })).nodeId).toBe(there.id);
   });
 
-  test('says that a node is busy with other starts, or passes it over', {
+  test('reports that a node is busy with other spawns, or skips it', {
     tags: 'slow',
   }, async () => {
     const there = await startEnd('there', { limits: { maxPendingAsks: 1 } });
@@ -118,7 +118,7 @@ describe('spawn', () => {
     const slow = { init: silent, handleCall: () => [1, 1], handleCast: () => 1 };
     there.actors.behaviors.register('slow', slow);
     for (const end of [here, there]) end.actors.behaviors.register('counter', counter);
-    // As many as a node answers beside the asks of actors.
+    // As many service requests as a node accepts in addition to the asks of actors.
     for (let n = 0; n < 1_001; n += 1) {
       void here.actors.spawn('slow', { on: there.id }).catch(() => {});
     }
@@ -130,7 +130,7 @@ describe('spawn', () => {
     expect((await here.actors.spawn('counter', { on: 'any' })).nodeId).toBe(here.id);
   });
 
-  test('shares `least` out among equals', async () => {
+  test('spreads `least` evenly over equally loaded nodes', async () => {
     const { here, there } = await startPair();
     for (const end of [here, there]) end.actors.behaviors.register('counter', counter);
     const refs = [];
@@ -138,7 +138,7 @@ describe('spawn', () => {
     expect(refs.filter(({ nodeId }) => nodeId === there.id)).toHaveLength(2);
   });
 
-  test('says what the last candidate said when none can do it', async () => {
+  test('reports the error of the last candidate when none can start the actor', async () => {
     const { here, there } = await startPair();
     expect(await refusal(here.actors.spawn('counter', { on: 'any' }))).toMatchObject({
       reason: 'unknown_behavior',
@@ -155,7 +155,7 @@ describe('spawn', () => {
   });
 
   test.each(['any', 'least'] as const)(
-    'on `%s` tries nobody else once one has failed',
+    'on `%s` tries no other node once the actor has failed to start',
     async (on) => {
       const { here, there } = await startPair();
       let started = 0;

@@ -13,7 +13,7 @@ const OLD = 'old-secret-of-16-bytes';
 const NEW = 'new-secret-of-16-bytes';
 const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1]);
 
-/** Two nodes with hops of 5 to 60 ms. An actor on each node notes its messages. */
+/** Two nodes with hops of 5 to 60 ms. An actor on each node records its messages. */
 async function noters(seed: number, limits: { readonly closeTimeoutMs?: number } = {}, pace = {}) {
   const world = virtualWorld(seed, { min: 5, max: 60 });
   const ends = [];
@@ -49,9 +49,9 @@ async function noters(seed: number, limits: { readonly closeTimeoutMs?: number }
   return { world, a, b, toA, toB, changeSecret, opened: () => opened };
 }
 
-describe('while one link takes the place of another', () => {
+describe('while one link replaces another', () => {
   test.each(SEEDS)(
-    'messages arrive in order, once, and all of them (world %d)',
+    'all messages arrive, once and in order (world %d)',
     { tags: 'slow' },
     async (seed) => {
       const { world, a, b, toA, toB, changeSecret, opened } = await noters(seed);
@@ -75,7 +75,7 @@ describe('while one link takes the place of another', () => {
     },
   );
 
-  test.each(SEEDS)('asks under way are answered (world %d)', async (seed) => {
+  test.each(SEEDS)('pending asks are answered (world %d)', async (seed) => {
     const { world, toA, toB, changeSecret } = await noters(seed);
     changeSecret();
     const outcomes: unknown[] = [];
@@ -103,7 +103,7 @@ describe('while one link takes the place of another', () => {
     expect(b.heard).toEqual(Array.from({ length: 50 }, (_, i) => 100_000 + i));
   });
 
-  test('what has come over the later one is heard, though its node leaves before the older one is through', async () => {
+  test('data on the newer link is delivered, though its sender leaves before the older link is drained', async () => {
     const { world, a, b, toA, changeSecret } = await noters(1);
     const outbox = () => b.actors.node.association(A_ID)?.outbox;
     const former = outbox();
@@ -121,7 +121,7 @@ describe('while one link takes the place of another', () => {
     expect(a.heard.at(-1)).toBe('last');
   });
 
-  test('the former has all the time that it needs to be read, while bytes move on it', async () => {
+  test('the older link stays open as long as it still carries data', async () => {
     const { world, b, toB, changeSecret, opened } = await noters(1, { closeTimeoutMs: 500 });
     const conditions = { latencyMs: { min: 5, max: 5 }, bytesPerSecond: 400_000 };
     world.network.setConditions(A, B, conditions);
@@ -189,7 +189,8 @@ describe('while one link takes the place of another', () => {
       bytesPerSecond: 300_000,
     });
     changeSecret();
-    // A little more than the link takes: nothing waits here, and the older link is not at its end.
+    // A little more than the link can carry: nothing is queued here, and the older link is not
+    // drained yet.
     while (outbox() === former) {
       toA.send(new Uint8Array(10_000));
       await world.advance(25);
@@ -203,7 +204,7 @@ describe('while one link takes the place of another', () => {
   });
 });
 
-describe.each(['a', 'b'] as const)('a flood from %s over a narrow line', (from) => {
+describe.each(['a', 'b'] as const)('a flood from %s over a slow link', (from) => {
   async function flooded(seed: number) {
     const { world, a, b, toA, toB, opened } = await noters(seed, {}, { heartbeatMissThreshold: 9 });
     const letters: unknown[] = [];
@@ -261,7 +262,7 @@ describe.each(['a', 'b'] as const)('a flood from %s over a narrow line', (from) 
   });
 });
 
-describe('a replaced link over which nothing comes any more', () => {
+describe('a replaced link that has gone silent', () => {
   /** `swallow` makes the present link drop everything, in both directions. */
   async function withLink() {
     const reads = vi.spyOn(MemoryLink.prototype, 'receiveData');
@@ -290,20 +291,20 @@ describe('a replaced link over which nothing comes any more', () => {
     return { ...pair, ends, swallow, delayMs };
   }
 
-  test('is given up after `closeTimeoutMs` if it was replaced for its silence', async () => {
+  test('is closed after `closeTimeoutMs` if it was replaced for its silence', async () => {
     const { swallow, delayMs } = await withLink();
     swallow();
     expect(await delayMs()).toBeLessThan(300);
   });
 
-  test('is given up after the silence limit if it was replaced for its secret', async () => {
+  test('is closed after the silence limit if it was replaced for its secret', async () => {
     const { changeSecret, swallow, delayMs } = await withLink();
     changeSecret();
     swallow();
     expect(Math.floor((await delayMs()) / 500)).toBe(6);
   });
 
-  test('is given up after `closeTimeoutMs` if the new link is no renewal', async () => {
+  test('is closed after `closeTimeoutMs` if the new link is not a renewal', async () => {
     const { a, ends, changeSecret, swallow, delayMs } = await withLink();
     swallow();
     // Only `a` sees the end, and joins again. After a renewal, the new secret would make `b` wait.
@@ -313,7 +314,7 @@ describe('a replaced link over which nothing comes any more', () => {
     expect(await delayMs([])).toBeLessThan(300);
   });
 
-  test('is given up after `closeTimeoutMs` if no pong comes over the new link', async () => {
+  test('is closed after `closeTimeoutMs` if no pong comes over the new link', async () => {
     const { world, b, toB, changeSecret, swallow, opened } = await withLink();
     changeSecret();
     swallow();
@@ -330,7 +331,7 @@ describe('a replaced link over which nothing comes any more', () => {
   });
 });
 
-test('a flood over real sockets, with megabytes on their way, does not notice a change of secrets', {
+test('a flood over real sockets, with megabytes in flight, is unaffected by a secret rotation', {
   tags: 'slow',
 }, async () => {
   const config = { clusterSecret: [OLD], limits: { secretGraceMs: 200 } };

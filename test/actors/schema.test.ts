@@ -53,7 +53,7 @@ function schemaOf(validate: StandardSchema['~standard']['validate']): StandardSc
 }
 
 describe('the schema of a behavior', () => {
-  test('keeps from an actor elsewhere what it refuses, and the asker is told why', async () => {
+  test('refuses invalid messages to a remote actor, and reports the reason to the caller', async () => {
     const { here, there } = await startPair();
     there.actors.behaviors.register('counter', counterMachine, { schema: counterEvent });
     const ref: Ref = await here.actors.spawn('counter', { on: there.id });
@@ -72,7 +72,7 @@ describe('the schema of a behavior', () => {
   test.each([
     ['strict', v.strictObject({ type: v.literal('read') })],
     ['that leaves out what it does not know', v.object({ type: v.literal('read') })],
-  ])('lets an ask through that was passed on, though it is %s', async (_, schema) => {
+  ])('accepts a forwarded ask (schema: %s)', async (_, schema) => {
     const { here, there } = await startPair();
     here.actors.behaviors.register('counter', counterMachine, { schema });
     const counter: Ref = await here.actors.spawn('counter');
@@ -93,7 +93,7 @@ describe('the schema of a behavior', () => {
     expect(await numbers.ask('12')).toBe(12);
   });
 
-  test('is not asked about what a monitor tells the `handleInfo` of a server', async () => {
+  test('does not apply to monitor events for the `handleInfo` of a server', async () => {
     const { here, there } = await startPair();
     const server: Server<readonly unknown[]> = {
       init: () => [],
@@ -111,7 +111,7 @@ describe('the schema of a behavior', () => {
     expect(await watcher.ask('x')).toEqual(['down']);
   });
 
-  test('makes dead letters of what was only sent', async () => {
+  test('turns an invalid `send` into a dead letter', async () => {
     const { ref, counters } = await startLocal(echo, v.string());
     ref.send(1);
     ref.send('one');
@@ -119,7 +119,7 @@ describe('the schema of a behavior', () => {
     expect(counters.get('letters.dead')).toBe(1);
   });
 
-  test('is told short, however much is wrong', async () => {
+  test('has its error message truncated, however much is wrong', async () => {
     const { ref } = await startLocal(echo, v.array(v.string()));
     const seven = await failure(ref.ask([1, 2, 3, 4, 5, 6, 7]));
     expect(seven).toMatchObject({
@@ -141,7 +141,7 @@ describe('the schema of a behavior', () => {
     });
   });
 
-  test('must not give a promise: messages would overtake each other', async () => {
+  test('must not return a promise: messages would overtake each other', async () => {
     const { ref, counters } = await startLocal(
       echo,
       schemaOf(async () => {
@@ -157,7 +157,7 @@ describe('the schema of a behavior', () => {
     expect(counters.get('letters.dead')).toBe(1);
   });
 
-  test('refuses what it throws for', async () => {
+  test('refuses the message if validation throws', async () => {
     const throwing = schemaOf(() => {
       throw new RangeError('odd');
     });
@@ -173,7 +173,7 @@ describe('the schema of a behavior', () => {
   }
 
   test.each([{ type: 'read' }, new Read()])(
-    'may give the same frozen event each time: %o',
+    'may return the same frozen event each time: %o',
     async (given) => {
       const event = Object.freeze(given);
       const { ref } = await startLocal(

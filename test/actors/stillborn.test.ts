@@ -19,7 +19,7 @@ function brief(starts: number) {
   };
 }
 
-test('actors that cannot even start take no room from others', async () => {
+test('actors that fail to start do not count against `maxActors`', async () => {
   const here = await startEnd('here', { limits: { maxActors: 1 } });
   here.actors.behaviors.register('stillborn', brief(0));
   for (let n = 0; n < 3; n += 1) {
@@ -31,7 +31,7 @@ test('actors that cannot even start take no room from others', async () => {
   expect(await (await spawnOn(here, here, echo)).ask('x')).toBe('x');
 });
 
-test('an actor that cannot be started again has ended', async () => {
+test('an actor whose restart fails ends with that error', async () => {
   const here = await startEnd('here');
   const restart = { when: 'onError', maxRestarts: 1, minDelayMs: 1, maxDelayMs: 1 } as const;
   here.actors.behaviors.register('brief', brief(1), { restart });

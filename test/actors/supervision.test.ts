@@ -38,7 +38,7 @@ const counter = setup({
   },
 });
 
-/** A second, neither more nor less. */
+/** A backoff of exactly one second. */
 const SECOND = { minDelayMs: 1_000, maxDelayMs: 1_000 };
 
 class Stage {
@@ -105,7 +105,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(stage.counters.get('actors.restarts')).toBe(1);
   });
 
-  test('starts again from the input that it was given, whatever it has done to it', async () => {
+  test('starts again from its original input, even if it has mutated it', async () => {
     const stage = await Stage.open();
     const other = await stage.spawn(() => 'other', {});
     const { actors } = stage.node.cluster;
@@ -162,7 +162,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(running).toBe(0);
   });
 
-  test('takes nothing until then, says so, and counts as an actor', async () => {
+  test('refuses messages as `busy` until the restart, and still counts as an actor', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'onError', ...SECOND } });
     const waiting = stage.ask(ref, 'wait');
@@ -185,7 +185,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(stage.processCount).toBe(1);
   });
 
-  test('tells its watchers each error, and once its end for good', async () => {
+  test('notifies its monitors of each error, and once of its final end', async () => {
     const stage = await Stage.open();
     const restart = { when: 'onError', maxRestarts: 2, ...SECOND } as const;
     const ref = await stage.spawn(counter, { restart });
@@ -219,7 +219,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(told.slice(4)).toEqual(['error', 'down']);
   });
 
-  test('does not end what is linked to it when it is started again', async () => {
+  test('does not terminate linked actors when it is restarted', async () => {
     const stage = await Stage.open();
     const ref = await stage.spawn(counter, { restart: { when: 'onError', ...SECOND } });
     const { actors } = stage.node.cluster;
@@ -247,7 +247,7 @@ describe('an actor that is to be restarted on errors', () => {
     expect(stage.restarts).toHaveLength(2);
   });
 
-  test('is forgiven its errors with time', async () => {
+  test('has only its errors within `withinMs` counted', async () => {
     const stage = await Stage.open();
     const restart = { when: 'onError', maxRestarts: 1, withinMs: 2_000, ...SECOND } as const;
     const ref = await stage.spawn(counter, { restart });
@@ -369,7 +369,7 @@ describe('an actor that is to run always', () => {
     });
   });
 
-  test('is not started again when who hears of it stops the node', async () => {
+  test('is not started again when a subscriber of `actor.restarted` stops the node', async () => {
     const stage = await Stage.open();
     let starts = 0;
     const restless = setup({}).createMachine({
@@ -428,7 +428,7 @@ describe('a server that is to be restarted', () => {
     expect(await stage.ask(ref, 'read')).toBe(3);
   });
 
-  test('waits until the one before has let go of what it had, but not for ever', async () => {
+  test('waits for `terminate` of the previous instance, up to a timeout', async () => {
     const stage = await Stage.open();
     let begun = 0;
     const releases: (() => void)[] = [];
@@ -456,7 +456,7 @@ describe('a server that is to be restarted', () => {
     expect(begun).toBe(2);
     await stage.world.advance(20);
     expect(begun).toBe(3);
-    // Too late to mean anything.
+    // This `terminate` finishes too late to have any effect.
     releases[1]?.();
     await stage.world.advance(5_000);
     expect(begun).toBe(3);

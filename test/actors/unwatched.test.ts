@@ -19,7 +19,7 @@ const BEHAVIORS = {
   }),
 };
 
-test.each(Object.entries(BEHAVIORS))('%s leaves an event', async (name, behavior) => {
+test.each(Object.entries(BEHAVIORS))('%s emits `actor.failed`', async (name, behavior) => {
   const world = virtualWorld();
   const node = world.node(A);
   const failures: ClusterEvent[] = [];
@@ -46,7 +46,7 @@ test.each(Object.entries(BEHAVIORS))('%s leaves an event', async (name, behavior
   expect(failures.length).toBe(1);
 });
 
-test('a function that fails by a sent message leaves its error in the log', async () => {
+test('a function that throws on a sent message has its error logged', async () => {
   const world = virtualWorld();
   const node = world.node(A);
   const lines: string[] = [];

@@ -2,11 +2,11 @@
 import { expect, it } from 'vitest';
 import { createSimulation, type SimulatedConfig } from '../../src/testing/index.ts';
 
-/** Notes when the first node dials, by host. */
+/** Records when the first node dials, by host. */
 function watched(count: number, config: SimulatedConfig) {
   const dialsMs = new Map<string, number[]>();
   const sim = createSimulation({
-    // Each has the one before as its seed.
+    // Each node has the previous one as its seed.
     nodes: Array.from({ length: count }, (_, index) => ({
       name: `n${index + 1}`,
       seeds: index === 0 ? [] : [`n${index}`],
@@ -29,7 +29,7 @@ function watched(count: number, config: SimulatedConfig) {
 it('an address that answers is dialled in time, however many do not', {
   tags: 'slow',
 }, async () => {
-  // Ten absent nodes for one dial at once are as many as eighty by default.
+  // Ten absent nodes with `maxDials: 1` correspond to eighty with the default limit.
   const { sim, dialsMs } = watched(12, { reconnectMaxDelayMs: 2_000, limits: { maxDials: 1 } });
   sim.start();
   await sim.waitForConvergence();
@@ -46,13 +46,13 @@ it('an address that answers is dialled in time, however many do not', {
   await sim.dispose();
 });
 
-it('a name that no node has met is dialled for `hearsayRetentionMs`, and no longer', {
+it('a node known only by gossip is dialled for `hearsayRetentionMs`, and no longer', {
   tags: 'slow',
 }, async () => {
   const { sim, dialsMs } = watched(3, { limits: { hearsayRetentionMs: 60_000 } });
   sim.cut('n1', 'n3');
   sim.start();
-  // Two heartbeats: n1 hears of n3 from n2.
+  // Two heartbeats: n1 learns of n3 from n2.
   await sim.advance(10_000);
   expect(sim.node('n1').cluster.getNodeIds()).toHaveLength(2);
   for (const name of ['n2', 'n3']) sim.kill(name, { power: false });
@@ -61,7 +61,7 @@ it('a name that no node has met is dialled for `hearsayRetentionMs`, and no long
   dialsMs.clear();
   await sim.advance(3_600_000);
   expect(dialsMs.get('10.0.0.3')).toBeUndefined();
-  // That node was met, and may return for a day.
+  // n1 was connected to that node, which may return for a day.
   expect(dialsMs.get('10.0.0.2')?.length).toBeGreaterThan(100);
   await sim.dispose();
 });

@@ -77,7 +77,7 @@ it('a node whose address changes is dialled at the new one, also by nodes that j
   expect(met(a, b)).toEqual([1, 1]);
   expect(b.cluster.getNodeIds()).toEqual(['a@10.0.0.1:4369']);
   await world.advance(8_000);
-  // From here on `a` can only be found by the news of `b`.
+  // From here on `a` can only be found through gossip from `b`.
   const dialled: string[] = [];
   const host = world.network.host(C, c.clock);
   const spy: Network = {
@@ -118,7 +118,7 @@ it.each([1, 2, 3, 4, 5, 6])(
   },
 );
 
-it('a node meets the later owner of its former address, and both take calls for each other', {
+it('a node connects to the next owner of its former address, and each can dial the other', {
   tags: 'slow',
 }, async () => {
   const sim = createSimulation({

@@ -11,7 +11,7 @@ export interface Balanced {
   dials: number;
 }
 
-/** The balancer leads each dial to any of the nodes. */
+/** The balancer routes each dial to a random node. */
 export function balanced(seed: number, count: number): Balanced {
   const random = seededRandom(seed).fork('balancer');
   const names = Array.from({ length: count }, (_, index) => `n${index + 1}`);
@@ -37,7 +37,7 @@ export function balanced(seed: number, count: number): Balanced {
 export const isWhole = (sim: Simulation) =>
   sim.nodes.every(({ cluster }) => cluster.getConnectedNodeCount() === sim.nodes.length - 1);
 
-/** How long each of so many starts of eight nodes takes until all are connected, in order. */
+/** For each of `starts` starts of eight nodes, the time until all are connected, sorted. */
 export async function startsMs(starts: number): Promise<readonly number[]> {
   const tookMs: number[] = [];
   for (let seed = 1; seed <= starts; seed += 1) {

@@ -11,8 +11,8 @@ const broken: Network = {
   },
 };
 
-describe('an error inside', () => {
-  it('ends the start with the error, is told aloud, and leaves nothing hanging', async () => {
+describe('an internal error', () => {
+  it('fails the start with the error, emits a warning, and leaves nothing hanging', async () => {
     const warnings: string[] = [];
     const cluster = localNode({ network: broken, warn: (_, code) => warnings.push(code) });
     for (let attempt = 0; attempt < 2; attempt += 1) {
@@ -25,7 +25,7 @@ describe('an error inside', () => {
     expect(warnings).toEqual(['CHARTMESH_CHART_FAILED']);
   });
 
-  it('gives back the port that was bound', async () => {
+  it('releases the bound port', async () => {
     const other = await startedNode('other');
     const port = Number(other.getLocalNodeId().split(':')[1]);
     await other.stop();

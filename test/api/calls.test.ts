@@ -29,7 +29,7 @@ async function twoStrangers() {
 
 describe('connect', () => {
   it.each(['b@10.0.0.2:4369', '10.0.0.2:4369', 'b@b.example:4369', 'b@b.example', 'b@10.0.0.2'])(
-    'to %s resolves to the id of who answers',
+    'to %s resolves to the id of the peer',
     async (target) => {
       const { world, a, b } = await twoStrangers();
       const call = outcome(a.cluster.connect(target));
@@ -57,7 +57,7 @@ describe('connect', () => {
     expect(a.cluster.getConnectedNodes()).toEqual([]);
   });
 
-  it('to a connected node says so', async () => {
+  it('to a connected node fails with `already_connected`', async () => {
     const { world, a } = await virtualPair();
     const calls = ['b@10.0.0.2:4369', '10.0.0.2:4369'].map((to) => outcome(a.cluster.connect(to)));
     await world.advance(20);
@@ -94,7 +94,7 @@ describe('connect', () => {
     [undefined, 'secret number one, long', none, alone],
     ['secret number one, long', 'secret number two, long', differ, differ],
   ])(
-    'with the secret %j to a node with %j is explained to both',
+    'with the secret %j to a node with %j explains the refusal on both sides',
     async (own, other, ...details) => {
       const world = virtualWorld();
       const [a, b] = [world.node(A), world.node(B)];
@@ -113,7 +113,7 @@ describe('connect', () => {
     },
   );
 
-  it('keeps its time limit, and an abort gives its own reason', async () => {
+  it('respects its timeout, and rejects with the reason of an abort', async () => {
     const { world, a } = await twoStrangers();
     world.network.cut(A, B);
     const stop = new AbortController();
@@ -133,7 +133,7 @@ describe('connect', () => {
     expect(a.cluster.getConnectedNodes()).toEqual([]);
   });
 
-  it('lets go of the signal once it is over', async () => {
+  it('removes its listener from the signal once it has settled', async () => {
     const { world, a } = await twoStrangers();
     const { signal } = new AbortController();
     const call = outcome(a.cluster.connect('10.0.0.2:4369', { signal }));
@@ -151,7 +151,7 @@ describe('connect', () => {
     expect(await a.cluster.ping('nonsense')).toBe(false);
   });
 
-  it('bounds how many calls wait', async () => {
+  it('limits the number of pending calls', async () => {
     const world = virtualWorld();
     const a = world.node(A);
     world.network.host(B);
@@ -187,7 +187,7 @@ describe('disconnect', () => {
     expect(call.value).toBe('b@10.0.0.2:4369');
   });
 
-  it('of a stranger is false', async () => {
+  it('returns false for an unknown node', async () => {
     const { a } = await virtualPair();
     expect(await a.cluster.disconnect('x@10.0.0.9:4369')).toBe(false);
   });
@@ -215,7 +215,7 @@ describe('ping and roundTrip', () => {
     expect([world.network.linkCount(A), world.network.linkCount(B)]).toEqual([0, 0]);
   });
 
-  it('say false, or why, when nobody answers', async () => {
+  it('return false or reject with the reason when nobody answers', async () => {
     const { world, a } = await virtualPair();
     world.network.host(C);
     const ping = outcome(a.cluster.ping('10.0.0.3:4369'));
@@ -227,14 +227,14 @@ describe('ping and roundTrip', () => {
     expect(wrong).toEqual({ value: false });
   });
 
-  it('take this node for near', async () => {
+  it('succeed at once for this node itself', async () => {
     const { a } = await virtualPair();
     expect(await a.cluster.ping('a@10.0.0.1:4369')).toBe(true);
     expect(await a.cluster.ping('a@10.0.0.1')).toBe(true);
     expect(await a.cluster.roundTrip('10.0.0.1:4369')).toBe(0);
   });
 
-  it('are over at their time limit when a connected node hangs', async () => {
+  it('time out when a connected node hangs', async () => {
     const { world, a, b } = await virtualPair();
     b.clock.freeze();
     const ping = outcome(a.cluster.ping(B_ID, { timeoutMs: 100 }));
@@ -246,7 +246,7 @@ describe('ping and roundTrip', () => {
 });
 
 describe('health', () => {
-  it('asks everybody and sorts the answers', async () => {
+  it('sorts all connected nodes into reachable and unreachable', async () => {
     const { world, a, b } = await virtualPair();
     const c = world.node(C);
     await world.start(c, { host: C, seeds: ['10.0.0.1:4369'] });

@@ -38,7 +38,7 @@ async function pair(world: World, limits = {}) {
   return { a, b };
 }
 
-describe('a session whose id somebody else claims', () => {
+describe('a session whose node id another process claims', () => {
   it.each([5, 6, 7, 8, 9, 10])(
     'is kept when the answer waited unread during a pause (%d ms)',
     async (pausedAtMs) => {
@@ -56,7 +56,7 @@ describe('a session whose id somebody else claims', () => {
     },
   );
 
-  it('is kept when its own node dials whoever claims it', async () => {
+  it('is kept when this node itself dials the claimant', async () => {
     const world = virtualWorld();
     const { a } = await pair(world);
     const seen = watch(a);
@@ -70,7 +70,7 @@ describe('a session whose id somebody else claims', () => {
     expect(other.cluster.getConnectedNodeCount()).toBe(0);
   });
 
-  it('is kept when it cannot be asked, since too many others are being asked', async () => {
+  it('is kept when it cannot be challenged because too many calls are pending', async () => {
     const world = virtualWorld();
     const { a, b } = await pair(world, { maxPendingCalls: 1 });
     const seen = watch(a);
@@ -85,10 +85,10 @@ describe('a session whose id somebody else claims', () => {
     expect(await asking).toBe(true);
   });
 
-  it('lets nobody in when its node says goodbye while it waits for the sign of life', async () => {
+  it('is not replaced if this node stops while it waits for the reply to the challenge', async () => {
     const world = virtualWorld();
     const { a } = await pair(world);
-    // Somebody who does not hear the goodbye keeps it going.
+    // A peer that does not receive the goodbye keeps the node in `stopping`.
     const deaf = world.node('10.0.0.4');
     await world.start(deaf, { host: '10.0.0.4', seeds: [A_ID], clusterSecret });
     deaf.clock.freeze();

@@ -12,26 +12,29 @@ const A_ID = 'a@10.0.0.1:4369';
 const B_ID = 'b@10.0.0.2:4369';
 const clusterSecret = 'a-secret-of-16-bytes';
 
-it.each([1, 2, 3, 4, 5])('lets both of two crossing connects succeed (world %d)', async (seed) => {
-  const world = virtualWorld(seed);
-  const a = world.node(A);
-  const b = world.node(B);
-  await world.start(a, { host: A });
-  await world.start(b, { host: B });
-  const outcomes: string[] = [];
-  const note = (connecting: Promise<unknown>) =>
-    connecting.then(
-      (id) => outcomes.push(`met ${id}`),
-      (error: unknown) => outcomes.push(String(error)),
-    );
-  note(a.cluster.connect(B_ID));
-  note(b.cluster.connect(A_ID));
-  await world.advance(100);
-  expect(outcomes.sort()).toEqual([`met ${A_ID}`, `met ${B_ID}`]);
-  expect(a.cluster.getConnectedNodeCount()).toBe(1);
-});
+it.each([1, 2, 3, 4, 5])(
+  'lets two nodes connect to each other at the same moment (world %d)',
+  async (seed) => {
+    const world = virtualWorld(seed);
+    const a = world.node(A);
+    const b = world.node(B);
+    await world.start(a, { host: A });
+    await world.start(b, { host: B });
+    const outcomes: string[] = [];
+    const note = (connecting: Promise<unknown>) =>
+      connecting.then(
+        (id) => outcomes.push(`met ${id}`),
+        (error: unknown) => outcomes.push(String(error)),
+      );
+    note(a.cluster.connect(B_ID));
+    note(b.cluster.connect(A_ID));
+    await world.advance(100);
+    expect(outcomes.sort()).toEqual([`met ${A_ID}`, `met ${B_ID}`]);
+    expect(a.cluster.getConnectedNodeCount()).toBe(1);
+  },
+);
 
-it('tells two nodes that join the same seed at the same moment of each other at once', async () => {
+it('connects two nodes at once that join the same seed at the same moment', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A), world.node(B), world.node(C)];
   await world.start(a, { host: A });
@@ -39,7 +42,7 @@ it('tells two nodes that join the same seed at the same moment of each other at 
     world.start(b, { host: B, seeds: [A_ID] }),
     world.start(c, { host: C, seeds: [A_ID] }),
   ]);
-  // Far less than the beat of a second, with which views would be compared.
+  // Far less than the heartbeat interval of one second, at which views would be compared.
   await world.advance(50);
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([A_ID, 'c@10.0.0.3:4369']);
 });
@@ -72,7 +75,7 @@ function claimant(world: World): void {
     .listen({ host: C, port: 4369 }, { listening: () => {}, failed: () => {}, link: open });
 }
 
-it('keeps a joining node waiting for about a second when somebody else claims its id', async () => {
+it('keeps a joining node waiting for about a second when another process claims its id', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   claimant(world);

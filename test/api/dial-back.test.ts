@@ -12,7 +12,7 @@ function unreachables({ cluster }: VirtualNode): ClusterEvent[] {
   return told;
 }
 
-it('tells both within five seconds that the address of a newcomer swallows everything', async () => {
+it('reports on both nodes within five seconds that the address of a newcomer times out', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -33,7 +33,7 @@ it('tells both within five seconds that the address of a newcomer swallows every
   expect([ofA, ofB]).toEqual([[told], [told]]);
 });
 
-it('tells of a newcomer that was started again before it had been looked at', async () => {
+it('reports a newcomer that restarted before its address was checked', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -49,7 +49,7 @@ it('tells of a newcomer that was started again before it had been looked at', as
   expect(ofB).toMatchObject([{ nodeId: 'a@10.1.0.1:4369' }]);
 });
 
-it('is content with a name behind which one of two addresses answers', async () => {
+it('accepts a host name if one of its two addresses answers', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -62,7 +62,7 @@ it('is content with a name behind which one of two addresses answers', async () 
   expect(told).toEqual([[], []]);
 });
 
-it('waits while handshakes are slow, for a busy machine says nothing about an address', async () => {
+it('waits while handshakes are slow, since a busy machine proves nothing about an address', async () => {
   const world = virtualWorld();
   world.network.host(DEAD);
   world.network.vanish(DEAD);
@@ -83,7 +83,7 @@ it('waits while handshakes are slow, for a busy machine says nothing about an ad
   expect(ofB).toMatchObject([{ nodeId: 'a@10.1.0.1:4369' }]);
 });
 
-it('says nothing about an address while the peer is too busy to answer at all', async () => {
+it('reports no address while the peer is too busy to answer at all', async () => {
   const world = virtualWorld();
   const config = { heartbeatIntervalMs: 20_000 };
   const [a, b] = [world.node(A), world.node(B)];
@@ -98,14 +98,14 @@ it('says nothing about an address while the peer is too busy to answer at all', 
   expect(told).toEqual([[], []]);
 });
 
-it('says nothing about an address while neither process gets to run', async () => {
+it('reports no address while neither process gets to run', async () => {
   const world = virtualWorld();
   const config = { heartbeatIntervalMs: 20_000 };
   const [a, b] = [world.node(A), world.node(B)];
   const told = [unreachables(a), unreachables(b)];
   await world.start(b, { host: B, ...config });
   await world.start(a, { host: A, seeds: ['10.0.0.2:4369'], ...config });
-  // A handshake takes six turns, and there is less than one in a second.
+  // A handshake takes six ticks, and there is less than one tick per second.
   for (let turn = 0; turn < 30; turn += 1) {
     for (const { clock } of [a, b]) clock.freeze();
     await world.advance(1_200);

@@ -30,7 +30,7 @@ it('lets connect and ping through while many dead seeds are dialled', {
   expect(await pinging).toBe(true);
 });
 
-it('joins at once by the one living seed among many dead ones', async () => {
+it('joins at once through the one live seed among many dead ones', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(b, { host: B });
@@ -45,7 +45,7 @@ it('joins at once by the one living seed among many dead ones', async () => {
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual(['a@10.0.0.1:4369']);
 });
 
-it('finds whoever lives at a seed after a node that died before it greeted', async () => {
+it('finds the next node at a seed after one that died before its greeting', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const patient = { heartbeatMissThreshold: 15 };
@@ -61,7 +61,7 @@ it('finds whoever lives at a seed after a node that died before it greeted', asy
     if (event.type === 'session.opened') isOpened = true;
     if (event.type === 'session.closed') closed.push(event.cause);
   });
-  // Its greeting never leaves, and then the machine is gone without a word.
+  // Its greeting is never sent, and then the machine vanishes silently.
   const mute = world.node(B, { faults: { strikes: (point) => point === 'flush' } });
   const starting = mute.cluster.start({
     nodeName: 'b',

@@ -28,7 +28,7 @@ describe('a node that another one cannot reach', () => {
   });
 });
 
-describe('a crowd', () => {
+describe('a cluster of sixteen nodes', () => {
   const CROWD = Array.from({ length: 16 }, (_, at) => `10.0.1.${at + 10}`);
 
   async function crowd() {
@@ -47,7 +47,7 @@ describe('a crowd', () => {
     return { world, hub, others };
   }
 
-  it('meets whoever joins at once, and tells the whole list only to who is new', {
+  it('connects to a joining node at once, and sends it the full node list only once', {
     tags: 'slow',
   }, async () => {
     const { world, others } = await crowd();
@@ -58,7 +58,7 @@ describe('a crowd', () => {
     expect(last?.counters.get('bytes.in')).toBeLessThan(7_000);
   });
 
-  it('need not be told anything by a newcomer who knows no more than they', {
+  it('needs no node list from a newcomer that knows nothing new', {
     tags: 'slow',
   }, async () => {
     const { world } = await crowd();
@@ -72,7 +72,7 @@ describe('a crowd', () => {
     expect(counters.get('bytes.out')).toBeLessThan(10_000);
   });
 
-  it('tells somebody who was cut off what has happened meanwhile, within two heartbeats', {
+  it('updates a node that was cut off within two heartbeats', {
     tags: 'slow',
   }, async () => {
     const { world, hub, others } = await crowd();

@@ -1,4 +1,4 @@
-/** Guests in clusters whose nodes come, go, stand still and change their names at random. */
+/** Guests in clusters whose nodes start, stop, pause and change their names at random. */
 import { expect, test } from 'vitest';
 import { joinAsGuest } from '../../src/api/guest.ts';
 import type { Ref } from '../../src/index.ts';

@@ -16,7 +16,7 @@ const SEED = `a@${A}:4369`;
 const G = '10.0.0.9';
 const numbered = (number: number) => `10.0.${1 + (number >> 7)}.${1 + (number & 127)}`;
 
-/** Nodes that have one seed, and the way for guests to them. */
+/** Nodes that share one seed, and helpers that connect guests to them. */
 async function cluster(addresses: readonly string[], config: Partial<ClusterConfig> = {}) {
   const world = virtualWorld();
   const nodes: VirtualNode[] = [];
@@ -62,7 +62,7 @@ const known = (of: LocalCluster) => of.getNodeIds().map((id) => id.split('@')[0]
 const names = (of: LocalCluster) => of.getConnectedNodes().map(({ id }) => id.split('@')[0]);
 
 describe('a guest', () => {
-  it('knows all nodes over one link, and is none', { tags: 'slow' }, async () => {
+  it('knows all nodes over one link, and is not a node itself', { tags: 'slow' }, async () => {
     const { world, clusters, events, settled, visit } = await cluster([A, B, C]);
     const guest = await visit();
     expect(known(guest)).toEqual(['a', 'b', 'c']);
@@ -122,11 +122,11 @@ describe('a guest', () => {
     states?.unsubscribe();
     await world.advance(65_000);
     expect(links()).toEqual([1, 0, 0]);
-    // What was idle before is opened again.
+    // A link that was closed as idle is opened again.
     expect(await settled(guest.actors.whereis('on b')?.ask('next'))).toBe(2);
   });
 
-  it('hears soon when a message cannot reach its node', async () => {
+  it('gets an error soon when an ask cannot reach its node', async () => {
     const { world, network, clusters, settled, visit } = await cluster([A, B]);
     const [, b] = clusters;
     b?.actors.behaviors.register('echo', (message: unknown) => message);
@@ -212,22 +212,25 @@ describe('a guest', () => {
     expect(world.clock.now() - before).toBeLessThan(2_100);
   });
 
-  it.each(['any', 'least'] as const)('starts an actor on %s node after a restart', async (on) => {
-    const { world, network, nodes, add, settled, visit } = await cluster([A], {
-      guestsMayManage: true,
-    });
-    const guest = await visit();
-    network.crash(A);
-    nodes[0]?.clock.freeze();
-    await world.advance(10_000);
-    const again = await add(A, 'a');
-    again.actors.behaviors.register('echo', (text: string) => text);
-    // The guest waits before it dials again.
-    expect(names(guest)).toEqual([]);
-    expect((await settled(guest.actors.spawn('echo', { on }))).nodeId).toBe(SEED);
-  });
+  it.each(['any', 'least'] as const)(
+    'starts an actor with `on: %s` after the node has restarted',
+    async (on) => {
+      const { world, network, nodes, add, settled, visit } = await cluster([A], {
+        guestsMayManage: true,
+      });
+      const guest = await visit();
+      network.crash(A);
+      nodes[0]?.clock.freeze();
+      await world.advance(10_000);
+      const again = await add(A, 'a');
+      again.actors.behaviors.register('echo', (text: string) => text);
+      // The guest waits before it dials again.
+      expect(names(guest)).toEqual([]);
+      expect((await settled(guest.actors.spawn('echo', { on }))).nodeId).toBe(SEED);
+    },
+  );
 
-  it('links to one node more for an actor on any node', async () => {
+  it('opens at most one more link for an actor with `on: any`', async () => {
     const { clusters, settled, visit } = await cluster([A, B, C], { guestsMayManage: true });
     for (const node of clusters) node.actors.behaviors.register('echo', (text: string) => text);
     const guest = await visit();
@@ -268,7 +271,7 @@ describe('a guest', () => {
     expect(heard).toEqual(['hello', 'and more']);
   });
 
-  it('asks for keys and entities, and serves none', { tags: 'slow' }, async () => {
+  it('sends requests to shards and entities, and serves neither', { tags: 'slow' }, async () => {
     const { clusters, settled, visit } = await cluster([A, B, C]);
     const store = memoryStore();
     const serving = clusters.map(async (node, at) => {
@@ -326,7 +329,7 @@ describe('a guest', () => {
     },
   );
 
-  it('leaves without more work for the store of entities', { tags: 'slow' }, async () => {
+  it('causes no extra lease renewals in the store when it leaves', { tags: 'slow' }, async () => {
     const { world, clusters, settled, visit } = await cluster([A, B, C]);
     let renewals = 0;
     const fate = (statement: string) => {
@@ -349,7 +352,7 @@ describe('a guest', () => {
     expect(await inThreeSeconds()).toBe(9);
   });
 
-  it('changes nothing on nodes that do not allow it, and gives its own actors no names', async () => {
+  it('changes nothing without `guestsMayManage`, and cannot name its own actors', async () => {
     for (const guestsMayManage of [false, true]) {
       const { clusters, settled, visit } = await cluster([A, B], { guestsMayManage });
       const [a] = clusters;
@@ -378,7 +381,7 @@ describe('a guest', () => {
     }
   });
 
-  it('learns of nodes that come, go and return, and finds another one for its link', async () => {
+  it('learns of nodes that join, leave and return, and moves its link to another node', async () => {
     const { world, clusters, add, settled, visit } = await cluster([A, B]);
     const guest = await visit();
     const c = await add(C, 'c');
@@ -407,7 +410,7 @@ describe('a guest', () => {
     // The silence limit, and a dial.
     ['stands still', 3_200],
   ])(
-    'has its news from another node soon when its only seed %s',
+    'gets its updates from another node soon when its only seed %s',
     { tags: 'slow' },
     async (how, limitMs) => {
       const { world, network, nodes, settled, visitor, join } = await cluster([A, B, C]);
@@ -426,7 +429,7 @@ describe('a guest', () => {
     },
   );
 
-  it('harms nobody when it goes silent', { tags: 'slow' }, async () => {
+  it('does not affect the nodes when it goes silent', { tags: 'slow' }, async () => {
     const { world, clusters, events, settled, visitor, join } = await cluster([A, B, C]);
     const guests = Array.from({ length: 5 }, (_, at) => visitor(numbered(at)));
     await settled(Promise.all(guests.map((guest) => join(guest))));
@@ -449,7 +452,7 @@ describe('a guest', () => {
     expect(world.clock.now() - before).toBeLessThan(3 * 1_100);
   });
 
-  it('delays no owner of shards when it stands still', async () => {
+  it('does not delay a shard subscription while it is paused', async () => {
     const { world, clusters, settled, visitor, join } = await cluster([A, B]);
     const [a] = clusters;
     if (!a) throw new Error('it was started');
@@ -474,7 +477,7 @@ describe('a guest', () => {
     expect(counters.get('records.out') - before).toBe(20);
   });
 
-  it('does not join two clusters that it has met', { tags: 'slow' }, async () => {
+  it('does not merge two clusters that are both among its seeds', { tags: 'slow' }, async () => {
     const { world, nodes, clusters, settled, visit } = await cluster([A]);
     const other = world.node(B);
     await world.start(other, { nodeName: 'b', host: B });
@@ -488,7 +491,9 @@ describe('a guest', () => {
     expect(names(guest)).toEqual([]);
   });
 
-  it('goes on with a new secret, or has to leave', { tags: 'slow' }, async () => {
+  it('stays connected if it gets the new secret, and is disconnected otherwise', {
+    tags: 'slow',
+  }, async () => {
     const [old, fresh] = ['an old secret of the cluster', 'a new secret of the cluster'];
     const limits = { secretGraceMs: 10_000 };
     const { world, clusters, settled, visitor, join } = await cluster([A, B], {
@@ -514,7 +519,7 @@ describe('a guest', () => {
 });
 
 describe('nodes', () => {
-  it('take so many guests, and no more', async () => {
+  it('accept at most `maxGuests` guests', async () => {
     const { settled, visitor, join } = await cluster([A], { limits: { maxGuests: 2 } });
     const [one, two, three] = ['10.0.0.7', '10.0.0.8', G].map(visitor);
     if (!one || !two || !three) throw new Error('three were made');
@@ -550,7 +555,7 @@ describe('nodes', () => {
 });
 
 describe('createGuest', () => {
-  it('has its link to any of the seeds, so that no node serves all guests', {
+  it('picks any of the seeds for its link, so that no node serves all guests', {
     tags: 'slow',
   }, async () => {
     const { world, clusters, settled, visitor, join } = await cluster([A, B, C]);
@@ -563,7 +568,7 @@ describe('createGuest', () => {
     expect(Math.min(...counts)).toBeGreaterThan(0);
   });
 
-  it('says why no node took the guest', { tags: 'slow' }, async () => {
+  it('reports why no node accepted the guest', { tags: 'slow' }, async () => {
     const { settled, visitor, join } = await cluster([A], {
       clusterSecret: 'a secret of the nodes',
     });

@@ -7,7 +7,7 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 const A_ID = 'a@10.0.0.1:4369';
 const B_ID = 'b@10.0.0.2:4369';
 
-it('lasts no longer than the life that was hung up on', { tags: 'slow' }, async () => {
+it('a disconnect ends when the node that called it restarts', { tags: 'slow' }, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });
@@ -17,13 +17,15 @@ it('lasts no longer than the life that was hung up on', { tags: 'slow' }, async 
   await world.advance(20_000);
   expect(b.cluster.getConnectedNodeCount()).toBe(0);
   world.network.crash(A);
-  // A new life has other random numbers. Without a seed, the node does not find its way back.
+  // A new run has other random numbers. Without a seed, the node does not find its way back.
   await world.start(world.node(A, { random: seededRandom(99) }), { host: A });
   await world.advance(15_000);
   expect(b.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([A_ID]);
 });
 
-it('is no outage of a seed, and hides none', { tags: 'slow' }, async () => {
+it('a disconnect is not reported as a seed outage, and does not hide one', {
+  tags: 'slow',
+}, async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const failures: string[] = [];
@@ -41,7 +43,7 @@ it('is no outage of a seed, and hides none', { tags: 'slow' }, async () => {
   expect(failures).toEqual(['refused']);
 });
 
-it('is a matter of two nodes: nobody is told that the other one is down', async () => {
+it('a disconnect affects only the two nodes: no other node learns that one is down', async () => {
   const world = virtualWorld();
   const [a, b, c] = [world.node(A), world.node(B), world.node(C)];
   await world.start(a, { host: A });
@@ -50,14 +52,14 @@ it('is a matter of two nodes: nobody is told that the other one is down', async 
   await a.cluster.disconnect(B_ID);
   await world.advance(50);
   expect(a.cluster.getNode(B_ID)?.status).toBe('disconnected');
-  // A node that joins through one of the two still hears that the other is alive.
+  // A node that joins through one of the two still learns that the other is alive.
   await world.start(c, { host: C, seeds: [A_ID] });
   await world.advance(50);
   expect(c.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([A_ID, B_ID]);
 });
 
 it.each([B_ID, '10.0.0.2:4369'])(
-  'is taken back by connect to %s, from either side',
+  'a disconnect is undone by connect to %s, from either side',
   async (target) => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
@@ -77,7 +79,7 @@ it.each([B_ID, '10.0.0.2:4369'])(
   },
 );
 
-it('is no excuse for a node that has died since: nobody vouches for it, and it is forgotten', async () => {
+it('a disconnected node that has died since is forgotten, as no peer confirms it', async () => {
   const world = virtualWorld();
   const [a, b] = [world.node(A), world.node(B)];
   const limits = { fullSyncIntervalMs: 5_000, hearsayRetentionMs: 30_000, downRetentionMs: 60_000 };
@@ -92,7 +94,7 @@ it('is no excuse for a node that has died since: nobody vouches for it, and it i
   expect(a.cluster.getNodeIds()).toEqual([]);
 });
 
-it('outlives that the other node had to be forgotten for another one', {
+it('a disconnect stays in force after the peer was evicted to make room for another node', {
   tags: 'slow',
 }, async () => {
   const world = virtualWorld();
@@ -109,14 +111,14 @@ it('outlives that the other node had to be forgotten for another one', {
   await world.start(e, { host: '10.0.0.5', nodeName: 'e', seeds: [A_ID] });
   await world.advance(50);
   expect(a.cluster.getNodeIds()).not.toContain(B_ID);
-  // The place is free again, and the remaining nodes tell about b.
+  // The slot is free again, and the remaining nodes gossip about b.
   e.cluster.stop();
   await world.advance(60_000);
   expect(a.cluster.getNodeIds()).toContain(B_ID);
   expect(a.cluster.isNodeConnected(B_ID)).toBe(false);
 });
 
-it('may come as soon as a session is told of: nothing is left over it', async () => {
+it('a disconnect from a `session.opened` subscriber leaves no usable session', async () => {
   const world = virtualWorld();
   const actors = new Actors();
   const [a, b] = [world.node(A, { actors }), world.node(B)];

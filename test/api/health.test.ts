@@ -1,6 +1,6 @@
 /**
- * `/livez` and `/readyz`, for each cause that `ready()` knows. The gate has them in Express and
- * Fastify: test/package/health.test.ts.
+ * `/livez` and `/readyz`, for each cause that `ready()` knows. They are tested with Express and
+ * Fastify in test/package/health.test.ts.
  */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -48,13 +48,13 @@ test('/livez and /readyz answer beside the paths of a service', async () => {
   expect(await (await fetch(`${address}/?next=/readyz`)).text()).toBe('the service');
 });
 
-test('a server for health alone answers other questions with 404', async () => {
+test('a server with only the health handler answers other paths with 404', async () => {
   const address = await addressOf(createServer(healthHandler(createCluster())));
   expect(await ask(`${address}/`)).toEqual([404, { error: 'ask for /livez or /readyz' }]);
   expect(await ask(`${address}/inside/readyz`)).toEqual([503, STOPPED]);
 });
 
-test('the handler refuses what is no cluster', () => {
+test('the handler refuses a value that is not a cluster', () => {
   const nothing: unknown = undefined;
   expect(() => healthHandler(nothing as LocalCluster)).toThrow('needs Cluster, or the result of');
 });
@@ -71,7 +71,7 @@ test('only a node that can never run again is not alive', async () => {
   expect(await ask(`${address}/readyz`)).toEqual([503, { isReady: false, ...cause }]);
 });
 
-test('a node is not ready while others refuse it, and is when it may be the first', {
+test('a node is not ready while others refuse it, and is ready when it may be the first', {
   tags: 'slow',
 }, async () => {
   const clusterSecret = 'the secret of the other nodes';
@@ -87,7 +87,7 @@ test('a node is not ready while others refuse it, and is when it may be the firs
   await expect.poll(() => cluster.ready()).toEqual(READY);
 });
 
-test('a node is not ready while its shards begin or end', async () => {
+test('a node is not ready while its shard server starts or stops', async () => {
   const { cluster } = await LocalNode.start({ nodeName: 'a' });
   const transport = meshTransport(cluster);
   let finish = () => {};

@@ -4,7 +4,7 @@ import { A, B, C, virtualWorld } from './virtual-nodes.ts';
 
 const SEEDS = ['a@10.0.0.1:4369'];
 
-it('beats once per interval and peer, and at the same moment as others of its machine', async () => {
+it('sends one heartbeat per interval and peer, in step with other nodes of its machine', async () => {
   const world = virtualWorld();
   const counters = createCounters();
   // The first two nodes share a machine, and so the time since its start. The third does not.

@@ -3,7 +3,7 @@ import { seededRandom } from '../../src/testing/clock/random.ts';
 import { simulatedKeys } from '../../src/testing/simulation/simulated-keys.ts';
 import { A, virtualWorld } from './virtual-nodes.ts';
 
-it('a node makes one key pair a second for all its dials', { tags: 'slow' }, async () => {
+it('a node generates one key pair per second for all its dials', { tags: 'slow' }, async () => {
   const world = virtualWorld();
   const keys = simulatedKeys(seededRandom(7));
   let made = 0;

@@ -96,7 +96,7 @@ describe('start', () => {
     expect(statuses).toEqual(['starting', 'stopped', 'starting', 'stopped', 'starting', 'running']);
   });
 
-  it('tells an address of another machine from a taken port', async () => {
+  it('distinguishes an address of another machine from a taken port', async () => {
     const started = localNode({ warn: () => {} }).start({
       nodeName: 'a',
       host: '192.0.2.1',
@@ -134,13 +134,13 @@ describe('start', () => {
     expect(cluster.getStatus()).toBe('stopped');
   });
 
-  it('takes seeds that nobody answers for no error', async () => {
+  it('succeeds although no seed answers', async () => {
     const cluster = await startedNode('a', { seeds: ['b@127.0.0.1:1'], joinTimeoutMs: 1_000 });
     expect(cluster.getStatus()).toBe('running');
     expect(cluster.getNodes()).toEqual([]);
   });
 
-  it('may be called by the callback that hears of the stop, but only once', async () => {
+  it('may be called by the callback that is notified of the stop, but only once', async () => {
     const cluster = await startedNode('a');
     const starts: Promise<void>[] = [];
     const again = () => starts.push(cluster.start({ nodeName: 'again', ...LOCAL }));
@@ -181,7 +181,7 @@ describe('stop', () => {
     expect(cluster.getStatus()).toBe('running');
   });
 
-  it('during start works for whoever is warned', async () => {
+  it('during start works from a subscriber of a warning', async () => {
     const cluster = localNode();
     let stopped: Promise<void> | undefined;
     cluster.events$.subscribe(({ type }) => {
@@ -209,7 +209,7 @@ describe('stop', () => {
     expect(await started).toMatchObject({ reason: 'stopped' });
   });
 
-  it('may be called by the callback that hears of the start', async () => {
+  it('may be called by the callback that is notified of the start', async () => {
     const cluster = localNode();
     const statuses = statusesOf(cluster);
     let stopped = Promise.resolve();
@@ -221,7 +221,7 @@ describe('stop', () => {
     expect(statuses).toEqual(['starting', 'running', 'stopping', 'stopped']);
   });
 
-  it('gives the port back at once', async () => {
+  it('releases the port at once', async () => {
     const cluster = await startedNode('a');
     const port = Number(cluster.getLocalNodeId().split(':')[1]);
     await cluster.stop();

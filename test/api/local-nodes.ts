@@ -23,7 +23,7 @@ export async function startedNode(
   return cluster;
 }
 
-/** Resolves once so many nodes are connected; the test's own time limit is the deadline. */
+/** Resolves once `count` nodes are connected; the test's own timeout is the deadline. */
 async function connectedTo(cluster: LocalCluster, count: number): Promise<void> {
   await firstValueFrom(cluster.connectedNodes$.pipe(filter((nodes) => nodes.length === count)));
 }

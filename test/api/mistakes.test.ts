@@ -4,13 +4,13 @@ import { A, B, virtualWorld, type World } from './virtual-nodes.ts';
 
 const SECRET = 'a secret of enough length';
 
-/** Another program than a node, at port 80 of the first machine. */
+/** A program that is not a node, at port 80 of the first machine. */
 function listenAsOther(world: World, link: (link: Link) => void): void {
   const handlers = { listening: () => {}, failed: () => {}, link };
   world.network.host(A, world.clock.node()).listen({ host: A, port: 80 }, handlers);
 }
 
-/** What a node prints that joins with these options. */
+/** What a node prints when it joins with these options. */
 async function printedBy(config: object, ofSeed: object = {}): Promise<readonly string[]> {
   const world = virtualWorld();
   const printed: string[] = [];

@@ -1,20 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { LOCAL, localNode, startedNode } from './local-nodes.ts';
 
-describe('arguments that no type would let through', () => {
-  it.each([undefined, null, 5])('a target of %s is refused by its own error', async (target) => {
-    const cluster = await startedNode('a');
-    const call = (name: 'connect' | 'roundTrip' | 'disconnect') =>
-      Reflect.apply(cluster[name], cluster, [target]);
-    await expect(call('connect')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
-    await expect(call('roundTrip')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
-    await expect(call('disconnect')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
-    expect(await Reflect.apply(cluster.ping, cluster, [target])).toBe(false);
-    expect(Reflect.apply(cluster.isNodeConnected, cluster, [target])).toBe(false);
-    expect(Reflect.apply(cluster.getNode, cluster, [target])).toBeUndefined();
-  });
+describe('arguments that the types would reject', () => {
+  it.each([undefined, null, 5])(
+    'a target of %s is refused as an invalid node id',
+    async (target) => {
+      const cluster = await startedNode('a');
+      const call = (name: 'connect' | 'roundTrip' | 'disconnect') =>
+        Reflect.apply(cluster[name], cluster, [target]);
+      await expect(call('connect')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
+      await expect(call('roundTrip')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
+      await expect(call('disconnect')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
+      expect(await Reflect.apply(cluster.ping, cluster, [target])).toBe(false);
+      expect(Reflect.apply(cluster.isNodeConnected, cluster, [target])).toBe(false);
+      expect(Reflect.apply(cluster.getNode, cluster, [target])).toBeUndefined();
+    },
+  );
 
-  it.each([Number.NaN, 0, -1, '5'])('a time limit of %j is refused', async (timeoutMs) => {
+  it.each([Number.NaN, 0, -1, '5'])('a timeout of %j is refused', async (timeoutMs) => {
     const cluster = await startedNode('a');
     const options = { timeoutMs } as { readonly timeoutMs: number };
     const refused = { code: 'INVALID_CLUSTER_CONFIG' };
@@ -32,7 +35,7 @@ describe('arguments that no type would let through', () => {
   });
 
   it.each(['connect', 'roundTrip', 'ping', 'health'] as const)(
-    'options of %s that do not exist are refused before anything is done',
+    'invalid options of %s are refused before anything is done',
     async (name) => {
       const cluster = await startedNode('a');
       const target = name === 'health' ? [] : ['127.0.0.1:1'];
@@ -47,14 +50,14 @@ describe('arguments that no type would let through', () => {
     },
   );
 
-  it('a handler that is no function is refused at once', () => {
+  it('a handler that is not a function is refused at once', () => {
     const cluster = localNode();
     expect(() => Reflect.apply(cluster.onNodeUp, cluster, [undefined])).toThrow(TypeError);
   });
 });
 
-describe('an actor that somebody stops by hand', () => {
-  it('takes its node with it, and says so instead of hanging', async () => {
+describe("the cluster's own actor, if it is stopped directly,", () => {
+  it('stops its node, and warns instead of hanging', async () => {
     const warnings: string[] = [];
     const cluster = await startedNode('a', {}, { warn: (_, code) => warnings.push(code) });
     cluster.actor.stop();

@@ -16,7 +16,7 @@ it('has observables as fields, which can be spread, wrapped and replaced', () =>
 });
 
 describe('observables of state', () => {
-  it('replay the present to whoever subscribes late', async () => {
+  it('replay the current value to a late subscriber', async () => {
     const { a, b } = await virtualPair();
     const { cluster } = a;
     expect(await firstValueFrom(cluster.status$)).toBe('running');
@@ -27,7 +27,7 @@ describe('observables of state', () => {
     expect(await firstValueFrom(cluster.node$('nobody@10.0.0.9:1'))).toBeUndefined();
   });
 
-  it('say stopped and empty before the first start', async () => {
+  it('emit `stopped` and empty lists before the first start', async () => {
     const { cluster } = virtualWorld().node(A);
     expect(await firstValueFrom(cluster.status$)).toBe('stopped');
     expect(await firstValueFrom(cluster.nodes$)).toEqual([]);
@@ -35,7 +35,7 @@ describe('observables of state', () => {
     expect(await firstValueFrom(cluster.node$('b@10.0.0.2:4369'))).toBeUndefined();
   });
 
-  it('live through stop and start', async () => {
+  it('stay subscribed across stop and start', async () => {
     const { world, a } = await virtualPair();
     const { cluster } = a;
     const lists: (readonly string[])[] = [];
@@ -60,7 +60,7 @@ describe('observables of state', () => {
     expect(isComplete).toBe(false);
   });
 
-  it('never go back, though one watcher brings about a change while it is told of another', async () => {
+  it('never emit a stale value, even if a subscriber causes a change while it handles another', async () => {
     const { world, a, b } = await virtualPair();
     const { cluster } = a;
     const lists: (readonly string[])[] = [];
@@ -97,7 +97,7 @@ describe('observables of state', () => {
     expect(states.slice(3, 5)).toEqual(['connecting', 'disconnected']);
   });
 
-  it('show in node$ whom the node has met while starting', async () => {
+  it('show in node$ a peer that connected during the start', async () => {
     const world = virtualWorld();
     await world.start(world.node(A), { host: A });
     const b = world.node(B);
@@ -128,7 +128,7 @@ describe('observables of events', () => {
     expect(seen).toEqual([]);
   });
 
-  it('tell who went and why', async () => {
+  it('report which node went down, and why', async () => {
     const { world, a } = await virtualPair();
     const downs: unknown[] = [];
     a.cluster.nodeDown$.subscribe((down) => downs.push(down));

@@ -19,7 +19,7 @@ function record(cluster: LocalCluster): string[] {
   return seen;
 }
 
-describe('the order of what is told', () => {
+describe('the order of notifications', () => {
   it('is running, then start resolved, then the nodes found while starting', async () => {
     const world = virtualWorld();
     await world.start(world.node(A), { host: A });
@@ -44,7 +44,7 @@ describe('the order of what is told', () => {
     ]);
   });
 
-  it('is queries, lists, observables, callbacks when a node goes or comes', async () => {
+  it('is queries, lists, observables, callbacks when a node leaves or joins', async () => {
     const { world, a, b } = await virtualPair();
     const seen = record(a.cluster);
     b.cluster.stop();
@@ -75,7 +75,7 @@ describe('the order of what is told', () => {
     ]);
   });
 
-  it('lets a stop in a nodeUp callback silence the nodeUps that were held', async () => {
+  it('lets a stop in a nodeUp callback suppress the remaining buffered nodeUps', async () => {
     const world = virtualWorld();
     await world.start(world.node(A), { host: A });
     await world.start(world.node(B), { host: B, seeds: ['a@10.0.0.1:4369'] });

@@ -53,7 +53,7 @@ it('queries answer while the node says goodbye to a peer that hangs, and command
 });
 
 describe('lists', () => {
-  it('hold the others, sorted, and never this node', async () => {
+  it('contain the other nodes, sorted, and never this node', async () => {
     const { world, a } = await virtualPair();
     const c = world.node(C);
     await world.start(c, { host: C, seeds: ['10.0.0.1:4369'] });
@@ -84,7 +84,7 @@ describe('lists', () => {
   });
 });
 
-describe('what is told about a node', () => {
+describe('the info about a node', () => {
   it('has our time of reception, even when its own clock is years off', async () => {
     const yearMs = 31_536_000_000;
     const { world, a } = await virtualPair({ wallOffsetOfBMs: -5 * yearMs });
@@ -119,7 +119,7 @@ describe('what is told about a node', () => {
     expect(b.cluster.getLocalNodeInfo().processCount).toBe(7);
   });
 
-  it('is, about this node, as true as about others', async () => {
+  it('is complete for this node, too', async () => {
     const { world, a } = await virtualPair();
     await world.advance(1_000);
     expect(a.cluster.getLocalNodeInfo()).toEqual({
@@ -133,7 +133,7 @@ describe('what is told about a node', () => {
     });
   });
 
-  it('is nothing about this node or a stranger when asked for another', async () => {
+  it('is not returned by getNode for this node or an unknown one', async () => {
     const { a } = await virtualPair();
     expect(a.cluster.getNode('a@10.0.0.1:4369')).toBeUndefined();
     expect(a.cluster.getNode('x@10.0.0.9:1')).toBeUndefined();

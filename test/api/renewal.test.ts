@@ -32,7 +32,7 @@ async function pairOnOldSecret(world = virtualWorld(), graceMs = 1_000, strikes 
 }
 
 it.each([1, 2, 3, 4, 5, 6, 7, 8])(
-  'goes unnoticed although the hops differ widely (world %d)',
+  'a renewal causes no nodeDown although latencies differ widely (world %d)',
   async (seed) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(seed, { min: 5, max: 60 }));
     const [ofA, ofB] = [watch(a), watch(b)];
@@ -42,13 +42,13 @@ it.each([1, 2, 3, 4, 5, 6, 7, 8])(
   },
 );
 
-it('is tried again when it failed, before the old secret is closed', async () => {
+it('a failed renewal is retried before the old secret expires', async () => {
   let isBroken = true;
   const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000, () => isBroken);
   const ofA = watch(a);
   for (const { cluster } of [a, b]) cluster.setSecrets([NEW, OLD]);
   await world.advance(2_000);
-  // From here on a session on the old secret has until its end.
+  // From here on the grace period of a session on the old secret is running.
   for (const { cluster } of [a, b]) cluster.setSecrets([NEW]);
   await world.advance(5_100);
   expect(ofA).toEqual([]);
@@ -57,7 +57,7 @@ it('is tried again when it failed, before the old secret is closed', async () =>
   expect(ofA).toEqual(RENEWED);
 });
 
-it('that never succeeds ends the session at the end of the grace time', async () => {
+it('a renewal that never succeeds ends the session at the end of the grace period', async () => {
   const { world, a, b } = await pairOnOldSecret(virtualWorld(), 10_000);
   const ofA = watch(a);
   // The peer never learns the new secret.
@@ -70,7 +70,7 @@ it('that never succeeds ends the session at the end of the grace time', async ()
   expect(b.cluster.getConnectedNodeCount()).toBe(0);
 });
 
-it('that never succeeds is not put off because secrets are changed again', async () => {
+it('the grace period of a failing renewal is not extended by setting the secrets again', async () => {
   const { world, a } = await pairOnOldSecret(virtualWorld(), 10_000);
   const ofA = watch(a);
   for (let times = 0; times < 3; times += 1) {
@@ -81,7 +81,7 @@ it('that never succeeds is not put off because secrets are changed again', async
 });
 
 it.each([10, 30, 50, 70, 90, 110, 130, 150, 170])(
-  'does not bring back a node that was let go of meanwhile (%d ms)',
+  'a renewal does not bring back a node that was disconnected meanwhile (%d ms)',
   async (atMs) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(1, { min: 20, max: 20 }), 2);
     await world.advance(1_500);
@@ -94,7 +94,7 @@ it.each([10, 30, 50, 70, 90, 110, 130, 150, 170])(
 );
 
 it.each(['session.closed', 'session.opened'] as const)(
-  'leaves no link behind when who hears of it hangs up at once (%s)',
+  'a renewal leaves no link behind when a subscriber disconnects at once (%s)',
   async (type) => {
     const { world, a, b } = await pairOnOldSecret();
     for (const { cluster } of [a, b]) {
@@ -113,7 +113,7 @@ it.each(['session.closed', 'session.opened'] as const)(
 // Hops of 20 ms: the answer to the challenge is under way for 40 ms. The renewal begins up to 100
 // ms after the change of secrets, and in some of these cases ends within the 40 ms.
 it.each([0, 20, 40, 60, 80])(
-  'in the middle of a challenge is no sign of death (%d ms)',
+  'a renewal during a challenge is not mistaken for the death of the peer (%d ms)',
   async (atMs) => {
     const { world, a, b } = await pairOnOldSecret(virtualWorld(1, { min: 20, max: 20 }), 2);
     await world.advance(1_500 + atMs);
@@ -136,7 +136,7 @@ it.each([0, 20, 40, 60, 80])(
   },
 );
 
-it('shows on which secret each session is, step by step', async () => {
+it('getSecretUse shows which secret each session uses, before and after a renewal', async () => {
   const { world, a, b } = await pairOnOldSecret();
   const uses = () => [a, b].map(({ cluster }) => cluster.getSecretUse());
   expect(uses()).toEqual([[{ index: 0, sessions: 1 }], [{ index: 0, sessions: 1 }]]);
@@ -155,7 +155,7 @@ it('shows on which secret each session is, step by step', async () => {
 });
 
 it.each([2, 3, 4, 5])(
-  'takes in a session whose handshake was under way when the secrets changed (%d ms before)',
+  'a session whose handshake was in progress when the secrets changed is renewed (%d ms before)',
   async (aheadMs) => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
@@ -216,7 +216,7 @@ function losing(network: Network): { readonly network: Network; release(): void 
   };
 }
 
-it('waits for the one before, whose first packets are lost', async () => {
+it('a renewal waits for the previous one, whose first packets are lost', async () => {
   const world = virtualWorld();
   const lossy = losing(world.network.host(A, world.clock.node()));
   const [a, b] = [world.node(A, { network: lossy.network }), world.node(B)];
@@ -236,7 +236,7 @@ it('waits for the one before, whose first packets are lost', async () => {
   expect([ofA, ofB]).toEqual([twice, twice]);
 });
 
-it('that arrives after the user has hung up and called again does not end the new session', async () => {
+it('a renewal that arrives after a disconnect and a reconnect does not end the new session', async () => {
   const world = virtualWorld();
   const lossy = losing(world.network.host(A, world.clock.node()));
   const [a, b] = [world.node(A, { network: lossy.network }), world.node(B)];
@@ -262,16 +262,19 @@ it.each([
   ['dials', 120],
   ['dials', 220],
   ['dials', 270],
-])('a node that %s lets no old secret in after %d ms of the handshake', async (side, afterMs) => {
-  const world = virtualWorld(1, { min: 50, max: 50 });
-  const [a, b] = [world.node(A), world.node(B)];
-  const config = { clusterSecret: OLD, reconnectBaseDelayMs: 10_000 };
-  await world.start(a, { host: A, ...config });
-  await world.start(b, { host: B, ...config });
-  const connected = b.cluster.connect(A_ID).catch(({ reason }) => reason);
-  await world.advance(afterMs);
-  (side === 'accepts' ? a : b).cluster.setSecrets(NEW);
-  await world.advance(1_000);
-  expect(await connected).toBe('busy');
-  expect([a, b].map(({ cluster }) => cluster.getConnectedNodeCount())).toEqual([0, 0]);
-});
+])(
+  'a node that %s refuses a secret that was removed %d ms into the handshake',
+  async (side, afterMs) => {
+    const world = virtualWorld(1, { min: 50, max: 50 });
+    const [a, b] = [world.node(A), world.node(B)];
+    const config = { clusterSecret: OLD, reconnectBaseDelayMs: 10_000 };
+    await world.start(a, { host: A, ...config });
+    await world.start(b, { host: B, ...config });
+    const connected = b.cluster.connect(A_ID).catch(({ reason }) => reason);
+    await world.advance(afterMs);
+    (side === 'accepts' ? a : b).cluster.setSecrets(NEW);
+    await world.advance(1_000);
+    expect(await connected).toBe('busy');
+    expect([a, b].map(({ cluster }) => cluster.getConnectedNodeCount())).toEqual([0, 0]);
+  },
+);

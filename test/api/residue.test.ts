@@ -42,7 +42,7 @@ describe('after stop', () => {
     expect(world.network.linkCount(A)).toBe(0);
   });
 
-  it('nothing is left of a start that failed, or was given up', async () => {
+  it('nothing is left of a start that failed or was stopped', async () => {
     const world = virtualWorld();
     const [a, again, given] = [world.node(A), world.node(A), world.node(B)];
     await world.start(a, { host: A });
@@ -63,7 +63,7 @@ describe('after stop', () => {
 });
 
 describe('after a node was forgotten', () => {
-  it('nothing of it is left to look it up again', { tags: 'slow' }, async () => {
+  it('its host is not looked up again, and no timer for it is left', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const names = world.network.resolver({});
     const lookedUp: string[] = [];
@@ -92,7 +92,7 @@ describe('after a node was forgotten', () => {
 });
 
 describe('after a session has ended', () => {
-  it('no renewal of it is planned any more', { tags: 'slow' }, async () => {
+  it('no renewal of it stays scheduled', { tags: 'slow' }, async () => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     const [fresh, old] = ['the new secret of us all', 'the old secret of us all'];
@@ -111,8 +111,8 @@ describe('after a session has ended', () => {
   });
 });
 
-describe('after other links have taken the place of a link', () => {
-  it('nothing holds the former ones any more, on either side', { tags: 'slow' }, async () => {
+describe('after a link was replaced repeatedly', () => {
+  it('the replaced links are garbage-collected on both sides', { tags: 'slow' }, async () => {
     const links: WeakRef<Link>[] = [];
     const noted = (link: Link) => void links.push(new WeakRef(link));
     const noting = (network: Network): Network => ({

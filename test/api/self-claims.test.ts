@@ -70,7 +70,7 @@ const GUESTS = [
 ] as const;
 
 it.each(GUESTS)(
-  'goes on dialling a seed that is not this node, though somebody there %s',
+  'keeps dialling a seed that is not this node, though an impostor there %s',
   async (_, guest) => {
     const world = virtualWorld();
     const stranger = guest(world);
@@ -86,7 +86,7 @@ it.each(GUESTS)(
   },
 );
 
-it.each(GUESTS)('goes on dialling a lost peer, though somebody there %s', async (_, guest) => {
+it.each(GUESTS)('keeps dialling a lost peer, though an impostor there %s', async (_, guest) => {
   const world = virtualWorld();
   const a = world.node(A);
   await world.start(a, { host: A, clusterSecret, reconnectMaxDelayMs });
@@ -108,7 +108,7 @@ it.each([
   ['it knows', 1],
   ['it gets to know meanwhile', 22],
 ])(
-  'goes on dialling a seed, though somebody there passed on the greeting of a node %s',
+  'keeps dialling a seed, though an impostor there relayed the greeting of a node %s',
   async (_, hopMs) => {
     const world = virtualWorld();
     for (const [from, to, ms] of [
@@ -134,7 +134,7 @@ it.each([
   },
 );
 
-it('keeps the first of two processes that have one id, though both are dialled at once', async () => {
+it('keeps the first of two processes with the same id, though both are dialled at once', async () => {
   const world = virtualWorld();
   await world.start(world.node(B), { host: B, clusterSecret });
   await world.start(world.node(C), { host: C, nodeName: 'b', advertiseHost: B, clusterSecret });

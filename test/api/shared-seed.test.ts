@@ -28,7 +28,9 @@ describe('nodes behind a load balancer', () => {
     await sim.dispose();
   });
 
-  it('search at most eight times per longest delay, all together', { tags: 'slow' }, async () => {
+  it('dial the seed at most eight times per longest backoff, in total', {
+    tags: 'slow',
+  }, async () => {
     const world = balanced(1, 10);
     const { sim } = world;
     sim.start();
@@ -43,7 +45,7 @@ describe('nodes behind a load balancer', () => {
   });
 });
 
-it('nodes meet whom the name of their seed leads to later', async () => {
+it('nodes connect to the node that the host name of their seed resolves to later', async () => {
   const service = ['service:4369'];
   const sim = createSimulation({
     nodes: [

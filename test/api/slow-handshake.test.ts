@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { A, B, PACE, virtualWorld } from './virtual-nodes.ts';
 
-it('does not lose patience with a node that has proven itself and is far away', async () => {
+it('does not time out the handshake with a distant node that has authenticated', async () => {
   // From SYN to the last message a handshake takes seven hops here, and the limit is three seconds.
   const world = virtualWorld(1, { min: 700, max: 700 });
   const limits = { helloTimeoutMs: 2_000, handshakeTimeoutMs: 3_000 };
@@ -17,8 +17,8 @@ it('does not lose patience with a node that has proven itself and is far away', 
   expect(a.cluster.getConnectedNodeCount()).toBe(1);
 });
 
-it('lets nobody go whose greeting has waited here until the time of a handshake was over', async () => {
-  // Both processes stand still for longer than a handshake may take.
+it('does not refuse a peer whose greeting waited unread beyond the handshake timeout', async () => {
+  // Both processes are paused for longer than a handshake may take.
   const world = virtualWorld(1, { min: 100, max: 100 });
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });
@@ -40,7 +40,7 @@ it('lets nobody go whose greeting has waited here until the time of a handshake 
   expect(a.cluster.getConnectedNodeCount()).toBe(1);
 });
 
-it('says that it can be tried again when the other node ends in the middle of a handshake', async () => {
+it('fails as retryable when the other node stops in the middle of a handshake', async () => {
   const world = virtualWorld(1, { min: 100, max: 100 });
   const [a, b] = [world.node(A), world.node(B)];
   await world.start(a, { host: A });

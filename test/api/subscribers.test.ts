@@ -5,7 +5,7 @@ import { B, virtualPair } from './virtual-nodes.ts';
 const OBSERVABLES = ['status$', 'nodes$', 'connectedNodes$', 'nodeDown$', 'events$'] as const;
 
 describe('a subscriber that throws', () => {
-  it('is an affair of RxJS: nobody else notices', async () => {
+  it('is reported by RxJS, and affects neither the node nor other subscribers', async () => {
     const reported = new Set<unknown>();
     let sawLast = () => {};
     const last = new Promise<void>((resolve) => {

@@ -55,7 +55,7 @@ describe('errors', () => {
     }
   });
 
-  it('are told apart by their classes, too', () => {
+  it('can be distinguished by their classes, too', () => {
     const refused: unknown = new ConnectError('b:1', 'timeout');
     expect([ConnectError.is(refused), ClusterStartError.is(refused)]).toEqual([true, false]);
     if (ConnectError.is(refused)) expectTypeOf(refused.reason).toEqualTypeOf<ConnectReason>();
@@ -73,7 +73,7 @@ describe('the behavior registry', () => {
   const one = () => 1;
   const two = () => 2;
 
-  it('is one of the default node, beside any number of others', () => {
+  it('of the default node is independent of any others', () => {
     expect(BehaviorRegistry.getNames()).toEqual([]);
     const own = createBehaviors();
     own.register('z', one);
@@ -109,7 +109,7 @@ describe('the behavior registry', () => {
 });
 
 describe('the package', () => {
-  it('has one default node, and further ones that are not it', () => {
+  it('has one default node, and creates further ones that are distinct from it', () => {
     const [one, two] = [createCluster(), createCluster()];
     expect(new Set([Cluster, one, two]).size).toBe(3);
     expect([Cluster, one, two].map((cluster) => cluster.getStatus())).toEqual([

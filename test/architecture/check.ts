@@ -6,7 +6,8 @@ import { packageProblem } from './packages.ts';
 import { privateProblems } from './privates.ts';
 
 /**
- * Every rule of the layout over a tree of sources, given as path and text; one line a violation.
+ * Checks every layout rule on a source tree, given as paths and contents. Returns one line per
+ * violation.
  */
 export function violationsIn(files: ReadonlyMap<string, string>): readonly string[] {
   const single = [...files].flatMap(([path, text]) => {

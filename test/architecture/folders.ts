@@ -11,7 +11,7 @@ interface Crossing {
 
 /**
  * Imports between the folders of one part, `src/node/view` and `src/node/session` for example, that
- * are on a circle of folders. Types count. The part's own folder composes the others, so none of
+ * are on a cycle of folders. Types count. The part's own folder composes the others, so none of
  * them imports from it.
  */
 export function circleProblems(files: ReadonlyMap<string, string>): readonly string[] {
@@ -29,8 +29,8 @@ export function circleProblems(files: ReadonlyMap<string, string>): readonly str
 }
 
 /**
- * The one allowed way back. A `TestClock` makes each `NodeClock`, whose public constructor takes a
- * whole `TestClock`. A narrower type would lose members that released programs may name.
+ * The only allowed cyclic import. A `TestClock` makes each `NodeClock`, whose public constructor
+ * takes a whole `TestClock`. A narrower type would lose members that released programs may name.
  */
 const WAY_BACK = { from: 'src/testing/clock/node-clock.ts', to: 'src/testing/clock/clock.ts' };
 
@@ -42,7 +42,7 @@ export function fileCircleProblems(files: ReadonlyMap<string, string>): readonly
   targets.get(WAY_BACK.from)?.delete(WAY_BACK.to);
   return [...targets].flatMap(([path, imported]) =>
     [...imported]
-      // `circleProblems` and the layers report a circle through several folders.
+      // `circleProblems` and the layers report a cycle through several folders.
       .filter((to) => posix.dirname(to) === posix.dirname(path) && isReached(path, to, targets))
       .map(
         (to) =>

@@ -8,9 +8,9 @@ const MAX_COLUMNS = 100;
 interface Habit {
   readonly pattern: RegExp;
   readonly advice: string;
-  /** The parts of the tree that may. */
+  /** The parts of the tree that may use the pattern. */
   readonly allowedIn?: readonly string[];
-  /** The only part of the tree that may not. */
+  /** The only part of the tree that may not use the pattern. */
   readonly forbiddenIn?: string;
 }
 
@@ -89,7 +89,9 @@ export function habitProblems(path: string, text: string): readonly Finding[] {
   return found;
 }
 
-/** Calls of the global; a method of that name (`setTimeout(fire, delayMs): Timer`) is no call. */
+/**
+ * Calls of the global; a method of that name (`setTimeout(fire, delayMs): Timer`) is not a call.
+ */
 function bareTimeouts(bare: string): readonly number[] {
   const calls = bare.matchAll(/(?<![.\w$])setTimeout\s*\(/g);
   return Array.from(calls, (match) => ({

@@ -29,7 +29,7 @@ function layerOf(part: string): number {
   return LAYERS.findIndex((row) => row.includes(part));
 }
 
-/** What is wrong with where the file lies, or null. */
+/** What is wrong with the file's location, or null. */
 export function placeProblem(path: string): string | null {
   const part = partOf(path);
   if (layerOf(part) !== -1) return null;

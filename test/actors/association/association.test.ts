@@ -1,4 +1,4 @@
-/** Two associations without nodes. Their links take nothing until the test says so. */
+/** Two associations without nodes. Their links send nothing until the test flushes them. */
 import { expect, test } from 'vitest';
 import { Association, type AssociationHost } from '../../../src/actors/association/association.ts';
 import { DeadLetters } from '../../../src/actors/association/dead-letters.ts';
@@ -40,7 +40,7 @@ class Link {
   }
 }
 
-/** An association from a to b and its counterpart, which notes messages and losses. */
+/** An association from a to b and its counterpart, which records messages and losses. */
 function associations() {
   const clock = new TestClock();
   const counters = createCounters();
@@ -73,7 +73,7 @@ function associations() {
   return { near, far, letters, heard, counters, replace, flush: () => link.outbox.flush(true) };
 }
 
-test('an answer that comes before what was sent earlier is not missed over the next link', () => {
+test('a reply that overtakes an earlier message causes no loss report on the next link', () => {
   const { near, letters, heard, counters, replace, flush } = associations();
   near.send(1, new Uint8Array(200_000));
   replace();
@@ -86,7 +86,7 @@ test('an answer that comes before what was sent earlier is not missed over the n
   expect(letters).toEqual([]);
 });
 
-test('a count of the other side shows once how many messages are missing', () => {
+test("the peer's message count reveals missing messages, which are reported once", () => {
   const { far, letters, replace } = associations();
   const missed = (count: number) => {
     far.tallied(count);
@@ -105,7 +105,7 @@ test('a count of the other side shows once how many messages are missing', () =>
   expect(missed(105)).toEqual([1]);
 });
 
-test('what was sent over a link that is gone is missed; answers are not', () => {
+test('messages sent over a lost link are reported as lost; replies are not', () => {
   const { near, letters, replace, flush } = associations();
   replace().isLossy = true;
   for (const message of ['one', 'two']) near.send(1, message);

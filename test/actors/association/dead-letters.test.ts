@@ -36,7 +36,7 @@ function lettersOf({ node }: { readonly node: ActorEnd['node'] }): readonly Dead
   return letters;
 }
 
-/** Resolves once all earlier messages were delivered, or were not. */
+/** Resolves once all earlier messages have been delivered or dropped. */
 async function settled(from: ActorEnd, to: ActorEnd): Promise<void> {
   const last = await spawnOn(from, to, echo);
   await last.ask('x');
@@ -55,7 +55,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when it is no event, and the actor is a machine', async () => {
+  test('when it is not an event, and the actor is a machine', async () => {
     const { here, there } = await start();
     const letters = lettersOf(there);
     const ref = await spawnOn(here, there, adder);
@@ -82,7 +82,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when the machine throws: that one, and no other', async () => {
+  test('when the machine throws, and only that message has the reason `threw`', async () => {
     const { here, there } = await start();
     const letters = lettersOf(there);
     const ref = await spawnOn(here, there, adder);
@@ -94,7 +94,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when the server throws, and so is what waited behind it', async () => {
+  test('when the server throws, and so are the messages queued behind it', async () => {
     const { here, there } = await start();
     const letters = lettersOf(there);
     const ref = await spawnOn(here, there, {
@@ -131,7 +131,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
     ]);
   });
 
-  test('when too many promises of a function are under way, until one has settled', async () => {
+  test('when a function has too many pending promises, until one has settled', async () => {
     const { here, there } = await start({ limits: { maxMailbox: 2 } });
     const letters = lettersOf(there);
     const open: (() => void)[] = [];
@@ -161,7 +161,7 @@ describe.each(PLACES)('a message to an actor %s is a dead letter', (_, start) =>
 });
 
 describe('a dead letter', () => {
-  test('is what is sent to a node that is gone', async () => {
+  test('results from a send to a node that is gone', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     await there.node.cluster.stop();
@@ -173,7 +173,7 @@ describe('a dead letter', () => {
     ]);
   });
 
-  test('is not what was sent before the node says goodbye, or hangs up', async () => {
+  test('does not result from a send just before a stop or a disconnect', async () => {
     for (const end of ['stop', 'disconnect'] as const) {
       const { here, there } = await startPair();
       const heard: unknown[] = [];
@@ -187,7 +187,7 @@ describe('a dead letter', () => {
     }
   });
 
-  test('is not what is asked: that rejects', async () => {
+  test('does not result from a failed ask, which rejects instead', async () => {
     const { here, there } = await startPair();
     const letters = [lettersOf(here), lettersOf(there)];
     const ref = await spawnOn(here, there, adder);
@@ -197,7 +197,7 @@ describe('a dead letter', () => {
     expect(letters).toEqual([[], []]);
   });
 
-  test('is an answer for which there is no room', async () => {
+  test('results from a reply that does not fit into the queue', async () => {
     const limits = { maxDataQueueBytes: 150_000, maxMessageBytes: 400_000 };
     const { here, there } = await startPair({ limits });
     const letters = lettersOf(there);
@@ -205,13 +205,13 @@ describe('a dead letter', () => {
     const asked = ['a', 'b', 'c'].map((type) => ref.ask({ type }));
     const outcomes = await Promise.allSettled(asked);
     expect(outcomes.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected']);
-    // At once, and whoever asks knows that it was done.
+    // The ask fails at once, and the caller learns that it was delivered.
     expect(outcomes[2]).toMatchObject({ reason: { reason: 'overloaded', delivered: 'yes' } });
     expect(letters).toMatchObject([{ from: there.id, reason: 'overloaded', message: 'object' }]);
     expect(letters[0]?.target).toMatch(new RegExp(`^${here.id}/ask/\\d+$`));
   });
 
-  test('that a subscriber causes while it is told of one is only counted', async () => {
+  test('that a subscriber causes while it handles another one is only counted', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     await there.node.cluster.stop();
@@ -224,7 +224,7 @@ describe('a dead letter', () => {
     expect(here.node.cluster.actors.deadLetterCount).toBe(4);
   });
 
-  test('is counted where it is noticed though nobody listens, and so for as long as the object lives', async () => {
+  test('is counted where it is detected, even without subscribers, and across a restart', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const count = () => [here, there].map(({ node }) => node.cluster.actors.deadLetterCount);
@@ -241,7 +241,7 @@ describe('a dead letter', () => {
     expect(count()).toEqual([1, 2]);
   });
 
-  test('is told until whoever listens unsubscribes', async () => {
+  test('is emitted until the subscriber unsubscribes', async () => {
     const here = await startEnd('here');
     const ref = await spawnOn(here, here, adder);
     const letters: DeadLetter[] = [];
@@ -284,8 +284,8 @@ async function virtualEnds(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
   return { world, a: a.node, b, counters, ref, dead, heard: () => heard };
 }
 
-describe('what waits for a node when it is lost', () => {
-  test('is told of as one dead letter with its number, and counted', async () => {
+describe('the queue for a lost node', () => {
+  test('is reported as one dead letter with the number of messages, and counted', async () => {
     const { world, a, counters, ref, dead } = await virtualEnds();
     const letters: DeadLetter[] = [];
     a.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
@@ -309,7 +309,7 @@ describe('what waits for a node when it is lost', () => {
         count,
       },
     ]);
-    // All messages except those that the link had taken, and those on their way.
+    // All messages except those that the link had accepted, and those in flight.
     expect(count).toBe(14);
     expect(counters.get('letters.lost')).toBe(14);
     expect(counters.get('letters.dead')).toBe(0);
@@ -318,7 +318,7 @@ describe('what waits for a node when it is lost', () => {
     expect(dead()).toMatchObject([{ reason: 'lost', count: 14, suppressed: 0 }]);
   });
 
-  test('is told of, too, when this node hangs up after it had its time', async () => {
+  test('is also counted as lost when a disconnect runs out of time to flush it', async () => {
     const { world, a, counters, ref } = await virtualEnds();
     world.network.stall(A, B);
     for (let sent = 0; sent < 20; sent += 1) ref.send(new Uint8Array(60_000));
@@ -329,7 +329,7 @@ describe('what waits for a node when it is lost', () => {
     expect(counters.get('letters.lost')).toBe(14);
   });
 
-  test('is nothing when the link has taken all', async () => {
+  test('loses nothing when the link has accepted all messages', async () => {
     const { world, a, counters, ref } = await virtualEnds();
     for (let sent = 0; sent < 5; sent += 1) ref.send(sent);
     void a.cluster.disconnect(B_ID);
@@ -338,7 +338,7 @@ describe('what waits for a node when it is lost', () => {
   });
 });
 
-test('what a link had taken charge of when another one took its place is told of by the receiver', {
+test('the receiver reports messages that were lost in a replaced link', {
   tags: 'slow',
 }, async () => {
   const [old, next] = ['old-secret-of-16-bytes', 'new-secret-of-16-bytes'];
@@ -364,7 +364,7 @@ test('what a link had taken charge of when another one took its place is told of
   expect(letters).toMatchObject([{ reason: 'lost', from: A_ID, message: null, count: lost }]);
 });
 
-test('of a flood of dead letters events and log tell once in a while, and how many were left out', async () => {
+test('events for a flood of dead letters are rate-limited, and count the suppressed ones', async () => {
   const { world, a, counters, ref, dead } = await virtualEnds();
   const letters: DeadLetter[] = [];
   a.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
@@ -380,7 +380,7 @@ test('of a flood of dead letters events and log tell once in a while, and how ma
   expect(counters.get('letters.dead')).toBe(1_001);
 });
 
-test('a log line says what came to nothing, and nothing of what was in it', async () => {
+test('a log line names the failed message, but not its contents', async () => {
   const associations: { fields: object; text: string }[] = [];
   const note = (fields: object, text: string) => associations.push({ fields, text });
   const logger = { debug() {}, info() {}, warn: note, error: note };
@@ -398,7 +398,7 @@ test('a log line says what came to nothing, and nothing of what was in it', asyn
 test.each([
   ['throws', (error: Error) => raise(error)],
   ['rejects', (error: Error) => Promise.reject(error)],
-])('a server whose terminate %s is told of as an event', async (_, fail) => {
+])('a server whose terminate %s is reported as an event', async (_, fail) => {
   const here = await startEnd('here');
   const letters = lettersOf(here);
   const ref = await spawnOn(here, here, {
@@ -422,11 +422,11 @@ test.each([
   ['text', 'string'],
   [null, 'null'],
   [undefined, 'undefined'],
-])('of %o a letter tells %j', (message, kind) => {
+])('a dead letter describes %o as %j', (message, kind) => {
   expect(kindOf(message)).toBe(kind);
 });
 
-test('of a message whose getters throw a letter tells that it is an object', () => {
+test('a dead letter describes a message whose getters throw as an object', () => {
   const message = {
     get type() {
       throw new Error('no');

@@ -25,7 +25,7 @@ function startDeadlines() {
   return { clock, sweeps, deadlines };
 }
 
-test('an ask is not given up before what has come meanwhile was read', () => {
+test('an ask does not time out before pending input has been read', () => {
   const { clock, sweeps, deadlines } = startDeadlines();
   deadlines.expect(clock.now() + 100);
   clock.advance(100);
@@ -34,7 +34,7 @@ test('an ask is not given up before what has come meanwhile was read', () => {
   expect(sweeps).toEqual([100]);
 });
 
-test('nothing is given up any more once the node has stopped, be it in that very moment', () => {
+test('no ask times out after the node has stopped, even one that is due at that moment', () => {
   const { clock, sweeps, deadlines } = startDeadlines();
   deadlines.expect(clock.now() + 100);
   clock.advance(100);

@@ -62,8 +62,8 @@ function startMoved() {
   return { peer, inbound, former, present };
 }
 
-describe('what comes over the later of two links', () => {
-  test('waits as a copy, since the link reads into its memory again', () => {
+describe('data on the newer of two links', () => {
+  test('is buffered as a copy, since the link reuses its read buffer', () => {
     const { peer, inbound, former, present } = startMoved();
     const record = new Uint8Array(recordOf('second'));
     inbound.received(present, record);
@@ -73,7 +73,7 @@ describe('what comes over the later of two links', () => {
     expect(peer.heard).toEqual(['second']);
   });
 
-  test('waits until nothing comes over the former', () => {
+  test('waits until the older link has ended', () => {
     const { peer, inbound, former, present } = startMoved();
     inbound.received(present, recordOf('second'));
     inbound.received(former, recordOf('first'));
@@ -84,9 +84,9 @@ describe('what comes over the later of two links', () => {
     expect(peer.heard).toEqual(['first', 'second', 'third']);
   });
 
-  test('is kept up to a limit; beyond it the former is cut, and nothing is lost', () => {
+  test('is buffered up to a limit; beyond it the older link is cut, and nothing is lost', () => {
     const { peer, inbound, former, present } = startMoved();
-    // The limit is 16 of these, with their heads, and 256 bytes for keeping each.
+    // The limit is 16 of these, with their headers and 256 bytes of overhead each.
     const full = (n: number) => `${n}`.padEnd(65_536 - 5);
     expect(recordOf(full(0)).length).toBe(65_536);
     for (let n = 0; n < 16; n += 1) inbound.received(present, recordOf(full(n)));
@@ -101,7 +101,7 @@ describe('what comes over the later of two links', () => {
     ]);
   });
 
-  test('is heard before the end of a peer that has said goodbye there', () => {
+  test('is delivered before the end of a peer that has said goodbye on that link', () => {
     const { peer, inbound, former, present } = startMoved();
     inbound.received(present, recordOf('second'));
     inbound.gone();
@@ -112,7 +112,7 @@ describe('what comes over the later of two links', () => {
     expect(peer.heard).toEqual(['first', 'second', 'the end']);
   });
 
-  test('ends that link when it cannot be read, also by a fault of this node, which is told', () => {
+  test('ends that link when an internal error prevents reading it, and the error is rethrown', () => {
     const { inbound, former, present } = startMoved();
     inbound.received(present, recordOf('x'));
     vi.spyOn(inbound.association, 'receive').mockImplementation(() => {
@@ -123,7 +123,7 @@ describe('what comes over the later of two links', () => {
     expect(present.cuts).toBe(1);
   });
 
-  test('is counted anew after the next move', { tags: 'slow' }, () => {
+  test('counts against the limit from zero after the next replacement', { tags: 'slow' }, () => {
     const { inbound, former, present } = startMoved();
     for (let n = 0; n < 12; n += 1) inbound.received(present, recordOf('x'.padEnd(65_000)));
     former.isOver = true;
@@ -135,7 +135,7 @@ describe('what comes over the later of two links', () => {
   });
 });
 
-describe('what comes over the latest of three links', () => {
+describe('data on the newest of three links', () => {
   function startMovedTwice() {
     const { present: second, ...moved } = startMoved();
     const third = new Carrier();
@@ -160,7 +160,7 @@ describe('what comes over the latest of three links', () => {
     expect([former.cuts, second.cuts, third.cuts]).toEqual([0, 0, 0]);
   });
 
-  test('keeps its place when the second link ends first, and the peer has gone', () => {
+  test('stays in order when the second link ends first, and the peer has gone', () => {
     const { peer, inbound, former, second, third, end } = startMovedTwice();
     inbound.received(third, recordOf(3));
     inbound.received(second, recordOf(2));
@@ -172,7 +172,7 @@ describe('what comes over the latest of three links', () => {
     expect(peer.heard).toEqual([1, 2, 3, 'the end']);
   });
 
-  test('keeps its place when a handler hangs up while the waiting records are read', () => {
+  test('stays in order when a handler disconnects while the buffered records are read', () => {
     const { peer, inbound, former, second, third, end } = startMovedTwice();
     for (const n of [1, 2]) inbound.received(second, recordOf(n));
     inbound.received(third, recordOf(3));
@@ -202,7 +202,7 @@ describe('what comes over the latest of three links', () => {
     expect([second.cuts, third.cuts]).toEqual([1, 0]);
   });
 
-  test('is heard although the second link has brought a malformed record', () => {
+  test('is delivered although the second link has carried a malformed record', () => {
     const { peer, inbound, former, second, third, end } = startMovedTwice();
     inbound.received(second, Uint8Array.of(99));
     inbound.received(third, recordOf('sound'));

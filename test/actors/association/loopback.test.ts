@@ -7,7 +7,7 @@ import { spawnOn, startEnd } from '../actor-pair.ts';
 
 const nobody = { toParts: () => null, fromParts: () => undefined };
 
-test('what a node cannot read of its own messages is told of', () => {
+test('a node reports its own messages that it cannot decode', () => {
   const clock = new TestClock();
   const faults: string[] = [];
   const outbox = loopback(clock, nobody, LIMITS, {
@@ -22,7 +22,7 @@ test('what a node cannot read of its own messages is told of', () => {
   expect(faults).toEqual(['begins with 2']);
 });
 
-test('an actor that answers each large message with the next one leaves time to all others', async () => {
+test('an actor that keeps sending itself large messages does not block the event loop', async () => {
   const here = await startEnd('here');
   const large = new Uint8Array(100_000);
   let isWanted = true;

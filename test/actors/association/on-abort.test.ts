@@ -2,7 +2,7 @@ import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { onAbort } from '../../../src/actors/association/on-abort.ts';
 
-test('however many wait for a signal, it has one listener, and they are told in their order', () => {
+test('all callbacks for a signal share one listener, and are called in order', () => {
   const controller = new AbortController();
   const { signal } = controller;
   const told: number[] = [];
@@ -15,7 +15,7 @@ test('however many wait for a signal, it has one listener, and they are told in 
   for (const end of letGo) end();
 });
 
-test('a signal for which nobody waits any more has no listener, and can be waited for again', () => {
+test('a signal without callbacks has no listener, and accepts new callbacks', () => {
   const controller = new AbortController();
   const { signal } = controller;
   const told: number[] = [];
@@ -26,7 +26,7 @@ test('a signal for which nobody waits any more has no listener, and can be waite
   expect(told).toEqual([2]);
 });
 
-test('who lets go of others when he is told keeps them from being told', () => {
+test('a callback that another one removes during the abort is not called', () => {
   const controller = new AbortController();
   const told: number[] = [];
   onAbort(controller.signal, () => {

@@ -9,7 +9,7 @@ const pending = (target: number): PendingAsk => ({
   ...{ deadline: 1_000, target, resolve: () => {}, reject: () => {}, detach: null },
 });
 
-test('an answer that comes late finds nobody, even where the slot is used again', () => {
+test('a late reply matches no ask, even if the slot has been reused', () => {
   const asks = new PendingAsks(new Rounds());
   const first = asks.add(pending(1));
   expect(asks.take(first)?.target).toBe(1);
@@ -20,7 +20,7 @@ test('an answer that comes late finds nobody, even where the slot is used again'
 });
 
 // A peer that has not noticed the loss answers an ask of the former association over the next.
-test('a line does not take the answer to an ask of the line before it', () => {
+test('an association ignores the reply to an ask of the previous association', () => {
   const rounds = new Rounds();
   const [former, next] = [new PendingAsks(rounds), new PendingAsks(rounds)];
   const old = former.add(pending(1));
@@ -37,7 +37,7 @@ test('as many asks as the limit allows are found, each by its own number', () =>
   expect(pendingAsks.size).toBe(0);
 });
 
-test('asks that are due are found between those that are not, and the next time limit', () => {
+test('finds the expired asks among the others, and the next deadline', () => {
   const asks = new PendingAsks(new Rounds());
   const numbers = [300, 100, 400, 200, 500].map((deadline) =>
     asks.add({ ...pending(1), deadline }),
@@ -47,7 +47,7 @@ test('asks that are due are found between those that are not, and the next time 
   expect(asks.due(50)).toEqual({ asks: [], earliest: 100 });
 });
 
-test('the numbers begin anew after 2,147,483,647 rounds, and none of them is 0', () => {
+test('ask numbers wrap around after 2,147,483,647 rounds, and none of them is 0', () => {
   const asks = new PendingAsks(new Rounds(2_147_483_646));
   const numbers = [1, 2].map((target) => {
     const ask = asks.add(pending(target));

@@ -27,7 +27,7 @@ function late() {
 describe.each(PLACES)(
   'the signal of an asker, read by a function %s after its first await',
   (_, start) => {
-    test('says that the ask was cancelled before', async () => {
+    test('is aborted if the ask was cancelled earlier', async () => {
       const { here, there } = await start();
       const { behavior, begun, goesOn, looked } = late();
       const ref = await spawnOn(here, there, behavior);
@@ -41,7 +41,7 @@ describe.each(PLACES)(
       expect(await looked).toBe(true);
     });
 
-    test('says that the actor was stopped before', async () => {
+    test('is aborted if the actor was stopped earlier', async () => {
       const { here, there } = await start();
       const { behavior, begun, goesOn, looked } = late();
       const ref = await spawnOn(here, there, behavior);
@@ -53,7 +53,7 @@ describe.each(PLACES)(
       expect(await looked).toBe(true);
     });
 
-    test('says nothing while somebody waits for the answer', async () => {
+    test('is not aborted while the caller waits for the answer', async () => {
       const { here, there } = await start();
       const { behavior, begun, goesOn, looked } = late();
       const ref = await spawnOn(here, there, behavior);

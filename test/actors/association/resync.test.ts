@@ -40,14 +40,14 @@ async function losing(association: Association, run: () => Promise<unknown>): Pr
   };
   await run();
   await until(() => lost > 0);
-  // Messages of the following turns are lost, too.
+  // Messages of the following ticks are lost, too.
   for (let turn = 0; turn < 20; turn += 1) await new Promise(setImmediate);
   association.receive = receive;
 }
 
 /**
- * One node gives up the other, which does not notice. The first node then begins a new association
- * with the same life of the other.
+ * One node declares the other lost, which does not notice. The first node then begins a new
+ * association with the same run of the other.
  */
 async function forget(by: ActorEnd, other: ActorEnd): Promise<void> {
   const { nodeId, uid } = lineOf(by, other);
@@ -64,7 +64,7 @@ async function renew(...ends: readonly [ActorEnd, ActorEnd]): Promise<void> {
   }
 }
 
-describe('after a link that took messages along', () => {
+describe('after the replacement of a link that lost messages', () => {
   test('a node knows all names and members of the other one, and no others', async () => {
     const { here, there } = await startRenewable();
     const [gone, kept, late] = [
@@ -95,7 +95,7 @@ describe('after a link that took messages along', () => {
     expect(names.group('all').members.map(({ id }) => id)).toEqual([late.id]);
   });
 
-  test('a monitor tells an end of which the news was lost', async () => {
+  test('a monitor reports an exit whose notification was lost', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, echo);
     const downs = new Downs();
@@ -109,7 +109,7 @@ describe('after a link that took messages along', () => {
     expect(downs.all).toHaveLength(1);
   });
 
-  test('a monitor of which the other node did not hear tells, too, and once', async () => {
+  test('a monitor whose request was lost still reports the exit, once', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, echo);
     const downs = new Downs();
@@ -127,7 +127,7 @@ describe('after a link that took messages along', () => {
     expect(downs.all).toHaveLength(1);
   });
 
-  test('a monitor that was ended is forgotten, though that was lost, and others are not', async () => {
+  test('a stopped monitor is removed though the message was lost, and others are kept', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, echo);
     const monitor = here.node.cluster.actors.monitor(ref, () => {});
@@ -141,7 +141,7 @@ describe('after a link that took messages along', () => {
     expect((await down).reason).toBe('stopped');
   });
 
-  test('a node forgets the monitors of another one that had given it up', async () => {
+  test('a node drops the monitors of a peer that had declared it lost', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, echo);
     const downs = [downOf(here, ref), downOf(here, ref)];
@@ -158,7 +158,7 @@ describe('after a link that took messages along', () => {
     expect((await down).reason).toBe('stopped');
   });
 
-  test('10,000 monitors tell how an actor has ended', async () => {
+  test('10,000 monitors report how an actor has ended', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, brittle);
     const downs = new Downs();
@@ -169,7 +169,7 @@ describe('after a link that took messages along', () => {
     expect(new Set(await downs.reasons(10_000))).toEqual(new Set(['normal']));
   });
 
-  test('an actor outlives its partner that was done, though the news was lost', async () => {
+  test('an actor outlives a linked actor that was done, though the notification was lost', async () => {
     const { here, there } = await startRenewable();
     const [one, two] = [await spawnOn(here, here, echo), await spawnOn(here, there, brittle)];
     await here.node.cluster.actors.link(one, two);
@@ -181,7 +181,7 @@ describe('after a link that took messages along', () => {
     expect(await one.ask('alive')).toBe('alive');
   });
 
-  test('an actor outlives the node that started it, though that could not confirm it', async () => {
+  test('an actor outlives the node that spawned it, though the confirmation was lost', async () => {
     const { here, there } = await startRenewable();
     there.actors.behaviors.register('echo', echo);
     await settled(here, there);
@@ -208,7 +208,7 @@ describe('after a link that took messages along', () => {
   test.each([
     ['a state', 'here'],
     ['that a state has arrived', 'there'],
-  ] as const)('states are observed on, though %s was lost', async (_, at) => {
+  ] as const)('a state subscription continues, though %s was lost', async (_, at) => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, adder);
     const states: unknown[] = [];
@@ -226,7 +226,7 @@ describe('after a link that took messages along', () => {
     subscription.unsubscribe();
   });
 
-  test('who observes an actor hears that it has ended, though the news was lost', async () => {
+  test('an observer learns that the actor has ended, though the notification was lost', async () => {
     const { here, there } = await startRenewable();
     const ref = await spawnOn(there, there, adder);
     const states: unknown[] = [];
@@ -243,8 +243,8 @@ describe('after a link that took messages along', () => {
     expect(errors).toMatchObject([{ code: 'ASK_FAILED', reason: 'no_actor' }]);
   });
 
-  test('so do all who observe it, however few may ask at once', async () => {
-    // 1,000 more are kept for nodes themselves.
+  test('all observers learn that the actor has ended, however low `maxPendingAsks` is', async () => {
+    // 1,000 more asks are reserved for requests between the nodes themselves.
     const { here, there } = await startRenewable({ maxPendingAsks: 1 });
     const ref = await spawnOn(there, there, adder);
     let observed = 0;
@@ -266,7 +266,7 @@ describe('after a link that took messages along', () => {
     expect(errors.at(-1)).toMatchObject({ reason: 'no_actor' });
   });
 
-  test('a node forgets the stations that another one closed while it had given it up, and no others', async () => {
+  test('a node drops only the endpoints that a peer closed after declaring it lost', async () => {
     const { here, there } = await startRenewable();
     const known: string[] = [];
     const keeper: EndpointHandler = {

@@ -10,7 +10,7 @@ function startQueue(peer = new NarrowPeer()) {
   return { peer, retryQueue: new RetryQueue(peer.clock) };
 }
 
-test('what finds no room is kept and sent later, in order and once', () => {
+test('messages that do not fit into the outbox are sent later, in order and once', () => {
   const { peer, retryQueue } = startQueue();
   retryQueue.deliver(peer.association, 0, 1);
   peer.room = 0;
@@ -31,7 +31,7 @@ test('what finds no room is kept and sent later, in order and once', () => {
   expect([peer.heard, peer.clock.pending]).toEqual([[1, 2, 3, 4, 5, 6], 0]);
 });
 
-test('one node that takes nothing holds up no other', () => {
+test('one node with a full outbox delays no other', () => {
   const { peer, retryQueue } = startQueue();
   const other = new NarrowPeer('other');
   for (const { association } of [peer, other]) {
@@ -44,7 +44,7 @@ test('one node that takes nothing holds up no other', () => {
   expect([peer.heard, other.heard]).toEqual([[], ['x']]);
 });
 
-test('what cannot be sent is replaced by what can, also when there was no room at first', () => {
+test('an unserializable message is replaced by its fallback, also on a retry', () => {
   const { peer, retryQueue } = startQueue();
   const message = { call: () => 1 };
   retryQueue.deliver(peer.association, 0, message, 'plain 1');
@@ -55,7 +55,7 @@ test('what cannot be sent is replaced by what can, also when there was no room a
   expect(peer.heard).toEqual(['plain 1', 'plain 2']);
 });
 
-test('nothing is owed to a node that is gone, and nothing by one that stops', () => {
+test('nothing stays queued for a lost node, or on a node that stops', () => {
   const { peer, retryQueue } = startQueue();
   peer.room = 0;
   retryQueue.deliver(peer.association, 0, 'lost');
@@ -69,7 +69,7 @@ test('nothing is owed to a node that is gone, and nothing by one that stops', ()
   expect(retryQueue.count(peer.association)).toBe(0);
 });
 
-test('a node that watches without reading what it is told is not told more, but has to say it anew', () => {
+test('a watcher that does not read gets a bounded number of notifications, then has to resync', () => {
   const { peer, retryQueue } = startQueue();
   const missed: unknown[] = [];
   const monitors = new IncomingMonitors({
@@ -83,7 +83,7 @@ test('a node that watches without reading what it is told is not told more, but 
   expect(missed).toEqual(new Array(7).fill(peer.association));
 });
 
-test('a monitor that was ended counts until its node can hear so', () => {
+test('a stopped monitor counts against the limit until its `unwatch` can be sent', () => {
   const { peer, retryQueue } = startQueue();
   const outgoingMonitors = new OutgoingMonitors({
     ...partHost(peer.clock, { maxMonitors: 2 }),

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { EndpointHandler, LocalEndpoint } from '../../../src/actors/endpoints/endpoints.ts';
 import { type ActorEnd, startEnd, startPair } from '../actor-pair.ts';
 
-/** Notes every call. */
+/** Records every call. */
 class Log implements EndpointHandler {
   readonly kind: string;
   readonly told: string[] = [];
@@ -48,7 +48,7 @@ function nameOf(nodeId: string): string {
   return nodeId.slice(0, nodeId.indexOf('@'));
 }
 
-test('what a station says is known everywhere once its keeper is told so', async () => {
+test("an endpoint's announcement is known everywhere once `whenKnown` resolves", async () => {
   const { here, there } = await startPair();
   const [near, far, other] = [new Log(), new Log(), new Log('other')];
   near.open(here);
@@ -67,7 +67,7 @@ test('what a station says is known everywhere once its keeper is told so', async
   expect(other.told).toEqual([]);
 });
 
-test('whoever comes later knows it, too, and it goes with its node', async () => {
+test('a node that joins later gets the announcement, which is withdrawn when its node stops', async () => {
   const first = await startEnd('first');
   const log = new Log().open(first);
   log.post('early');
@@ -83,7 +83,7 @@ test('whoever comes later knows it, too, and it goes with its node', async () =>
   expect(log.told).toEqual(['first early', 'second late', 'over']);
 });
 
-test('a station gets what is sent to its number, and nobody else can end it', async () => {
+test('an endpoint receives what is sent to its number, and a peer cannot stop it', async () => {
   const { here, there } = await startPair();
   const far = new Log().open(there);
   const number = far.endpoint?.number ?? 0;
@@ -95,7 +95,9 @@ test('a station gets what is sent to its number, and nobody else can end it', as
   expect(far.told).toEqual(['got hello']);
 });
 
-test('of one node 1,000 notices are kept, of 8 MiB together', { tags: 'slow' }, async () => {
+test('at most 1,000 announcements are kept per node, with 8 MiB in total', {
+  tags: 'slow',
+}, async () => {
   const { here, there } = await startPair();
   const near = new Log().open(here);
   const way = there.actors.running().association(here.id);

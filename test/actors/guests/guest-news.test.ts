@@ -1,4 +1,4 @@
-/** What a node tells guests, with a guest that may be slow. */
+/** The updates that a node sends to guests, with a guest that may be slow. */
 import { expect, test } from 'vitest';
 import { Actors } from '../../../src/actors/actors.ts';
 import { Association } from '../../../src/actors/association/association.ts';
@@ -53,7 +53,7 @@ const entries = (...names: readonly (readonly [string, boolean])[]) => [
   names.map(([name, isThere]) => ['name', isThere, name, 1, 1]),
 ];
 
-test('a guest hears all that is known, and then each change', () => {
+test('a guest receives the full state, and then each change', () => {
   const { news, b, guest, name, heard, parts } = setUp();
   name('clerk');
   expect(heard()).toEqual([]);
@@ -76,7 +76,7 @@ test('a guest hears all that is known, and then each change', () => {
   expect(heard()).toEqual([['nodes', HERE]]);
 });
 
-test('a slow guest gets a whole report in place of a growing queue', () => {
+test('a slow guest gets a full report instead of a growing queue', () => {
   const { time, news, guest, queue, name, heard } = setUp();
   news.sends.news([], guest);
   heard();
@@ -92,7 +92,7 @@ test('a slow guest gets a whole report in place of a growing queue', () => {
   expect(heard()).toEqual([['about', THERE, entries(['d', true])]]);
 });
 
-test('a node tells no news to nodes', () => {
+test('a node sends no guest updates to other nodes', () => {
   const { news, b, heard } = setUp();
   news.sends.news([], b);
   expect(heard()).toEqual([]);

@@ -7,7 +7,7 @@ import { virtualPair } from '../../api/virtual-nodes.ts';
 
 const lamp = createMachine({ initial: 'on', states: { on: {} } });
 
-/** A node with a lamp, and the way of another one to find it. */
+/** A node with a lamp, and a function that looks it up from another node. */
 async function lit() {
   const { world, a, b } = await virtualPair();
   b.cluster.actors.behaviors.register('lamp', lamp);
@@ -25,7 +25,7 @@ async function lit() {
   return { world, b, find, key: String((await started).number) };
 }
 
-test('an actor is found while a store of its node is away', async () => {
+test('an actor is found while a store of its node is unavailable', async () => {
   const { world, b, find, key } = await lit();
   let isAway = false;
   const store = memoryStore({ fate: () => (isAway ? { lost: 'refused' } : null) });
@@ -39,7 +39,7 @@ test('an actor is found while a store of its node is away', async () => {
   expect(await find(key, ['entity:orders', 'actor:orders'])).toBe('NOT_KNOWN');
 });
 
-test('only a question about one machine makes an index of its instances', async () => {
+test('only a lookup in a specific machine builds an index of its instances', async () => {
   const { b, find, key } = await lit();
   const inventory = ActorsOwner.internals(b.cluster.actors)?.actors.inventory;
   const record = inventory?.machineOf('actor:lamp', lamp);
@@ -50,7 +50,7 @@ test('only a question about one machine makes an index of its instances', async 
   expect(await find(key)).toEqual(['actor:lamp']);
 });
 
-test('the usual stay in a state is known while all its entities sleep', async () => {
+test('the usual time in a state is known while all its entities are passivated', async () => {
   const { world, a, b } = await virtualPair();
   const machine = createMachine({
     ...{ id: 'lamp', initial: 'on' },

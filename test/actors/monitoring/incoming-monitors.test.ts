@@ -22,7 +22,7 @@ const server: Server = {
   },
 };
 
-describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
+describe.each(PLACES)('the end of an actor %s is reported', (_, start) => {
   test('as `normal` when it was done', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, brittle);
@@ -46,7 +46,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(await down).toEqual({ ref, reason: 'stopped' });
   });
 
-  test('without an output that cannot be read, and so are others after it', async () => {
+  test('even if its output cannot be read, and so are later ends', async () => {
     const { here, there } = await start();
     const output = () => ({
       get broken() {
@@ -78,7 +78,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     ]);
   });
 
-  test('as `error` with a text when what was thrown cannot be sent', async () => {
+  test('as `error` with only a message when the thrown value cannot be sent', async () => {
     const { here, there } = await start({ limits: { maxMessageBytes: 300_000 } });
     const throwing = (error: unknown): Server => ({
       ...server,
@@ -99,14 +99,14 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     }
   });
 
-  test('as `no_actor` when it had ended before, or never was', async () => {
+  test('as `no_actor` when it had already ended', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     await ref.stop();
     expect(await downOf(here, ref)).toEqual({ ref, reason: 'no_actor' });
   });
 
-  test('to each monitor once, and to those that were ended not at all', async () => {
+  test('to each monitor once, and never to a stopped monitor', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, brittle);
     const downs = new Downs();
@@ -128,12 +128,12 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     ]).toEqual([0, 0]);
   });
 
-  test('not to a monitor that is ended while it is on its way', async () => {
+  test('not to a monitor that is stopped while the report is in flight', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, brittle);
     const ended = new Downs();
     const { actors } = here.node.cluster;
-    // Both are told by one record: the first ends the second.
+    // One record notifies both monitors: the first stops the second.
     const first = new Promise<void>((resolve) => {
       actors.monitor(ref, () => {
         second.stop();
@@ -147,7 +147,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(ended.all).toEqual([]);
   });
 
-  test('never within `monitor`, also when there is nothing to wait for', async () => {
+  test('never synchronously within `monitor`, even when the node is already down', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     await there.node.cluster.stop();
@@ -161,7 +161,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(downs.all).toHaveLength(1);
   });
 
-  test('behind everything that it had sent', async () => {
+  test('after all messages that it had sent', async () => {
     const { here, there } = await start();
     const heard: unknown[] = [];
     const listener = await spawnOn(there, here, (message: unknown) => heard.push(message));
@@ -179,7 +179,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(heard).toHaveLength(101);
   });
 
-  test('also when too much waits at that moment, and behind it', async () => {
+  test('also when the queue is full, after the queued messages', async () => {
     const { here, there } = await start({ limits: { maxDataQueueBytes: 100_000 } });
     const heard: unknown[] = [];
     const listener = await spawnOn(there, here, (message: unknown) => heard.push(message));
@@ -197,7 +197,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(heard).toHaveLength(1);
   });
 
-  test('up to a number of monitors, and to no more', async () => {
+  test('to at most `maxMonitors` monitors', async () => {
     const { here, there } = await start({ limits: { maxMonitors: 2 } });
     const ref = await spawnOn(here, there, brittle);
     const downs = new Downs();
@@ -211,7 +211,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
     expect(await downs.reasons(2)).toEqual(['normal', 'normal']);
   });
 
-  test('and nothing is left of 10,000 monitors that were ended', { tags: 'slow' }, async () => {
+  test('and nothing is left of 10,000 stopped monitors', { tags: 'slow' }, async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (let round = 0; round < 10; round += 1) {
@@ -226,7 +226,7 @@ describe.each(PLACES)('the end of an actor %s is told', (_, start) => {
 });
 
 describe('when a node is gone', () => {
-  test('the end of its actors is told as `node_down`, once', async () => {
+  test('the end of its actors is reported as `node_down`, once', async () => {
     const { here, there } = await startPair();
     const refs = [await spawnOn(here, there, echo), await spawnOn(here, there, brittle)];
     const downs = new Downs();
@@ -237,7 +237,7 @@ describe('when a node is gone', () => {
     expect(here.actors.node.outgoingMonitors.size).toBe(0);
   });
 
-  test('nothing more is told to those that were ended meanwhile', async () => {
+  test('monitors that were stopped in the meantime are not notified', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const ended = new Downs();
@@ -250,7 +250,7 @@ describe('when a node is gone', () => {
     expect(ended.all).toEqual([]);
   });
 
-  test('its monitors here are forgotten', async () => {
+  test('its monitors on this node are removed', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(there, here, echo);
     there.node.cluster.actors.monitor(ref, () => {});
@@ -261,7 +261,7 @@ describe('when a node is gone', () => {
     expect(here.actors.node.incomingMonitors.size).toBe(0);
   });
 
-  test('that is this one, all its monitors tell it', async () => {
+  test('and it is this node, all its monitors report `node_down`', async () => {
     const { here, there } = await startPair();
     const downs = new Downs();
     const actors = [await spawnOn(here, there, echo), await spawnOn(here, here, echo)];
@@ -270,7 +270,7 @@ describe('when a node is gone', () => {
     expect(await downs.reasons(2)).toEqual(['node_down', 'node_down']);
   });
 
-  test('an actor of a life before is not taken for one of now', async () => {
+  test('an actor of an earlier run is not mistaken for one of the current run', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const { port } = there.node;
@@ -286,7 +286,7 @@ describe('when a node is gone', () => {
   });
 });
 
-test('a node that may hold less than its watchers refuses what is more', async () => {
+test('a node with a lower `maxMonitors` than its watcher refuses the excess monitors', async () => {
   const there = await startEnd('there', { limits: { maxMonitors: 1 } });
   const here = await startEnd('here', { seeds: [there.id] });
   await here.node.journal.waitForUp(there.id, 2_000);
@@ -308,7 +308,7 @@ test.each([
   ['unwatch', [77]],
   ['down', [1, 'normal']],
   ['down', []],
-])('%s with fields such as %j harms nobody', async (verb, fields) => {
+])('%s with fields such as %j does no harm', async (verb, fields) => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, echo);
   here.actors.associationTo(there.id, ref.uid).send(0, [verb, ...fields]);
@@ -316,7 +316,7 @@ test.each([
   expect(there.actors.node.incomingMonitors.size).toBe(0);
 });
 
-test('an end that a node tells twice is told once', async () => {
+test('an end that a peer reports repeatedly is delivered once', async () => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, echo);
   const downs = new Downs();
@@ -328,7 +328,7 @@ test('an end that a node tells twice is told once', async () => {
   expect(here.actors.node.outgoingMonitors.size).toBe(0);
 });
 
-test('a node that watches twice by one number watches once', async () => {
+test('repeated watch requests with the same token create one monitor', async () => {
   const { here, there } = await startPair();
   const [ref, other] = [await spawnOn(here, there, echo), await spawnOn(here, there, echo)];
   const association = here.actors.associationTo(there.id, ref.uid);
@@ -340,7 +340,7 @@ test('a node that watches twice by one number watches once', async () => {
   expect(there.actors.node.incomingMonitors.size).toBe(0);
 });
 
-test('another node can end no monitors but those of its own actors', async () => {
+test('a peer cannot trigger monitors of actors that are not its own', async () => {
   const { here, there } = await startPair();
   const own = await spawnOn(here, here, echo);
   const downs = new Downs();
@@ -353,8 +353,8 @@ test('another node can end no monitors but those of its own actors', async () =>
   expect(await downs.reasons(1)).toEqual(['stopped']);
 });
 
-describe('who is told', () => {
-  test('may be an actor, which takes the event `down`', async () => {
+describe('the recipient of a monitor', () => {
+  test('may be an actor, which receives the event `down`', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, brittle);
     const events: DownEvent[] = [];
@@ -373,7 +373,7 @@ describe('who is told', () => {
     ]);
   });
 
-  test('may be a server, whose `handleInfo` takes it', async () => {
+  test('may be a server, whose `handleInfo` receives the event', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, here, echo);
     const listening: Server = {
@@ -403,7 +403,7 @@ describe('who is told', () => {
     expect(heard).toMatchObject([{ type: 'down', reason: 'stopped', ref: { id: ref.id } }, 'x']);
   });
 
-  test('is a reference to a node that is gone, and then it is a dead letter', async () => {
+  test('causes a dead letter if it is a reference to a node that is gone', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, here, echo);
     const watcher = await spawnOn(here, there, echo);
@@ -433,7 +433,7 @@ describe('who is told', () => {
         },
       },
     ],
-  ])('is reported when it %s, and the others are told', async (_, handler) => {
+  ])('is reported when it %s, and the others are still notified', async (_, handler) => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, brittle);
     here.node.cluster.actors.monitor(ref, handler);
@@ -465,7 +465,7 @@ describe('who is told', () => {
 });
 
 describe('down$', () => {
-  test('emits once and completes, for each who subscribes', async () => {
+  test('emits once and completes, for each subscriber', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, brittle);
     const down$ = here.node.cluster.actors.down$(ref);

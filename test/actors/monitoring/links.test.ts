@@ -76,7 +76,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
         handleCast: (_: unknown, state: unknown) => state,
       },
     ],
-  ])('that fails takes the linked one along: %s', async (_kind, behavior) => {
+  ])('that fails terminates the linked actor: %s', async (_kind, behavior) => {
     const { here, a, b } = await linked(brittle, behavior);
     const down = downOf(here, b);
     a.send({ type: 'break' });
@@ -92,7 +92,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await b.stop()).toBe(false);
   });
 
-  test('takes along one that checks its messages and is restarted on errors, for good', async () => {
+  test('permanently terminates a linked actor that has a schema and a restart policy', async () => {
     const { here, there } = await start();
     const schema = {
       '~standard': { version: 1 as const, vendor: 'x', validate: (value: unknown) => ({ value }) },
@@ -108,7 +108,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await b.stop()).toBe(false);
   });
 
-  test('is taken along as well, whoever was named first', async () => {
+  test('is also terminated by the other actor, whatever the argument order', async () => {
     const { here, a, b } = await linked(alive, brittle);
     const down = downOf(here, a);
     b.send({ type: 'break' });
@@ -118,20 +118,23 @@ describe.each(PLACES)('an actor %s', (_, start) => {
   test.each([
     ['is done', (ref: Ref) => ref.send({ type: 'finish' }), 'normal'],
     ['is stopped', (ref: Ref) => ref.stop(), 'stopped'],
-  ])('that %s leaves the linked one alone, and no link', async (_how, end, reason) => {
-    const { here, there, a, b } = await linked();
-    const down = downOf(here, a);
-    await end(a);
-    expect((await down).reason).toBe(reason);
-    await settled(here, there);
-    expect(await b.ask({ type: 'ask' })).toBe('alive');
-    expect(linksOf(here, there)).toEqual([
-      [0, 0, 0],
-      [0, 0, 0],
-    ]);
-  });
+  ])(
+    'that %s leaves the linked actor running, and the link is removed',
+    async (_how, end, reason) => {
+      const { here, there, a, b } = await linked();
+      const down = downOf(here, a);
+      await end(a);
+      expect((await down).reason).toBe(reason);
+      await settled(here, there);
+      expect(await b.ask({ type: 'ask' })).toBe('alive');
+      expect(linksOf(here, there)).toEqual([
+        [0, 0, 0],
+        [0, 0, 0],
+      ]);
+    },
+  );
 
-  test('that has ended before takes the other along as it is linked', async () => {
+  test('that has already ended terminates the other actor when they are linked', async () => {
     const { here, there } = await start();
     const [a, b] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
     await a.stop();
@@ -153,7 +156,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await b.ask({ type: 'ask' })).toBe('alive');
   });
 
-  test('is not taken along once it is unlinked, whoever was named first', async () => {
+  test('does not terminate the other actor after `unlink`, whatever the argument order', async () => {
     const { here, there, a, b } = await linked();
     await here.node.cluster.actors.link(b, a);
     expect(linksOf(here)).toEqual([here === there ? [2, 2, 2] : [1, 1, 1]]);
@@ -169,7 +172,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await b.ask({ type: 'ask' })).toBe('alive');
   });
 
-  test('cannot be unlinked if it was not linked, and nothing happens', async () => {
+  test('is unaffected by an `unlink` without a link, and by a link to itself', async () => {
     const { here, there } = await start();
     const [a, b] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
     await here.node.cluster.actors.unlink(a, b);
@@ -179,7 +182,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
   });
 });
 
-test('a chain of links ends from one end to the other', async () => {
+test('a failure propagates along a chain of links', async () => {
   const { a, b, c } = await startThree();
   const first = await spawnOn(a, a, brittle);
   const rest = [await spawnOn(a, b, alive), await spawnOn(a, c, alive), await spawnOn(a, b, echo)];
@@ -212,7 +215,7 @@ describe('a link of two actors elsewhere', () => {
     expect(await down).toMatchObject({ reason: 'error', error: { name: 'LinkedActorError' } });
   });
 
-  test('ends the one whose node loses that of the other', async () => {
+  test('terminates one actor when its node loses the node of the other', async () => {
     const { a, b, c } = await startThree();
     const [one, two] = [await spawnOn(c, a, alive), await spawnOn(c, b, alive)];
     await c.node.cluster.actors.link(one, two);
@@ -229,7 +232,7 @@ describe('a link of two actors elsewhere', () => {
     ]);
   });
 
-  test('is made by the second node when this one has lost the first', async () => {
+  test('fails with `node_down` when this node has lost the node of either actor', async () => {
     const { here, there } = await startPair();
     const lost = await spawnOn(here, there, echo);
     const own = await spawnOn(here, here, alive);
@@ -251,7 +254,7 @@ describe('a link of two actors elsewhere', () => {
   });
 });
 
-test('both nodes have as much time for a link as whoever asks for it gives', async () => {
+test("the caller's timeout for a link also applies to the request to the peer", async () => {
   const { here, there } = await startPair();
   const [far, near] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
   const ask = vi.spyOn(here.actors.associationTo(there.id, far.uid), 'ask');
@@ -259,7 +262,7 @@ test('both nodes have as much time for a link as whoever asks for it gives', asy
   expect(ask.mock.calls).toEqual([[0, ['linked', far.number, near], { timeoutMs: 60_000 }]]);
 });
 
-test('an actor of a life before is not linked in the shape of one of now', async () => {
+test('a link to an actor of an earlier run does not bind to one of the current run', async () => {
   const { here, there } = await startPair();
   const before = await spawnOn(here, there, alive);
   const own = await spawnOn(here, here, alive);
@@ -281,7 +284,7 @@ describe('a link that cannot be made', () => {
   test.each([
     ['the first', { there: 1, here: 100 }],
     ['the second', { there: 100, here: 1 }],
-  ])('since the node of %s holds too much leaves nothing behind', async (_, max) => {
+  ])('because the node of %s has too many monitors leaves nothing behind', async (_, max) => {
     const there = await startEnd('there', { limits: { maxMonitors: max.there } });
     const here = await startEnd('here', {
       seeds: [there.id],
@@ -302,7 +305,7 @@ describe('a link that cannot be made', () => {
     expect(await b.ask({ type: 'ask' })).toBe('alive');
   });
 
-  test('since another node has asked for too many leaves room for the others', async () => {
+  test('because one peer has requested too many leaves room for the others', async () => {
     const { a, b, c } = await startThree({ limits: { maxMonitors: 2 } });
     const own = await spawnOn(a, a, alive);
     const ofB = [];
@@ -314,7 +317,8 @@ describe('a link that cannot be made', () => {
       expect(await asks.ask(0, ['linked', own.number, other])).toBe('done');
     }
     expect(await asks.ask(0, ['linked', own.number, third])).toBe('full');
-    // Whoever takes part in it, and whichever node holds it: they were not the ones who asked.
+    // The limit applies to the node that requested the links, not to their actors or to the node
+    // that holds them.
     const monitor = a.node.cluster.actors.monitor(own, () => {});
     const ofC = await spawnOn(c, c, alive);
     expect(await c.actors.associationTo(a.id, own.uid).ask(0, ['linked', own.number, ofC])).toBe(
@@ -343,7 +347,7 @@ describe('a link that cannot be made', () => {
     ['the first', (far: Ref, near: Ref) => [near, far] as const],
     ['the second', (far: Ref, near: Ref) => [far, near] as const],
   ])(
-    'since the node of %s is not told of the other actor leaves nothing behind',
+    'because the node of %s cannot monitor the other actor leaves nothing behind',
     async (_, pair) => {
       const { here, there, far, near } = await startNarrow('another');
       const linked = here.node.cluster.actors.link(...pair(far, near));
@@ -357,7 +361,7 @@ describe('a link that cannot be made', () => {
     },
   );
 
-  test('is undone by the nodes themselves', async () => {
+  test('is rolled back by the nodes themselves', async () => {
     const { here, there, far, near } = await startNarrow('another');
     const own = here.actors.node.loopback;
     expect(await own.ask(0, ['link', near.number, far])).toBe('full');
@@ -372,9 +376,9 @@ describe('a link that cannot be made', () => {
     ]);
   });
 
-  test('on one side is none on the other', async () => {
+  test('on one side is removed on the other', async () => {
     const { here, there, far, near } = await startNarrow('far');
-    // The node takes the existing monitor for the monitor of the link.
+    // The node mistakes the existing monitor for the monitor of the link.
     await here.node.cluster.actors.link(far, near);
     await settled(here, there);
     await settled(here, there);
@@ -427,7 +431,7 @@ describe('a link that cannot be made', () => {
     ['first', (far: Ref, near: Ref) => [far, near] as const],
     ['second', (far: Ref, near: Ref) => [near, far] as const],
   ])(
-    'in time is not made later either, though too much waits for the node of the %s',
+    'in time is not made later either, though the queue is full for the node of the %s',
     async (_, pair) => {
       const { here, there } = await startPair();
       const [far, near] = [await spawnOn(here, there, alive), await spawnOn(here, here, alive)];
@@ -469,7 +473,7 @@ describe('a link that cannot be made', () => {
     expect(linksOf(here)).toEqual([[0, 0, 0]]);
   });
 
-  test('since one is a child names that', async () => {
+  test('because one actor is a child fails with `not_stoppable`', async () => {
     const { here, there } = await startPair();
     const far = await spawnOn(here, there, alive);
     const { actors } = here.node.cluster;
@@ -494,7 +498,7 @@ test.each([
   ['linked', [1, 'somebody']],
   ['unlink', [{}, 7]],
   ['unlinked', [1]],
-])('%s with fields such as %j fails, and harms nobody', async (verb, fields) => {
+])('%s with fields such as %j fails, and does no harm', async (verb, fields) => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, echo);
   const association = here.actors.associationTo(there.id, ref.uid);
@@ -504,7 +508,7 @@ test.each([
   expect(await ref.ask('x')).toBe('x');
 });
 
-test('the service of a node cannot be linked, and lives on', async () => {
+test('the service of a node cannot be linked, and keeps running', async () => {
   const { here, there } = await startPair();
   const ref = await spawnOn(here, there, brittle);
   const other = await spawnOn(here, there, echo);

@@ -6,7 +6,7 @@ const member = (number: number) => ({ id: `a@10.0.0.${number % 3}:4369/0a1b2c3d/
 const MEMBERS = Array.from({ length: 10 }, (_, i) => member(i + 1));
 const KEYS = Array.from({ length: 10_000 }, (_, i) => `user-${i}`);
 
-test('a key is always for the same member, which is known', () => {
+test('a key always maps to the same, fixed member', () => {
   const numbers = ['', 'a', 'b', 'user-1', 'user-2', 'žluťoučký'].map((key) =>
     MEMBERS.findIndex(({ id }) => id === memberFor(key, MEMBERS)?.id),
   );
@@ -25,7 +25,7 @@ test('keys are spread evenly', () => {
   expect(Math.max(...counts.values())).toBeLessThan(1_100);
 });
 
-test('when a member goes only its keys go to others', () => {
+test('when a member leaves, only its keys move to other members', () => {
   fc.assert(
     fc.property(fc.string(), fc.nat({ max: 9 }), (key, gone) => {
       const before = memberFor(key, MEMBERS);
@@ -35,7 +35,7 @@ test('when a member goes only its keys go to others', () => {
   );
 });
 
-test('the one with the fewest is the next of those that have as few', () => {
+test('among the least loaded members, the next in round-robin order is chosen', () => {
   const loads = [2, 1, 3, 1, 1];
   const chosen = [0, 1, 2, 3, 4].map((turn) =>
     leastOf([0, 1, 2, 3, 4], turn, (index) => loads[index] ?? 0),
@@ -43,7 +43,7 @@ test('the one with the fewest is the next of those that have as few', () => {
   expect(chosen).toEqual([1, 1, 3, 3, 4]);
 });
 
-test('of nobody nobody is chosen', () => {
+test('no member is chosen from an empty list', () => {
   expect(memberFor('key', [])).toBeUndefined();
   expect(leastOf([], 0, () => 0)).toBeUndefined();
 });

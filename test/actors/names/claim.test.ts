@@ -69,7 +69,7 @@ describe('the table of names', () => {
     );
   });
 
-  test('gives it to the next when that one withdraws, and forgets it with the last', () => {
+  test('passes a name to the next claim when the holder withdraws, and drops it with the last', () => {
     const table = new NameTable();
     const [first, second] = [claim(A, U, 1, 1), claim(B, U, 2, 2)];
     table.add('x', second);
@@ -81,7 +81,7 @@ describe('the table of names', () => {
     expect(table.all().size).toBe(0);
   });
 
-  test('keeps one claim of a node, the latest', () => {
+  test('keeps only the latest claim of each node', () => {
     const table = new NameTable();
     table.add('x', claim(A, U, 1, 1));
     table.add('x', claim(A, U, 2, 5));
@@ -92,21 +92,21 @@ describe('the table of names', () => {
 });
 
 describe('stamps', () => {
-  test('are the time, and still grow when it does not', () => {
+  test('follow the clock, and still increase when it does not', () => {
     const stamps = new HybridClock();
     expect([stamps.next(1_000.7), stamps.next(1_000.9), stamps.next(500)]).toEqual([
       1_000, 1_001, 1_002,
     ]);
   });
 
-  test('are later than all that were heard, whatever the clock says', () => {
+  test('are later than all observed stamps, whatever the clock says', () => {
     const stamps = new HybridClock();
     stamps.observe(5_000);
     stamps.observe(3_000);
     expect(stamps.next(1_000)).toBe(5_001);
   });
 
-  test('end where numbers do, when somebody claims so', () => {
+  test('stop at the largest safe integer when a peer sends it', () => {
     const stamps = new HybridClock();
     stamps.observe(Number.MAX_SAFE_INTEGER);
     expect(stamps.next(1_000)).toBe(Number.MAX_SAFE_INTEGER);

@@ -64,7 +64,7 @@ function pair(maxMessageBytes = 1_000_000) {
   };
 }
 
-test('whatever comes and goes, is lost or finds the line full, the other side has it in the end', () => {
+test('the peer converges after any sequence of changes, losses and full queues', () => {
   const names = ['a', 'b', 'c'];
   const deeds = fc.array(
     fc.oneof(
@@ -102,7 +102,7 @@ test('whatever comes and goes, is lost or finds the line full, the other side ha
   );
 });
 
-test('what came and went while the line was full is not told', () => {
+test('an entry that was added and removed while the queue was full is not sent', () => {
   const { side, put, remove, flush } = pair();
   put(entryOf('stays', 1));
   flush();
@@ -119,7 +119,7 @@ test('what came and went while the line was full is not told', () => {
   expect(side.told).toEqual(['+stays', '-stays', '+new']);
 });
 
-test('the other side never has more than there were at once, so that it has room for all', () => {
+test('the peer never holds more entries than existed at once, so that it has room for all', () => {
   const { side, put, remove, flush } = pair();
   for (const name of ['a', 'b']) put(entryOf(name, 1));
   flush();
@@ -134,7 +134,7 @@ test('the other side never has more than there were at once, so that it has room
   expect(side.told).toEqual(['-a', '+c', '+b']);
 });
 
-test('a long list goes in messages that stay below the limit, and below 16 KiB', () => {
+test('a long list is split into messages below the limit, and below 16 KiB', () => {
   for (const [maxMessageBytes, atMost] of [
     [1_000_000, 16_384],
     [2_000, 1_000],

@@ -39,7 +39,7 @@ function setUp(limits: Partial<Limits> = {}) {
   return { time, clock, directory, association: meet('b'), queue, meet, missed };
 }
 
-test('a node that tells all anew may replace as many names as it may have', () => {
+test('a peer that resends all its names may replace up to `maxNames` of them', () => {
   const { directory, association } = setUp({ maxNames: 3 });
   const tell = (names: readonly string[]) =>
     directory.sends.entries(
@@ -55,7 +55,7 @@ test('a node that tells all anew may replace as many names as it may have', () =
   directory.stopped();
 });
 
-test('no name is forgotten because a part of the list that has it was lost on the way', () => {
+test('no name is dropped because the part of the list that contains it was lost', () => {
   const { directory, association } = setUp({ maxNames: 3 });
   const tell = (name: string, number: number) =>
     directory.sends.entries(
@@ -75,7 +75,7 @@ test('no name is forgotten because a part of the list that has it was lost on th
   directory.stopped();
 });
 
-test('a node of which names were refused is asked for all of them once there is room', () => {
+test('a node whose names were refused is asked for all of them once there is room', () => {
   const { time, directory, association, meet, missed } = setUp({ maxNamesInAll: 2 });
   const later = meet('c');
   const tell = (from: Association, names: readonly string[]) =>
@@ -101,7 +101,7 @@ function entryOf(name: string, number: number) {
   return { kind: 'name', name, number, stamp: 1 } as const;
 }
 
-test('a directory that stops while a node takes nothing leaves no timer', () => {
+test('a directory that stops while the outbox for a node is full leaves no timer', () => {
   const { clock, directory, association } = setUp();
   directory.asks.register(['cluster', 'x', 1], new ReplyTo(association.incomingAsks, 0, 1, 1_000));
   expect([directory.names.all().size, clock.pending]).toEqual([1, 1]);
@@ -109,7 +109,7 @@ test('a directory that stops while a node takes nothing leaves no timer', () => 
   expect([directory.names.all().size, clock.pending]).toEqual([0, 0]);
 });
 
-test('whoever asks for a name knows it before the answer, also if too much had waited before', () => {
+test('a registering node receives the name before the reply, even after a full queue', () => {
   const { directory, association, queue } = setUp();
   const register = (name: string, ask: number) =>
     directory.asks.register(

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { isActorName, keyOf, readChange } from '../../../src/actors/names/entry.ts';
 
-test('a change that another node tells is read', () => {
+test('a change from another node is decoded', () => {
   expect(readChange(['name', true, 'x', 7, 1_000])).toEqual({
     ...{ entry: { kind: 'name', name: 'x', number: 7, stamp: 1_000 }, isThere: true },
   });
@@ -24,7 +24,7 @@ test.each([
   ['a negative number', ['member', true, 'x', -7, 0]],
   ['no stamp', ['name', true, 'x', 7]],
   ['a stamp beyond all', ['name', true, 'x', 7, Number.POSITIVE_INFINITY]],
-])('%s is no change', (_, wire) => {
+])('%s is not decoded as a change', (_, wire) => {
   expect(readChange(wire)).toBeNull();
 });
 
@@ -34,7 +34,7 @@ test('a name has 1 to 255 bytes of UTF-8', () => {
   expect([undefined, 5, '\ud800'].map(isActorName)).toEqual([false, false, false]);
 });
 
-test('a node has a name once; an actor is once in each group', () => {
+test('a node has one entry per name; an actor has one entry per group', () => {
   const entry = { kind: 'name', name: 'x', number: 1, stamp: 1 } as const;
   expect(keyOf(entry)).toBe(keyOf({ ...entry, number: 2, stamp: 2 }));
   expect(keyOf(entry)).not.toBe(keyOf({ ...entry, kind: 'local' }));

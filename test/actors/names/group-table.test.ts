@@ -15,7 +15,7 @@ function tableOf(random: number): GroupTable {
   return table;
 }
 
-test('turns begin anywhere, and pass by all members', () => {
+test('round robin starts at a random member, and visits all members', () => {
   const first = [0, 0.3, 0.6].map((random) => tableOf(random).turn('g'));
   expect(new Set(first).size).toBeGreaterThan(1);
   const table = tableOf(0.3);
@@ -23,20 +23,20 @@ test('turns begin anywhere, and pass by all members', () => {
   expect(turns.sort()).toEqual([0, 1, 2, 3]);
 });
 
-test('turns stay among the members as these go', () => {
+test('the round-robin index stays in range as members leave', () => {
   const table = tableOf(0.6);
   for (const ref of refs.slice(0, 3)) table.remove('g', ref);
   expect([table.turn('g'), table.turn('g')]).toEqual([0, 0]);
 });
 
-test('of a group without members nothing is kept', () => {
+test('a group without members is removed', () => {
   const table = tableOf(0);
   expect(table.size).toBe(1);
   for (const ref of refs) table.remove('g', ref);
   expect([table.size, table.members('g')]).toEqual([0, []]);
 });
 
-test('the list of members is the same until it changes, and nobody else can change it', () => {
+test('the list of members is the same object until it changes, and is frozen', () => {
   const table = tableOf(0);
   const before = table.members('g');
   expect(table.members('g')).toBe(before);
@@ -45,7 +45,7 @@ test('the list of members is the same until it changes, and nobody else can chan
   expect([before.length, table.members('g').length]).toEqual([4, 3]);
 });
 
-test('whoever has stopped watching a group is not told', () => {
+test('a watcher that has unsubscribed from a group is not notified', () => {
   const watch = new DirectoryWatch();
   const told: string[] = [];
   const end = watch.onGroup('g', () => told.push('first'));

@@ -65,11 +65,14 @@ test.each(PLACES)('%s, children in a state are references that work', async (_, 
   expect(listOf(await ref.snapshot())).toEqual([first, second]);
 });
 
-test.each(PLACES)('%s, a state arrives though the node is full of actors', async (_, start) => {
-  const { here, there } = await start({ limits: { maxActors: 1 } });
-  const ref = await spawnOn(here, there, todos);
-  ref.send({ type: 'add', text: 'buy milk' });
-  const [child] = listOf(await ref.snapshot());
-  if (!(child instanceof Ref)) throw new Error('no reference');
-  await expect(child.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
-});
+test.each(PLACES)(
+  '%s, a state arrives though the node has reached `maxActors`',
+  async (_, start) => {
+    const { here, there } = await start({ limits: { maxActors: 1 } });
+    const ref = await spawnOn(here, there, todos);
+    ref.send({ type: 'add', text: 'buy milk' });
+    const [child] = listOf(await ref.snapshot());
+    if (!(child instanceof Ref)) throw new Error('no reference');
+    await expect(child.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
+  },
+);

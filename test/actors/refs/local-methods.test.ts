@@ -49,7 +49,7 @@ describe('a reference', () => {
     expect(error).toMatchObject({ code: 'REMOTE_STATE', message: expect.stringMatching(advice) });
   });
 
-  test('has what the errors advise', async () => {
+  test('supports the alternatives that the errors suggest', async () => {
     const ref = await start();
     const gone = firstValueFrom(ref.snapshots$.pipe(filter((state) => isIn(state, 'gone'))));
     ref.send({ type: 'go' });
@@ -59,7 +59,7 @@ describe('a reference', () => {
     expect(await last).toMatchObject({ status: 'done', output: 7 });
   });
 
-  test('in a context stays a target of sendTo, also with a delay, and in a kept snapshot', async () => {
+  test('in a context stays a target of sendTo, also with a delay, and in a persisted snapshot', async () => {
     const ref = await start();
     const machine = createMachine({
       types: { context: {} as { readonly to: Ref } },

@@ -111,7 +111,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await later.ask('x')).toEqual(['x']);
   });
 
-  test('that is a server takes one message at a time, each with the state before it', async () => {
+  test('that is a server handles one message at a time, each with the previous state', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(
       here,
@@ -143,7 +143,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(heard[0]).not.toBe(message);
   });
 
-  test('is never called within send', async () => {
+  test('is never called synchronously within send', async () => {
     const { here, there } = await start();
     let calls = 0;
     const ref = await spawnOn(here, there, () => {
@@ -168,7 +168,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(String(returned)).toBe(target.id);
   });
 
-  test('that throws fails the ask with its error, and lives on if it is a function', async () => {
+  test('that throws fails the ask with its error, and keeps running if it is a function', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, (message: unknown) => {
       if (message === 'throw') throw Object.assign(new RangeError('no'), { code: 'E_NO' });
@@ -205,7 +205,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await other.stop()).toBe(false);
   });
 
-  test('that does not answer in time fails the ask, and hears of it', async () => {
+  test('that does not answer in time fails the ask, and its signal is aborted', async () => {
     const { here, there } = await start();
     const signals: AbortSignal[] = [];
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
@@ -220,7 +220,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
   });
 
-  test('is told that an ask was cancelled', async () => {
+  test('is notified that an ask was cancelled', async () => {
     const { here, there } = await start();
     const signals: AbortSignal[] = [];
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
@@ -239,7 +239,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(before).toMatchObject({ reason: 'cancelled', delivered: 'no' });
   });
 
-  test('takes no answer after the first', async () => {
+  test('has every answer after the first ignored', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
       replyTo?.send('first');
@@ -259,7 +259,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     });
   });
 
-  test('that throws something that cannot be sent fails the ask with its text', async () => {
+  test('that throws an unserializable error fails the ask with the error as a string', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, () => {
       throw new Error('odd', { cause: () => 1 });
@@ -273,7 +273,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     ['is too long', () => new Error('x'.repeat(2_000_000)), `Error: ${'x'.repeat(993)}`],
     ['is not well-formed', () => new Error('\ud800'), '\ud800'],
     ['cannot be had', () => Object.create({}, { toString: {} }), 'a value without a message'],
-  ])('that throws what has a text that %s fails the ask all the same', async (_, make, text) => {
+  ])('that throws a value whose message %s still fails the ask', async (_, make, text) => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, () => {
       throw make();
@@ -283,7 +283,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     });
   });
 
-  test('is not reached by what cannot be sent, and the field is named', async () => {
+  test('does not receive an unserializable message, and the error names the field', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     const bad = { user: { name: 'x', onClick: () => 1 } };
@@ -294,7 +294,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask('fine')).toBe('fine');
   });
 
-  test('takes a text that is cut inside an emoji, wherever the text stands', async () => {
+  test('accepts a string that is cut inside an emoji, anywhere in the message', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     const half = 'so happy 😀'.slice(0, -1);
@@ -304,7 +304,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await failure(ref.ask(bad))).toMatchObject({ path: 'onClick' });
   });
 
-  test('takes events only if it is a machine', async () => {
+  test('that is a machine accepts only events', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     for (const message of ['no event', { type: 'xstate.stop' }]) {
@@ -314,7 +314,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await ref.ask({ type: 'read' })).toBe(0);
   });
 
-  test('takes messages up to the limit, in parts if need be', async () => {
+  test('accepts messages up to the size limit, in parts if needed', async () => {
     const { here, there } = await start({ limits: { maxMessageBytes: 300_000 } });
     const ref = await spawnOn(here, there, echo);
     const large = new Uint8Array(299_000).fill(7);
@@ -326,7 +326,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     });
   });
 
-  test('is asked so many times at once, and no more', async () => {
+  test('has at most `maxPendingAsks` pending asks', async () => {
     const { here, there } = await start({ limits: { maxPendingAsks: 3 } });
     const ref = await spawnOn(here, there, silent);
     const asked = [1, 2, 3].map((n) => failure(ref.ask(n, { timeoutMs: 50 })));
@@ -339,7 +339,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await Promise.all(asked)).toMatchObject(new Array(3).fill({ reason: 'timeout' }));
   });
 
-  test('can be stopped, and others started, while it owes as many answers as it may', async () => {
+  test('can be stopped, and others spawned, while `maxPendingAsks` is reached', async () => {
     const { here, there } = await start({ limits: { maxPendingAsks: 3 } });
     const ref = await spawnOn(here, there, silent);
     const asked = [1, 2, 3].map((n) => failure(ref.ask(n)));
@@ -349,7 +349,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(await other.ask('x')).toBe('x');
   });
 
-  test('may give anything, and throw anywhere, without harm to its node', async () => {
+  test('may return anything, and throw anywhere, without harm to its node', async () => {
     const { here, there } = await start();
     const get = () => raise(new RangeError('no promise'));
     const trap = await spawnOn(here, there, () => Object.defineProperty({}, 'then', { get }));
@@ -384,7 +384,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
       },
       { reason: 'failed' },
     ],
-  ])('that %s lets go of the signal', async (_, behavior, outcome) => {
+  ])('that %s leaves no listener on the signal', async (_, behavior, outcome) => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, behavior);
     const { signal } = new AbortController();
@@ -397,7 +397,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  test('that is a server does no work for whoever has given up', async () => {
+  test('that is a server skips asks that were cancelled or have timed out', async () => {
     const { here, there } = await start();
     const worked: unknown[] = [];
     let goOn = () => {};
@@ -424,7 +424,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
     expect(worked).toEqual(['first', 'last']);
   });
 
-  test('is asked with any time limit above zero, and with no other', async () => {
+  test('accepts any timeout above zero for an ask, and no other', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, echo);
     for (const timeoutMs of [1_000.5, 2 ** 40, Number.POSITIVE_INFINITY]) {
@@ -457,7 +457,7 @@ describe.each(PLACES)('an actor %s', (_, start) => {
   });
 });
 
-test('a node takes no more asks of another one than may be open, and one again after an answer', async () => {
+test('a node refuses asks of a peer beyond `maxPendingAsks`, until earlier ones have settled', async () => {
   const there = await startEnd('there', { limits: { maxPendingAsks: 2 } });
   const here = await startEnd('here', { seeds: [there.id] });
   await here.node.journal.waitForUp(there.id, 2_000);
@@ -504,7 +504,7 @@ describe('spawn', () => {
     });
   });
 
-  test('fails with the text of an error that cannot be sent', async () => {
+  test('fails with the error as a string if the error cannot be sent', async () => {
     const { here, there } = await startPair();
     const server = {
       init: () => Promise.reject(new Error('no database', { cause: () => 'a socket' })),
@@ -545,7 +545,7 @@ describe('spawn', () => {
     expect(ends).toEqual(['stopped']);
   });
 
-  test('leaves no actor of which its starter, who is gone, has not said that it knows it', async () => {
+  test('leaves no actor if the spawning node is gone before it has confirmed the spawn', async () => {
     const { here, there } = await startPair();
     const kept = await spawnOn(here, there, echo);
     there.actors.behaviors.register('echo', echo);
@@ -568,7 +568,7 @@ describe('spawn', () => {
     expect(await failure(spawnOn(here, there, echo))).toMatchObject({ reason: 'full' });
   });
 
-  test('counts those that take their time to start, also when nobody wants them any more', async () => {
+  test('counts actors that are still starting, even if their spawn has timed out', async () => {
     const { here, there } = await startPair({ limits: { maxActors: 2 } });
     const starts: (() => void)[] = [];
     const slow = {
@@ -597,7 +597,7 @@ describe('spawn', () => {
   });
 });
 
-test('an ask with the number of one that has no answer yet is malformed', async () => {
+test('an ask that reuses the number of a pending ask is malformed', async () => {
   const { here, there } = await startPair({ limits: { maxPendingAsks: 10 } });
   const ref = await spawnOn(here, there, silent);
   const association = there.actors.node.association(here.id);
@@ -618,7 +618,7 @@ test('an ask with the number of one that has no answer yet is malformed', async 
 });
 
 describe('when the node of an actor is gone', () => {
-  test('asks under way fail at once, and what comes later is not delivered', async () => {
+  test('pending asks fail at once, and later messages are not delivered', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, silent);
     const asked = failure(ref.ask('x'));
@@ -629,7 +629,7 @@ describe('when the node of an actor is gone', () => {
     ref.send('a dead letter');
   });
 
-  test('the next life of the node is not taken for it', async () => {
+  test('the next run of the node is not mistaken for it', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, echo);
     const { port } = there.node;
@@ -651,7 +651,7 @@ describe('when the node of an actor is gone', () => {
     expect(await failure(ref.ask('x'))).toMatchObject({ reason: 'node_down', delivered: 'no' });
   });
 
-  test('asks of the node that went away are aborted here', async () => {
+  test('the signals of asks from a lost node are aborted', async () => {
     const { here, there } = await startPair();
     const signals: AbortSignal[] = [];
     const ref = await spawnOn(here, there, (_: unknown, replyTo: ReplyTo | undefined) => {
@@ -668,7 +668,7 @@ describe('when the node of an actor is gone', () => {
   });
 });
 
-test('a message that is larger than the other node takes ends the session, which says why', async () => {
+test("a message above the peer's size limit ends the session with `too_large`", async () => {
   const there = await startEnd('there', { limits: { maxMessageBytes: 100_000 } });
   const here = await startEnd('here', { seeds: [there.id] });
   await here.node.journal.waitForUp(there.id, 2_000);

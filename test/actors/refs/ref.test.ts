@@ -21,7 +21,7 @@ const host = {
 };
 const foreign = refCodec(host, home);
 
-test('a reference arrives as it was', () => {
+test('a reference survives decoding and encoding', () => {
   const ref = foreign.fromParts([ID, UID, 7]);
   expect(String(ref)).toBe('b@10.0.0.2:4369/01010101/7');
   expect(ref instanceof Ref && foreign.toParts(ref)).toEqual([ID, Buffer.from(UID), 7]);
@@ -37,6 +37,6 @@ test.each([
   ['with a fraction', [ID, UID, 1.5]],
   ['with a number that is none', [ID, UID, Number.NaN]],
   ['with a number that cannot be counted to', [ID, UID, 2 ** 60]],
-])('a reference %s is none', (_, parts) => {
+])('a reference %s is rejected', (_, parts) => {
   expect(foreign.fromParts(parts)).toBe(undefined);
 });

@@ -53,7 +53,7 @@ const ticking = setup({
 
 const open = (count: number) => ({ status: 'active', value: 'open', context: { count } });
 
-/** Notes all states of a subscription, and its end. */
+/** Records all states of a subscription, and its end. */
 class Listener {
   readonly heard: unknown[] = [];
   readonly subscription: Subscription;
@@ -102,14 +102,14 @@ async function failure(promise: Promise<unknown>): Promise<unknown> {
 }
 
 describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
-  test('tells the states and the context of a machine', async () => {
+  test('contains the state value and the context of a machine', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     ref.send({ type: 'add' });
     expect(await ref.snapshot()).toEqual(open(1));
   });
 
-  test('tells what other logic has: its context, or its output', async () => {
+  test('contains the status of other logic, and its context if it has one', async () => {
     const { here, there } = await start();
     const last = await spawnOn(
       here,
@@ -176,7 +176,7 @@ describe.each(PLACES)('the snapshot of an actor %s', (_, start) => {
 });
 
 describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
-  test('begin with the present, and follow its changes', async () => {
+  test('begin with the current state, and follow its changes', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     ref.send({ type: 'add' });
@@ -187,7 +187,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(listener.heard).toEqual([open(1), open(2)]);
   });
 
-  test('of many changes at once tell the last, and few of the others', async () => {
+  test('include the last of a burst of changes, and few of the others', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     const listener = new Listener(ref.snapshots$);
@@ -197,7 +197,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(listener.heard.length).toBeLessThan(10);
   });
 
-  test('are silent about what changes nothing', async () => {
+  test('are not emitted for an event that changes nothing', async () => {
     const { here, there } = await start();
     const ref = await spawnOn(here, there, counter);
     const listener = new Listener(ref.snapshots$);
@@ -273,7 +273,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
   test.each([
     ['odd', 'Error: odd'],
     ['x'.repeat(2_000_000), `Error: ${'x'.repeat(993)}...`],
-  ])('fail with the text of an error that cannot be sent (%#)', async (text, message) => {
+  ])('fail with the error as a string if the error cannot be sent (%#)', async (text, message) => {
     const { here, there } = await start();
     const server = {
       init: () => 0,
@@ -327,7 +327,7 @@ describe.each(PLACES)('the snapshots of an actor %s', (_, start) => {
     expect(await new Listener(ref.snapshots$).end).toMatchObject({ reason: 'node_down' });
   });
 
-  test('are no longer made when nobody listens', async () => {
+  test('are not serialized once the last subscriber has left', async () => {
     const { here, there } = await start();
     let reads = 0;
     const seen = () => ({
@@ -387,7 +387,9 @@ describe('the snapshots of an actor on another node', () => {
     await new Listener(mine.snapshots$).until(open(0));
   });
 
-  test('come one at a time: over a slow link few, and the latest', { tags: 'slow' }, async () => {
+  test('are sent one at a time: a slow link carries few of them, including the latest', {
+    tags: 'slow',
+  }, async () => {
     const world = virtualWorld(1, { min: 50, max: 50 });
     const [a, b] = [world.node(A), world.node(B)];
     await world.start(a, { host: A });
@@ -410,7 +412,7 @@ describe('the snapshots of an actor on another node', () => {
     expect(await end).toBeNull();
   });
 
-  test('end there even if the queue to it was full when nobody listened any more', async () => {
+  test('stop on that node even if the queue to it was full at the unsubscribe', async () => {
     const limits = { maxObservers: 1, maxDataQueueBytes: 100_000 };
     const { here, there } = await startPair({ limits });
     const ref = await spawnOn(here, there, counter);
@@ -420,7 +422,7 @@ describe('the snapshots of an actor on another node', () => {
     expect(() => ref.send({ type: 'add' })).toThrow(OverloadedError);
     listener.subscription.unsubscribe();
     expect(await new Listener(ref.snapshots$).end).toBeInstanceOf(OverloadedError);
-    // The message is repeated a little later. Its place is then free for another subscription.
+    // The message is retried a little later. The slot is then free for another subscription.
     let failed: unknown = 'not tried';
     while (failed !== null) {
       await new Promise(setImmediate);
@@ -429,7 +431,7 @@ describe('the snapshots of an actor on another node', () => {
     }
   });
 
-  test('are not told for long to whoever has not asked', async () => {
+  test('soon stop for a node that has not subscribed', async () => {
     const { here, there } = await startPair({ limits: { maxObservers: 1 } });
     const ref = await spawnOn(here, there, counter);
     const association = here.actors.associationTo(there.id, ref.uid);
@@ -440,7 +442,7 @@ describe('the snapshots of an actor on another node', () => {
     await new Listener(ref.snapshots$).until(open(0));
   });
 
-  test('withstand requests that make no sense', async () => {
+  test('are unaffected by malformed requests', async () => {
     const { here, there } = await startPair();
     const ref = await spawnOn(here, there, counter);
     const association = here.actors.associationTo(there.id, ref.uid);

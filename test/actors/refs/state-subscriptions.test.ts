@@ -8,7 +8,7 @@ test.each([
   ['takes it when it is asked anew', () => Promise.resolve(true)],
   ['knows it already', () => Promise.reject(new AskError('x', 'failed', 'no'))],
 ])(
-  'who observes an actor goes on though the first answer was lost, if its node %s',
+  'a subscription continues though the first reply was lost, if the node of the actor %s',
   async (_, again) => {
     const { association, clock } = new NarrowPeer();
     const subscriptions = new StateSubscriptions(clock, () => false);
@@ -32,7 +32,7 @@ test.each([
   },
 );
 
-test('a node that sends states without waiting makes this node keep one request, not one for each', () => {
+test('states that a peer sends without waiting queue one request for more, not one for each', () => {
   const peer = new NarrowPeer();
   const { association, clock } = peer;
   const subscriptions = new StateSubscriptions(clock, () => false);

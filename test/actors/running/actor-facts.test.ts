@@ -9,7 +9,7 @@ import { PLACES } from '../actor-places.ts';
 
 type Answerable = { readonly type: string; readonly replyTo: ReplyTo };
 
-/** Keeps the questions, and answers them all at `tell`. */
+/** Keeps the pending asks, and answers them all on the event `tell`. */
 function keeper() {
   const kept: ReplyTo[] = [];
   const keep = ({ event }: { event: Answerable }) => void kept.push(event.replyTo);
@@ -49,7 +49,7 @@ function parent() {
   });
 }
 
-test.each(PLACES)('%s, such an ask fails at once', async (_, start) => {
+test.each(PLACES)('%s, an ask without a transition fails at once', async (_, start) => {
   const { here, there } = await start();
   const ref = await spawnOn(here, there, parent());
   for (const type of ['unknown', 'guarded', 'elsewhere']) {
@@ -60,7 +60,7 @@ test.each(PLACES)('%s, such an ask fails at once', async (_, start) => {
   }
 });
 
-test.each(PLACES)('%s, so does an ask that a state forbids', async (_, start) => {
+test.each(PLACES)('%s, an ask that a state forbids fails at once', async (_, start) => {
   const { here, there } = await start();
   const { keep } = keeper();
   const machine = createMachine({
@@ -78,7 +78,7 @@ test.each(PLACES)('%s, so does an ask that a state forbids', async (_, start) =>
   }
 });
 
-test.each(PLACES)('%s, an ask that is kept or passed on waits', async (_, start) => {
+test.each(PLACES)('%s, an ask that is kept or forwarded stays pending', async (_, start) => {
   const { here, there } = await start();
   const ref = await spawnOn(here, there, parent());
   const asked = ['kept', 'passed'].map((type) => ref.ask({ type }));

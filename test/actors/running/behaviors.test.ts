@@ -18,7 +18,7 @@ function refusal(options: unknown, behavior: unknown = echo): unknown {
 }
 
 describe('the options of a behavior', () => {
-  test('are complete, whatever is given', () => {
+  test('are completed with defaults', () => {
     const behaviors = createBehaviors();
     const schema = v.string();
     behaviors.register('plain', echo);

@@ -88,7 +88,7 @@ describe.each(PLACES)('an exposed actor, seen by an actor %s', (_, start) => {
 });
 
 describe('the end of an exposed actor', () => {
-  test('is told to those who watch it', async () => {
+  test('is reported to its monitors', async () => {
     const { here, there } = await startPair();
     const { actors } = here.node.cluster;
     const done = startTally();
@@ -146,7 +146,7 @@ describe('the end of an exposed actor', () => {
     ]);
   });
 
-  test('by an error is reported whether or not its states are told when it comes', async () => {
+  test('by an error is reported even while its states are being observed', async () => {
     const actor = createActor(brittle).start();
     const owner = { ended: () => {}, deadLetter: () => {}, threw: () => {} };
     new ExposedActor(actor, owner).observe(() => {});
@@ -182,7 +182,7 @@ describe('the end of an exposed actor', () => {
     expect(await downs[1]).toMatchObject({ reason: 'stopped' });
   });
 
-  test('that came before leaves a reference to nobody', async () => {
+  test('before `expose` gives a reference that reports `no_actor`', async () => {
     const here = await startEnd('here');
     const actor = startTally();
     actor.stop();
@@ -193,7 +193,7 @@ describe('the end of an exposed actor', () => {
 });
 
 describe('expose', () => {
-  test('gives equal references for one actor, and other ones for others', async () => {
+  test('gives equal references for the same actor, and different ones for different actors', async () => {
     const here = await startEnd('here');
     const { actors } = here.node.cluster;
     const [one, two] = [startTally(), startTally()];
@@ -206,7 +206,7 @@ describe('expose', () => {
     expect(wrong).toBeTypeOf('function');
   });
 
-  test('does not count in processCount, but keeps to maxActors', async () => {
+  test('does not count in processCount, but respects maxActors', async () => {
     const here = await startEnd('here', { limits: { maxActors: 2 } });
     const { actors } = here.node.cluster;
     const [one, two, three] = [startTally(), startTally(), startTally()];
@@ -219,7 +219,7 @@ describe('expose', () => {
     expect(here.node.cluster.getLocalNodeInfo().processCount).toBe(0);
   });
 
-  test('leaves their places to actors that are about to run', async () => {
+  test('does not take the slots of actors that are still starting', async () => {
     const here = await startEnd('here', { limits: { maxActors: 1 } });
     const { actors } = here.node.cluster;
     let begin = () => {};
@@ -243,7 +243,7 @@ describe('expose', () => {
     expect(await actors.expose(startTally()).ask({ type: 'read' })).toBe(0);
   });
 
-  test('takes a running actor of this process, on a node that runs', async () => {
+  test('requires a running actor of this process, and a running node', async () => {
     const here = await startEnd('here');
     const { actors } = here.node.cluster;
     const ref = actors.expose(startTally());
@@ -270,7 +270,7 @@ describe('stopping', () => {
     expect(await ref.stop()).toBe(false);
   });
 
-  test('an exposed child by its reference fails, and it lives on', async () => {
+  test('an exposed child by its reference fails, and the child keeps running', async () => {
     const here = await startEnd('here');
     const { child } = startFamily();
     const ref = here.node.cluster.actors.expose(child);
@@ -307,7 +307,7 @@ describe('stopping', () => {
 });
 
 describe('conceal', () => {
-  test('takes the reference back, while the actor goes on', async () => {
+  test('revokes the reference, while the actor keeps running', async () => {
     const { here, there } = await startPair();
     const actor = startTally();
     const { actors } = here.node.cluster;
@@ -327,7 +327,7 @@ describe('conceal', () => {
   });
 });
 
-test('an actor that was observed is let go of when it is concealed', async () => {
+test('concealing an observed actor removes all subscriptions to it', async () => {
   const here = await startEnd('here');
   const { actors } = here.node.cluster;
   const actor = startTally();
@@ -362,7 +362,7 @@ test('an actor in a message is refused, and the reason names expose; after that 
   expect(() => other.send(message)).toThrow(NotSerializableError);
 });
 
-test('an actor that was spawned by a node is exposed as what it is there', async () => {
+test('exposing a spawned actor returns its existing reference', async () => {
   const here = await startEnd('here');
   const { actors } = here.node.cluster;
   const selves: AnyActorRef[] = [];
@@ -378,7 +378,7 @@ test('an actor that was spawned by a node is exposed as what it is there', async
   expect(await ref.stop()).toBe(true);
 });
 
-/** The errors that would have ended the process, up to the end of the next turn. */
+/** The errors that would have ended the process, up to the end of the next tick. */
 async function uncaught(): Promise<readonly unknown[]> {
   const usual = process.listeners('uncaughtException');
   const errors: unknown[] = [];

@@ -42,24 +42,27 @@ describe('an actor that ended', () => {
     [1, 0, 100],
     [1, 0.999, 399],
     [2, 0.999, 499],
-  ])('for the time %i + 1 waits, with chance at %f, %i ms', (earlier, random01, delayMs) => {
-    const times = [...new Array<number>(earlier).fill(0), 1];
-    expect(judged({}, times, random01)).toMatchObject({ does: 'restart', delayMs });
-  });
+  ])(
+    'after %i earlier restarts, with the random value %f, waits %i ms',
+    (earlier, random01, delayMs) => {
+      const times = [...new Array<number>(earlier).fill(0), 1];
+      expect(judged({}, times, random01)).toMatchObject({ does: 'restart', delayMs });
+    },
+  );
 
-  test('waits no longer than it may, however often it has ended', () => {
+  test('waits at most `maxDelayMs`, however often it has ended', () => {
     const often = { maxRestarts: 1_000, minDelayMs: 1, maxDelayMs: 3_600_000 };
     const times = new Array<number>(1_000).fill(0);
     expect(judged(often, times, 0.5)).toMatchObject({ delayMs: 1_800_000 });
     expect(judged({ minDelayMs: 500 }, [0], 0.9)).toMatchObject({ delayMs: 500 });
   });
 
-  test('is given up with one end too many within the time', () => {
+  test('is not restarted after more than `maxRestarts` ends within `withinMs`', () => {
     expect(judged({}, [0, 4_000, 9_999])).toMatchObject({ does: 'restart' });
     expect(judged({}, [0, 4_000, 8_000, 9_999])).toEqual({ does: 'give_up' });
   });
 
-  test('is forgiven what lies longer back', () => {
+  test('has only its restarts within `withinMs` counted', () => {
     expect(judged({}, [0, 4_000, 8_000, 10_000])).toEqual({
       does: 'restart',
       delayMs: 100,
@@ -74,7 +77,7 @@ describe('an actor that ended', () => {
 });
 
 describe('a policy', () => {
-  test('is fine by default, and at its limits', () => {
+  test('is valid with the defaults, and at its limits', () => {
     expect(restartProblem(RESTART_DEFAULTS)).toBeNull();
     expect(RESTART_DEFAULTS).toEqual({
       when: 'never',

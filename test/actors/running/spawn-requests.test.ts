@@ -5,7 +5,7 @@ import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { NarrowPeer } from '../narrow-peer.ts';
 
 test.each([0, -1, 1.5, Number.NaN, 2 ** 60, '7'])(
-  'an actor of the number %s has not been started',
+  'a spawn fails if the reply has the actor number %s',
   async (number) => {
     const { association } = new NarrowPeer();
     vi.spyOn(association, 'ask').mockResolvedValue(['started', number]);

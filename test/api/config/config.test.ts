@@ -71,7 +71,7 @@ it.each(['yes', 8, { threshold: 0 }, { threshold: 17 }, { treshold: 8 }, { minSt
   },
 );
 
-it('takes undefined for missing, in every option', () => {
+it('treats undefined as missing, in every option', () => {
   const config: ClusterConfig = {
     nodeName: 'app1',
     host: undefined,
@@ -116,7 +116,7 @@ it('keeps what is given', () => {
   expect(parseConfig({ ...given, host: '10.0.0.1' })).toMatchObject({ ...given, host: '10.0.0.1' });
 });
 
-it('takes one delay for the shortest and the longest', () => {
+it('accepts equal values for the shortest and the longest delay', () => {
   const delays = { reconnectBaseDelayMs: 50, reconnectMaxDelayMs: 50 };
   expect(withOption(delays)).toMatchObject(delays);
 });
@@ -145,7 +145,7 @@ it('reads seeds with and without a name, once each, and skips blank ones', () =>
 });
 
 it.each(['a@h:1,h:2', ' a@h:1 , h:2 ', 'a@h:1 h:2', 'a@h:1;h:2', 'a@h:1\nh:2\n'])(
-  'reads several seeds from one text: %j',
+  'reads several seeds from one string: %j',
   (text) => {
     const expected = [
       { name: 'a', host: 'h', port: 1, text: 'a@h:1' },
@@ -156,7 +156,7 @@ it.each(['a@h:1,h:2', ' a@h:1 , h:2 ', 'a@h:1 h:2', 'a@h:1;h:2', 'a@h:1\nh:2\n']
   },
 );
 
-it('turns secrets into bytes of their own', () => {
+it('copies secrets into new byte arrays', () => {
   const bytes = Uint8Array.of(1, 2);
   const { secrets } = withOption({ clusterSecret: ['aé', bytes, Buffer.from('b')] });
   bytes.fill(0);
@@ -359,7 +359,7 @@ describe('refuses, naming option, value and rule', () => {
   });
 });
 
-describe('never tells a secret', () => {
+describe('never reveals a secret', () => {
   const long = 'top-secret'.repeat(26);
   test.each<[string, unknown, string]>([
     ['empty', '', 'clusterSecret must not be empty; without a secret, leave it out'],
@@ -388,7 +388,7 @@ describe('never tells a secret', () => {
   });
 });
 
-it('begins its message the way the class promises', () => {
+it('begins the error message with "Invalid cluster configuration"', () => {
   expect(() => parseConfig({ nodeName: 'a', port: 99999 })).toThrow(
     'Invalid cluster configuration: port must be an integer from 1 to 65535, got 99999',
   );

@@ -109,11 +109,11 @@ describe('the option tls', () => {
     ]),
     [locked, 'tls.key is encrypted: set tls.passphrase'],
     [{ ...locked, passphrase: 'wrong' }, 'tls.passphrase does not decrypt tls.key'],
-  ])('is refused for what is wrong with it (%#)', (tls, reason) => {
+  ])('is refused with a specific reason (%#)', (tls, reason) => {
     expect(refusal(tls)).toBe(reason);
   });
 
-  it('never tells what was passed as key', () => {
+  it('never reveals the value passed as key', () => {
     const key = '-----BEGIN PRIVATE KEY-----\nc2VjcmV0\n-----END PRIVATE KEY-----\n';
     for (const tls of [
       { ...issued, key },
@@ -123,7 +123,7 @@ describe('the option tls', () => {
     }
   });
 
-  it('is refused over a network that is not the machine’s', async () => {
+  it('is refused on a simulated network', async () => {
     const network = createMemoryNetwork({ clock: new TestClock(), random: seededRandom(1) });
     const node = localNode({ network: network.host('10.0.0.1') });
     await expect(node.start({ nodeName: 'a', tls: true })).rejects.toMatchObject({

@@ -33,14 +33,14 @@ describe('warnings at start', () => {
       { host: '0.0.0.0', heartbeatMissThreshold: 1 },
       ['CHARTMESH_NO_SECRET', 'CHARTMESH_THRESHOLD_ONE'],
     ],
-  ])('for %j are %j, as events and aloud', async (config, codes) => {
+  ])('for %j are %j, both as events and printed', async (config, codes) => {
     expect(await warningsOf(config)).toEqual({ warned: codes, events: codes });
   });
 
   const authority = new CertificateAuthority();
   const loopback = 'IP:127.0.0.1';
 
-  it('need no secret on a routable address beside certificates', async () => {
+  it('do not ask for a secret on a routable address if there are certificates', async () => {
     const tls = authority.issue('a', `${loopback},URI:chartmesh://default/a`);
     expect(await warningsOf({ host: '0.0.0.0', tls })).toEqual({ warned: [], events: [] });
   });
@@ -48,12 +48,12 @@ describe('warnings at start', () => {
   it.each([
     ['has expired', loopback, -1],
     ['names another host', 'IP:10.0.0.1', 1],
-  ])("tell of the node's own certificate when it %s", async (_, names, days) => {
+  ])("report the node's own certificate when it %s", async (_, names, days) => {
     const tls = authority.issue('a', names, { days });
     expect((await warningsOf({ tls })).warned).toEqual(['CHARTMESH_TLS_CERTIFICATE']);
   });
 
-  it('tell of lists that have expired, and of none that has a current one beside it', {
+  it('report an expired revocation list, unless a current one supersedes it', {
     tags: 'slow',
   }, async () => {
     const other = new CertificateAuthority('other');
@@ -72,7 +72,7 @@ describe('warnings at start', () => {
     }
   });
 
-  it('come again when setTls brings a list that has expired', async () => {
+  it('are also emitted when setTls passes an expired revocation list', async () => {
     const texts: string[] = [];
     const cluster = localNode({ warn: (message) => texts.push(message) });
     const tls = authority.issue('a', loopback);
@@ -83,7 +83,7 @@ describe('warnings at start', () => {
     ]);
   });
 
-  it('never hold the secret', async () => {
+  it('never contain the secret', async () => {
     const texts: string[] = [];
     const cluster = localNode({ warn: (message) => texts.push(message) });
     await cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0, clusterSecret: 'hunter2' });

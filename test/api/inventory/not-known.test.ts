@@ -17,7 +17,7 @@ test('an entity of a lost node is unknown until another node serves it', {
   const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`);
   for (const key of keys) kinds[0]?.get(key).send({ type: 'add', number: 1 });
   await world.advance(1_000);
-  /** What a program says that has just started. */
+  /** What a newly started reader reports. */
   const look = async (wanted: readonly string[]) => {
     const reader = new InventoryReader(a.cluster);
     const options = { timeoutMs: 500, machines: ['entity:x'] };
@@ -58,7 +58,7 @@ test('an instance is missing only when all nodes have answered', { tags: 'slow' 
   b.clock.freeze();
   const notKnown = { code: 'NOT_KNOWN', nodes: [b.cluster.getLocalNodeId()] };
   expect(await find(key)).toEqual(notKnown);
-  // The node is taken for lost, and others take over.
+  // The node is declared lost, and others take over.
   await world.advance(5_000);
   expect(await find(key)).toEqual(notKnown);
   await world.advance(60_000);

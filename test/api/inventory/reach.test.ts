@@ -4,7 +4,7 @@ import { Reach } from '../../../src/api/inventory/reach.ts';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
 import { A, B, C, PACE, virtualPair } from '../virtual-nodes.ts';
 
-test('in a large cluster no node waits for its dial within the time of the dial', async () => {
+test('in a large cluster all nodes are dialled, at most eight at a time', async () => {
   const ids = Array.from({ length: 50 }, (_, index) => `n${index}@10.0.0.1:${4_000 + index}`);
   const dialled: string[] = [];
   let present = 0;

@@ -47,7 +47,7 @@ test('the charts of the nodes themselves are machines, too', async () => {
   expect(named.get('node:seed')?.states).toMatchObject({ 'seed.held': { count: 1 } });
 });
 
-test('a guest hears what has happened on each node before it came', async () => {
+test('a guest can read the events of each node from before it joined', async () => {
   const { here, there, reader } = await visited();
   const ups = (await reader.news()).filter(({ type }) => type === 'node.up');
   expect(ups.map(({ node, about }) => [node, about]).sort()).toEqual(

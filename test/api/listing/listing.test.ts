@@ -111,7 +111,7 @@ describe('nodes with one store', () => {
   });
 
   test.each([1, 2, 3, 4])(
-    'end in one cluster after a start at one moment (%d)',
+    'form one cluster after a simultaneous start (%d)',
     { tags: 'slow' },
     async (seed) => {
       const random = seededRandom(seed);
@@ -150,7 +150,7 @@ describe('nodes with one store', () => {
     expect(await ask(guest)).toBe(4);
   });
 
-  test('take the posts that were called before their start', async () => {
+  test('accept posts that were made before their start', async () => {
     const { store, create, settle } = lab();
     const { cluster } = create(A);
     const counter = entities(cluster, counters).get('k');
@@ -168,7 +168,7 @@ describe('nodes with one store', () => {
   });
 
   test.each(['stopped', 'killed'])(
-    'let a guest post after the last was %s',
+    'let a guest post after the last node was %s',
     { tags: 'slow' },
     async (end) => {
       const { store, create, start, settle, pass, addAll } = lab();
@@ -212,7 +212,7 @@ describe('nodes with one store', () => {
     },
   );
 
-  test('take a guest as soon as the replacement of a killed node has started', async () => {
+  test('accept a guest as soon as the replacement of a killed node has started', async () => {
     const { store, create, start, settle } = lab();
     (await start(A)).kill();
     await start(B);
@@ -230,7 +230,7 @@ describe('nodes with one store', () => {
     );
   });
 
-  test('tell a command that none of them runs, and a guest why they refuse it', async () => {
+  test('report to a command that none of them runs, and to a guest why they refuse it', async () => {
     const { store, create, start, settle } = lab();
     const join = (clusterSecret: string, mayBeAlone = true) =>
       settle(
@@ -246,7 +246,7 @@ describe('nodes with one store', () => {
     });
   });
 
-  test('take a node that has only seeds', async () => {
+  test('accept a node that has only seeds', async () => {
     const { create, start, settle, pass } = lab();
     const old = create(A);
     await settle(old.cluster.start({ nodeName: 'old', host: A, clusterSecret: SECRET }));
@@ -268,8 +268,10 @@ describe('nodes with one store', () => {
   });
 });
 
-describe('a node without a link to the living nodes of its store', () => {
-  test('says why, is alone in being not ready, and takes no shard', { tags: 'slow' }, async () => {
+describe('a node without a link to the live nodes of its store', () => {
+  test('reports why, is the only node that is not ready, and takes no shard', {
+    tags: 'slow',
+  }, async () => {
     const { start, pass, addAll } = lab();
     const a = await start(A);
     entities(a.cluster, counters);
@@ -295,7 +297,7 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(await addAll(wrong)).toEqual(all(2));
   });
 
-  test('is the one that serves no kind, also if it is older and in the majority', async () => {
+  test('is isolated if it serves no kind, even if it is older and in the majority', async () => {
     const { world, store, create, start, settle, pass, addAll } = lab();
     const askers = [await start(A), await start(B)];
     for (const other of [A, B]) world.network.cut(C, other);
@@ -324,7 +326,7 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(reasons(...others)).toEqual([null, null]);
   });
 
-  test('stays apart when the oldest node dies', async () => {
+  test('stays isolated when the oldest node dies', async () => {
     const { start, pass, listed } = lab();
     const a = await start(A);
     const b = await start(B);
@@ -339,7 +341,7 @@ describe('a node without a link to the living nodes of its store', () => {
     }
   });
 
-  test('does no harm with the id of a living node', async () => {
+  test('does no harm if it has the id of a live node', async () => {
     const { store, create, start, settle, pass, addAll } = lab();
     const a = await start(A);
     await addAll(a);
@@ -380,7 +382,9 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(await addAll(a)).toEqual(all(5));
   });
 
-  test('is on one side only when a cluster breaks into halves', { tags: 'slow' }, async () => {
+  test('is isolated on one side only when a cluster splits into halves', {
+    tags: 'slow',
+  }, async () => {
     const { world, start, pass } = lab();
     const nodes = [await start(A), await start(B), await start(C), await start(D)];
     await pass(2_000);
@@ -389,7 +393,7 @@ describe('a node without a link to the living nodes of its store', () => {
     expect(reasons(...nodes)).toEqual([null, 'alone', null, 'alone']);
   });
 
-  test('stays apart when the store comes back for it first', async () => {
+  test('stays isolated when it is the first to reach the store again', async () => {
     const away = new Set<unknown>();
     const { start, pass } = lab(1, {
       fate: (_statement, _cluster, clock) => (away.has(clock) ? { lost: 'refused' } : null),
@@ -408,7 +412,7 @@ describe('a node without a link to the living nodes of its store', () => {
 });
 
 describe('the entry of a killed node', () => {
-  test('holds up the next start for two seconds, and raises no alarm', async () => {
+  test('delays the next start by two seconds, and raises no alarm', async () => {
     const { world, start } = lab();
     (await start(A)).kill();
     const killedAtMs = world.clock.now();
@@ -418,7 +422,7 @@ describe('the entry of a killed node', () => {
   });
 
   test.each([SECRET, OTHER_SECRET])(
-    'does not lead into the application that has its id now (%s)',
+    'does not connect nodes to another application that has reused its id (%s)',
     async (clusterSecret) => {
       const { world, start, pass } = lab();
       const [a, b] = [await start(A), await start(B)];
@@ -466,7 +470,7 @@ describe('without the store', () => {
     expect((await start(A)).cluster.getLocalNodeId()).toBe('node@10.0.0.1:4369');
   });
 
-  test('running nodes stay ready, notice a loss, meet again and stop', async () => {
+  test('running nodes stay ready, detect a partition, reconnect and stop', async () => {
     const { world, away, start, settle, pass } = lab();
     const [a, b] = [await start(A), await start(B)];
     away.isStore = true;

@@ -17,8 +17,8 @@ function alarms() {
   return { said, all: new Alarms((message, code) => said.push(`${code} ${message}`)) };
 }
 
-describe('a refusal that leaves the node alone', () => {
-  it('is said once for each reason', () => {
+describe('a refusal that leaves the node without peers', () => {
+  it('is printed once for each reason', () => {
     const { all, said } = alarms();
     all.check(refused('auth', 'outbound'));
     all.check(refused('auth', 'outbound'));
@@ -38,7 +38,7 @@ describe('a refusal that leaves the node alone', () => {
     'cluster_name',
     'version',
     'name_conflict',
-  ] as const)('is said for %s', (reason) => {
+  ] as const)('is printed for %s', (reason) => {
     const { all, said } = alarms();
     all.check(refused(reason, 'outbound'));
     expect(said).toHaveLength(1);
@@ -47,7 +47,7 @@ describe('a refusal that leaves the node alone', () => {
   it.each([
     ['wrong_peer', 'correct or remove the name in the seed b@h:1'],
     ['protocol', 'if this lasts, correct the port of the seed b@h:1'],
-  ] as const)('is said for %s at a seed, with a remedy', (reason, remedy) => {
+  ] as const)('is printed for %s at a seed, with a remedy', (reason, remedy) => {
     const { all, said } = alarms();
     all.check({ ...refused(reason, 'outbound'), seed: 'b@h:1' });
     expect(said).toEqual([expect.stringContaining(remedy)]);
@@ -58,7 +58,7 @@ describe('a refusal that leaves the node alone', () => {
     refused('wrong_peer', 'outbound'),
     refused('protocol', 'outbound'),
     { type: 'timer.late', lagMs: 300 } as const,
-  ])('is not $type $reason $direction', (event) => {
+  ])('is not printed for $type $reason $direction', (event) => {
     const { all, said } = alarms();
     all.check(event);
     expect(said).toEqual([]);

@@ -22,7 +22,7 @@ afterEach(() => {
 });
 
 describe('callbacks', () => {
-  it('calls in the order of adding, a function added twice twice', () => {
+  it('calls in the order of adding, and twice if a function was added twice', () => {
     const { all, calls } = callbacks();
     const twice = (value: string) => calls.push(`twice ${value}`);
     all.add(twice);
@@ -32,7 +32,7 @@ describe('callbacks', () => {
     expect(calls).toEqual(['twice x', 'once x', 'twice x']);
   });
 
-  it('forgets only the one that was unsubscribed, however often that is said', () => {
+  it('removes only the unsubscribed callback, however often it is unsubscribed', () => {
     const { all, calls } = callbacks();
     const twice = (value: string) => calls.push(value);
     const remove = all.add(twice);
@@ -55,7 +55,7 @@ describe('callbacks', () => {
     expect(errors).toEqual([failure]);
   });
 
-  it('takes a rejected promise for a throw', async () => {
+  it('treats a rejected promise like a throw', async () => {
     const { all, errors } = callbacks();
     all.add(async () => {
       throw new Error('later');
@@ -83,7 +83,7 @@ describe('callbacks', () => {
     expect(calls).toEqual(['first', 'third', 'third']);
   });
 
-  it('does not call in the same round who was added in it', () => {
+  it('does not call a callback in the round in which it was added', () => {
     const { all, calls } = callbacks();
     const add = () => all.add(() => calls.push('new'));
     const remove = all.add(() => {
@@ -98,7 +98,7 @@ describe('callbacks', () => {
 });
 
 describe('handlers of the facade', () => {
-  it('may be added before start, and serve every life', async () => {
+  it('may be added before start, and stay registered across restarts', async () => {
     const { world, a, b } = await virtualPair();
     const seen: string[] = [];
     a.cluster.onNodeUp(({ id }) => seen.push(`up ${id}`));
@@ -122,7 +122,7 @@ describe('handlers of the facade', () => {
     expect(seen).toEqual(['up b@10.0.0.2:4369']);
   });
 
-  it('that throw are reported everywhere, and everything else goes on', async () => {
+  it('that throw are reported as events and warnings, and everything else continues', async () => {
     const { world, a, b } = await virtualPair();
     const events: ClusterEvent[] = [];
     const seen: string[] = [];
@@ -145,7 +145,7 @@ describe('handlers of the facade', () => {
     expect(a.cluster.getStatus()).toBe('running');
   });
 
-  it('that throw on a change of status do not keep the node from it', async () => {
+  it('that throw on a change of status do not prevent the change', async () => {
     const { world, a } = await virtualPair();
     const failing = world.node('10.0.0.3');
     failing.cluster.onStatusChange((status) => {

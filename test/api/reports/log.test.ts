@@ -122,13 +122,13 @@ describe('a log line', () => {
     expect(inWords(event)).toBe(words);
   });
 
-  it('is nothing without a logger', () => {
+  it('is skipped without a logger', () => {
     expect(() => logEvent(undefined, { type: 'node.up', nodeId: B_ID })).not.toThrow();
   });
 });
 
 describe('the logger option', () => {
-  it('is told of sessions and nodes, with the fields of the event', async () => {
+  it('receives session and node events, with their fields', async () => {
     const world = virtualWorld();
     const { lines, logger } = recordingLogger();
     await world.start(world.node(A), {
@@ -150,7 +150,7 @@ describe('the logger option', () => {
     ]);
   });
 
-  it('that throws harms nobody', async () => {
+  it('that throws does no harm', async () => {
     const world = virtualWorld();
     const fail = () => {
       throw new Error('disk full');
@@ -165,7 +165,7 @@ describe('the logger option', () => {
 });
 
 describe('without a logger', () => {
-  it('nothing is printed by nodes on loopback, come what may', async () => {
+  it('nodes on loopback print nothing, even when connections fail', async () => {
     const out = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
     const err = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
     const warn = vi.spyOn(process, 'emitWarning').mockReturnValue(undefined);
@@ -184,7 +184,7 @@ describe('without a logger', () => {
   });
 });
 
-it('holds no node as down when it is this one that leaves', async () => {
+it('a node that leaves reports no other node as down', async () => {
   const world = virtualWorld();
   const nodes = [A, B, C].map((host) => world.node(host));
   for (const [at, host] of [A, B, C].entries()) {
@@ -192,7 +192,7 @@ it('holds no node as down when it is this one that leaves', async () => {
     if (node) await world.start(node, { host, seeds: [`${A}:4369`] });
   }
   await world.advance(500);
-  // One link has ended long before the peer hears of the end.
+  // One link has ended long before the peer learns of the end.
   world.network.setConditions(C, A, { latencyMs: { min: 100, max: 100 } });
   const [leaver, other] = nodes;
   const told: string[][] = [leaver, other].map((node) => {

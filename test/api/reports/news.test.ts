@@ -32,7 +32,7 @@ test('the last events are kept, the newest first, with what they are about', () 
   expect(news.latest()).toHaveLength(24);
 });
 
-test('equal events are one, with their number', () => {
+test('equal events are merged, with a count', () => {
   const news = told();
   const refused = (suppressed: number): ClusterEvent => ({
     ...{ type: 'peer.refused', direction: 'inbound', reason: 'auth', address: '10.0.0.9:5000' },
@@ -43,7 +43,7 @@ test('equal events are one, with their number', () => {
   expect(news.latest()).toMatchObject([{ at: 2, about: '10.0.0.9:5000', times: 9 }]);
 });
 
-test('a stranger is one line whatever its port, and different warnings are two', () => {
+test('refusals of an unknown peer are merged across ports; different warnings are not', () => {
   const news = told();
   for (const port of [5_000, 5_001]) {
     news.add({
@@ -60,7 +60,7 @@ test('a stranger is one line whatever its port, and different warnings are two',
   ]);
 });
 
-test('guests and details for debugging are no news', () => {
+test('guest events and debug events are not kept', () => {
   const news = told();
   news.add({ type: 'guest.joined', nodeId: web, address: '10.0.0.7:5000' });
   news.add({ type: 'session.closed', nodeId: web, uid: '', cause: 'closed' });

@@ -53,7 +53,7 @@ function announcer() {
 }
 
 describe('announcer', () => {
-  it('brings lists up to date at once and holds the rest until released', () => {
+  it('updates lists at once, and buffers the rest until released', () => {
     const { all, seen, up, down } = announcer();
     up(B);
     up(C);
@@ -78,7 +78,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('tells lists, then the observable, then callbacks', () => {
+  it('notifies lists, then the observable, then callbacks', () => {
     const { all, seen, up, down } = announcer();
     all.release();
     up(B);
@@ -95,7 +95,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('ends one announcement before the next, which a callback may cause', () => {
+  it('finishes one announcement before the next, which a callback may cause', () => {
     const { all, seen, up, down } = announcer();
     all.release();
     const late: string[] = [];
@@ -115,7 +115,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('keeps what happens during the release behind what was held', () => {
+  it('queues events that occur during the release behind the buffered ones', () => {
     const { all, seen, up, down } = announcer();
     up(B);
     up(C);
@@ -131,7 +131,7 @@ describe('announcer', () => {
     ]);
   });
 
-  it('says nothing more once muted, not even what a release had begun with', () => {
+  it('announces nothing once muted, not even the rest of a release in progress', () => {
     const { all, seen, up } = announcer();
     up(B);
     up(C);
@@ -142,7 +142,7 @@ describe('announcer', () => {
     expect(seen).toEqual(['up$ b', 'onUp b', 'connected 0', 'nodes 0']);
   });
 
-  it('runs what waits for the release after everything held, else at once', () => {
+  it('runs a deferred callback after all buffered events, or at once after the release', () => {
     const { all, seen, up } = announcer();
     up(B);
     all.announce(() => seen.push('released'));
@@ -152,7 +152,7 @@ describe('announcer', () => {
     expect(seen).toEqual(['up$ b', 'onUp b', 'released', 'at once']);
   });
 
-  it('drops what a failed start has held', () => {
+  it('drops the events that a failed start has buffered', () => {
     const { all, seen, up, hold } = announcer();
     up(B);
     all.mute();
@@ -162,7 +162,7 @@ describe('announcer', () => {
     expect(seen).toEqual([]);
   });
 
-  it('repeats an empty list to nobody', () => {
+  it('does not emit an empty list again', () => {
     const { all, seen } = announcer();
     all.mute();
     all.mute();
@@ -170,7 +170,7 @@ describe('announcer', () => {
   });
 });
 
-it('gives the present status to the first use of an observable', () => {
+it('emits the current status on the first use of an observable', () => {
   const ports = { clock: new TestClock().node(), random: seededRandom(1), warn: () => {} };
   const reports = new Reports(ports, () => undefined);
   const seen: string[] = [];

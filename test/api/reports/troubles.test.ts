@@ -8,7 +8,7 @@ const refused = (nodeId: string): ClusterEvent => ({
   ...{ nodeId, detail: 'the secrets differ', suppressed: 0 },
 });
 
-test('a mistake is told for two minutes after its last sign', () => {
+test('a misconfiguration is listed for two minutes after its last occurrence', () => {
   let now = 0;
   const troubles = new Troubles({ now: () => now });
   troubles.note(refused('web@10.0.0.7:4369'));
@@ -25,7 +25,7 @@ test('a mistake is told for two minutes after its last sign', () => {
   expect(troubles.list()).toEqual([]);
 });
 
-test('a store is a trouble until it answers again', () => {
+test('a failed store is listed until it recovers', () => {
   let now = 0;
   const troubles = new Troubles({ now: () => now });
   troubles.note({ type: 'store.failed', store: 'postgres', error: new Error('no route') });
@@ -35,7 +35,7 @@ test('a store is a trouble until it answers again', () => {
   expect(troubles.list()).toEqual([]);
 });
 
-test('guests with a misspelt secret, and ordinary events, are no troubles', () => {
+test('guests with a wrong secret, and ordinary events, are not listed', () => {
   const troubles = new Troubles({ now: () => 0 });
   troubles.note(refused('guest-0a1b2c3d@10.0.0.7:1'));
   troubles.note({ type: 'node.up', nodeId: NodeId.parse('web@10.0.0.7:4369') });

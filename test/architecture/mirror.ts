@@ -12,8 +12,8 @@ const OWN_FOLDERS = [
 ];
 
 /**
- * Where the tests do not mirror the sources. Takes the path and text of each test file, and the
- * paths of all sources.
+ * Finds where the tests do not mirror the sources. Takes the path and text of each test file, and
+ * the paths of all sources.
  */
 export function mirrorProblems(
   tests: ReadonlyMap<string, string>,

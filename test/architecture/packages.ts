@@ -1,7 +1,7 @@
 import type { Import } from './imports.ts';
 import { partOf } from './layers.ts';
 
-/** Questions about a text; nothing is opened. */
+/** These only examine strings; they open no socket. */
 const PURE_NET = ['isIP', 'isIPv4', 'isIPv6', 'BlockList'];
 const PURE = ['membership', 'wire'];
 

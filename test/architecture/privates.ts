@@ -9,7 +9,7 @@ const ADVICE =
 
 /** Names with an underscore, as XState's own code has them; its types leave most of them out. */
 const FIELDS = namesIn(/\._([a-z]\w*)/gi, '.development.esm.js').map((name) => `_${name}`);
-/** TypeScript lets nobody read these by a dot. */
+/** TypeScript forbids access to these with dot notation. */
 const MEMBERS = namesIn(/\bprivate (?:readonly )?([a-z]\w*)/g, '.d.ts');
 
 function namesIn(pattern: RegExp, ending: string): readonly string[] {
@@ -38,7 +38,7 @@ export function privateProblems(path: string, text: string): readonly Finding[] 
   if (partOf(path) === 'xstate') return [];
   const bare = bareCode(text);
   const reads = READS.flatMap((pattern) => [...bare.matchAll(pattern)]);
-  // The insides of strings are missing in `bare`, and comments with their quotes.
+  // `bare` lacks the contents of strings, and lacks comments entirely, including their quotes.
   const named = NAMED.flatMap((pattern) => [...text.matchAll(pattern)]).filter(
     ({ index }) => bare[index - 1] === "'",
   );

@@ -72,7 +72,7 @@ export function bareCode(text: string): string {
   return out.join('');
 }
 
-/** Where `mark` comes next; what never ends, ends with the text. */
+/** The next position of `mark`. An unterminated construct runs to the end of the text. */
 function endOf(text: string, mark: string, from: number): number {
   const index = text.indexOf(mark, from);
   return index === -1 ? text.length : index;

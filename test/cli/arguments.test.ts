@@ -20,7 +20,7 @@ test('an event is JSON, or its type alone', () => {
   ]);
 });
 
-test('a wrong call ends with code 2 and says what is missing, before any dial', async () => {
+test('a usage error exits with code 2 and says what is missing, before connecting', async () => {
   const missing = 'chartmesh: name a node by --seed HOST:PORT, or in CHARTMESH_SEEDS';
   expect(await mistake('members')).toBe(missing);
   expect(await mistake()).toBe('chartmesh: name a command, such as members');
@@ -42,7 +42,7 @@ test('a wrong call ends with code 2 and says what is missing, before any dial', 
   expect(await mistake('members', '--seed', '127.0.0.1:99999')).toContain('seeds');
 });
 
-test('seeds and secret come from the call, or else from the environment', () => {
+test('seeds and secret come from the arguments, or else from the environment', () => {
   const config = (args: readonly string[], env = {}) =>
     guestConfig(readArguments(['members', ...args]).values, env);
   const env = { CHARTMESH_SEEDS: 'a:1,b:2', CHARTMESH_SECRET: 'a secret' };

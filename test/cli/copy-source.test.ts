@@ -1,4 +1,4 @@
-/** How long `copy` waits for a node that has not said goodbye. */
+/** How long `copy` waits for a node that has not shut down gracefully. */
 import { expect, test } from 'vitest';
 import { Source } from '../../src/cli/copy/source.ts';
 import { sqliteStore } from '../../src/durable/index.ts';

@@ -2,9 +2,9 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { InventoryReader } from '../../src/api/inventory/reader.ts';
-// @ts-expect-error: a file of the browser, without types.
+// @ts-expect-error: a browser module, without types.
 import { instancePanel } from '../../src/cli/page/browser/instance.js';
-// @ts-expect-error: a file of the browser, without types.
+// @ts-expect-error: a browser module, without types.
 import { view } from '../../src/cli/page/browser/live.js';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createGuest } from '../../src/index.ts';

@@ -37,7 +37,7 @@ test('doctor names the step and its latest error, and fails only with --strict',
   expect(await doctor('--strict')).toMatchObject({ code: 1 });
 });
 
-test('a last attempt, whose error the machine handles, is no trouble', async () => {
+test('a last attempt whose error the machine handles is not reported as a problem', async () => {
   const doctor = await doctorAfterTwoFailures(0);
   expect(await doctor('--strict')).toMatchObject({ code: 0 });
 });

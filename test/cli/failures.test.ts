@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { failureText } from '../../src/cli/failures.ts';
 import { EntityError } from '../../src/errors/durable.ts';
 
-test('the command for a halted entity has its key as one word of a shell', () => {
+test('the command for a halted entity has its key as a single shell word', () => {
   const error = new EntityError("orders/it's; echo", 'halted', 'no');
   expect(failureText(error, false)).toContain("chartmesh retry 'orders/it'\\''s; echo'\n");
 });
 
-test('a timeout without a cause does not point to one', () => {
+test('a timeout without a cause does not refer to a cause', () => {
   expect(failureText(new EntityError('orders/o-1', 'timeout', 'maybe'), false)).toContain(
     '\nRun `chartmesh doctor`, or raise --timeout.',
   );

@@ -18,13 +18,13 @@ test('clocks may be two seconds apart', () => {
   ]);
 });
 
-test('all nodes should have one release', () => {
+test('all nodes should run the same release', () => {
   const a = { id: 'a@h:1', release: '1.1.0', aheadMs: 0 };
   const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 0 };
   expect(found(a, b)).toEqual([['release', '1.0.0 and 1.1.0', 'a@h:1 has 1.1.0, b@h:1 has 1.0.0']]);
 });
 
-test('a node tells the release of its package', () => {
+test('a node reports its package version', () => {
   const text = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
   expect(JSON.parse(text).version).toBe(RELEASE);
 });

@@ -7,7 +7,7 @@ import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const refused = (host: string) => new Error(`connect ECONNREFUSED ${host}:443`);
-/** Node.js throws this, without a message, when all addresses of a host refuse. */
+/** Node.js throws this, without a message, when all addresses of a host refuse the connection. */
 const allRefused = new AggregateError([refused('::1'), refused('127.0.0.1')]);
 const circle = new Error('again');
 circle.cause = circle;

@@ -68,11 +68,11 @@ test.each(['', 'shards'])('ls %s says when a store does not answer', async (what
   expect((await listed(what, ['count'])).messages).toEqual([AWAY]);
 });
 
-test('ls entities has the entities of the other stores when one does not answer', async () => {
+test('ls entities lists the entities of the other stores when one does not answer', async () => {
   expect(await listed('entities', ['find'])).toEqual({ messages: [AWAY], ids: ['fans/1'] });
 });
 
-test('ls entities needs no count, which takes long in a large store', async () => {
+test('ls entities does not need a count, which is slow in a large store', async () => {
   const { messages, ids } = await listed('entities', ['count']);
   expect({ messages, ids }).toEqual({ messages: [], ids: ['fans/1', 'lamps/1'] });
 });

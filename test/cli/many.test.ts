@@ -24,7 +24,9 @@ async function shopWith(count: number, config = {}) {
   return { ...shop, halt };
 }
 
-test('`retry` counts, and does nothing without a yes', { tags: 'slow' }, async () => {
+test('`retry` counts the entities, and does nothing without confirmation', {
+  tags: 'slow',
+}, async () => {
   const { cli, env, halt, provider } = await shopWith(4);
   await halt(['o-0', 'o-1'], '503 for order 17');
   await halt(['o-2'], '401');
@@ -50,7 +52,7 @@ test('`retry` counts, and does nothing without a yes', { tags: 'slow' }, async (
   });
 });
 
-test('a repeated `send` with the same `--once` doubles nothing, on any page', {
+test('a repeated `send` with the same `--once` duplicates nothing, on any page', {
   tags: 'slow',
 }, async () => {
   const { cli, stateOf } = await shopWith(205);
@@ -77,7 +79,7 @@ test('a repeated `send` with the same `--once` doubles nothing, on any page', {
   expect(new Set(states.map((state) => state?.context.notes))).toEqual(new Set([2]));
 });
 
-test('failures are counted by cause, and keep no other entity from its event', {
+test('failures are counted by cause, and do not block the event for other entities', {
   tags: 'slow',
 }, async () => {
   const { cli, halt, orders, stateOf } = await shopWith(4);
@@ -119,7 +121,7 @@ test('`doctor` and `send` count the errors beyond their largest groups', {
   expect(stdout).toContain('  12 failed: other causes (such as ');
 });
 
-test('only a `send` is told to repeat its `--once`', { tags: 'slow' }, async () => {
+test('only `send` advises a rerun with the same `--once`', { tags: 'slow' }, async () => {
   const { cli, halt } = await shopWith(1);
   await halt(['o-0'], '503');
   const args = ['send', 'orders', 'order:note', '--halted', '--yes'];
@@ -132,7 +134,7 @@ test('only a `send` is told to repeat its `--once`', { tags: 'slow' }, async () 
   );
 });
 
-test('`forget` spares what has left the selection or entered it during the question', async () => {
+test('`forget` skips entities that left or entered the selection during the prompt', async () => {
   const { env, orders, stateOf } = await shopWith(3);
   const meanwhile = async () => {
     await orders.get('o-0').ask({ type: 'pay' });
@@ -145,7 +147,7 @@ test('`forget` spares what has left the selection or entered it during the quest
   expect(states.map((state) => state !== undefined)).toEqual([true, false, false, true]);
 });
 
-test('`forget` of one entity asks, too', async () => {
+test('`forget` of a single entity also asks for confirmation', async () => {
   const { cli, stateOf } = await shopWith(1);
   expect((await cli('forget', 'orders/o-0')).code).toBe(2);
   expect(await stateOf('o-0')).toBeDefined();

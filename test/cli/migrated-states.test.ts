@@ -104,7 +104,7 @@ test.each([
   },
 );
 
-test('the old name of a state selects a part of its entities, and says so', async () => {
+test('the old name of a state selects only some of its entities, with a warning', async () => {
   const { cli } = await deploy(['unpaid', 'paid'], byObject);
   const list = (state: string) => cli('ls', 'entities', 'orders', '--state', state);
   expect((await list('open')).stderr).toContain('machine of orders has no state "open"');

@@ -24,7 +24,7 @@ test.each([
   expect(await cli(...args, '--strict')).toMatchObject({ code: 1, stderr });
 });
 
-test('an event that only begins an entity warns, and one that is taken does not', async () => {
+test('an event that only creates an entity warns, and one that is handled does not', async () => {
   const { cli } = await openShop();
   expect((await cli('send', 'orders/o-1', 'shipp')).stderr).toContain(
     'orders/o-1 was created, but its machine has no event "shipp"',
@@ -34,7 +34,7 @@ test('an event that only begins an entity warns, and one that is taken does not'
   expect(await cli('ls', 'entities', '--state', 'sent', '--strict', '--json')).toEqual(quiet);
 });
 
-test('a halted entity is listed under the head, and runs and awaits nothing', {
+test('a halted entity has its error in the `halted` column, and is not shown as running', {
   tags: 'slow',
 }, async () => {
   const { cli, orders, stateOf, node, provider } = await openShop();

@@ -11,7 +11,7 @@ async function labelOf(text: string): Promise<string> {
   return `${store.name} ${label}`;
 }
 
-test('takes a file of SQLite in its usual spellings', async () => {
+test('accepts a SQLite file in its usual spellings', async () => {
   const file = newFile();
   writeFileSync(file, '');
   vi.stubEnv('HOME', dirname(file));
@@ -27,7 +27,7 @@ test.each([
   ['postgres://ann:hunter2@localhost:5433/shop', 'postgres://localhost:5433/shop'],
   ['postgresql://ann:hunter%232@localhost/shop?schema=orders', 'postgres://localhost/shop'],
   ['postgres://ann@/shop?host=/run/postgresql&password=hunter2', 'postgres://localhost/shop'],
-])('takes %s, and names it without the password', async (text, label) => {
+])('accepts %s, and describes it without the password', async (text, label) => {
   expect(await labelOf(text)).toBe(`postgres ${label}`);
 });
 
@@ -40,7 +40,7 @@ test.each([
   'postgres://ann:hunter2/x@localhost/shop',
   ':memory:',
   '',
-])('refuses %j, and repeats no password', async (text) => {
+])('refuses %j, without echoing a password', async (text) => {
   const refused = expect(openStore(text)).rejects;
   await refused.toMatchObject({
     code: 'WRONG_USAGE',
@@ -53,6 +53,6 @@ test.each([
   [[], { CHARTMESH_STORE: 'a.db', CHARTMESH_SEEDS: 'a:1' }, { seeds: 'a:1' }],
   [['--store', 'b.db'], { CHARTMESH_STORE: 'a.db', CHARTMESH_SEEDS: 'a:1' }, { store: 'b.db' }],
   [['--seed', 'b:1'], { CHARTMESH_STORE: 'a.db' }, { seeds: ['b:1'] }],
-])('an option goes before the variables: %j with %j', (args, env, way) => {
+])('an option takes precedence over environment variables: %j with %j', (args, env, way) => {
   expect(readWayIn(readArguments(args).values, env)).toEqual(way);
 });

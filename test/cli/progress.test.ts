@@ -1,10 +1,10 @@
-/** The reports of steps, for people. */
+/** How the progress reports of steps are displayed. */
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
 import { InventoryReader } from '../../src/api/inventory/reader.ts';
-// @ts-expect-error: a file of the browser, without types.
+// @ts-expect-error: a browser module, without types.
 import { instancePanel } from '../../src/cli/page/browser/instance.js';
-// @ts-expect-error: a file of the browser, without types.
+// @ts-expect-error: a browser module, without types.
 import { view } from '../../src/cli/page/browser/live.js';
 import { entities, memoryStore } from '../../src/durable/index.ts';
 import { createGuest } from '../../src/index.ts';

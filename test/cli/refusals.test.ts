@@ -8,7 +8,7 @@ import { askEntity } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
-/** A frozen account has refused the question of a transfer, which has paid the money back. */
+/** A frozen account has refused the request of a transfer, which has refunded the money. */
 async function refusedTransfer() {
   const node = await LocalNode.start({ nodeName: 'bank', guestsMayManage: true });
   const store = memoryStore();
@@ -28,7 +28,7 @@ async function refusedTransfer() {
   return (...args: readonly string[]) => callProgram([...args, '--seed', node.id]);
 }
 
-test('`resend` says before it asks that an asker has heard of the refusal', {
+test('`resend` warns before its prompt that a caller was notified of the refusal', {
   tags: 'slow',
 }, async () => {
   const cli = await refusedTransfer();

@@ -71,7 +71,7 @@ async function haltedOrder() {
 
 const REPAIR = ['repair', 'orders/o-1', '{"currency":"USD","token":"new"}'];
 
-test('a repair is shown first, and reaches the input of the invocation that has failed', {
+test('a repair is previewed first, and reaches the input of the failed invocation', {
   tags: 'slow',
 }, async () => {
   const { cli, provider, stateOf } = await haltedOrder();
@@ -103,7 +103,7 @@ test('a repair is shown first, and reaches the input of the invocation that has 
   });
 });
 
-test('the plan warns of the kept key, and `--new-key` makes a new call each time', {
+test('the plan warns that the key is kept, and `--new-key` makes a new call each time', {
   tags: 'slow',
 }, async () => {
   const keys: unknown[] = [];
@@ -130,7 +130,7 @@ test('the plan warns of the kept key, and `--new-key` makes a new call each time
   });
 });
 
-test('the plan points out a new field and another type', { tags: 'slow' }, async () => {
+test('the plan points out a new field and a changed type', { tags: 'slow' }, async () => {
   const { cli } = await haltedBill(invoking(() => ({})));
   const { stderr } = await cli('repair', 'bills/b', '{"price":"10","prize":10}');
   expect(stderr).toContain("  context.price: 1000 -> '10' (another type)\n");
@@ -158,7 +158,7 @@ test('a repair is refused when the entity has changed since it was shown', async
   expect(await stateOf('o-1')).toMatchObject({ context: { currency: 'POUND', token: 'abc' } });
 });
 
-test('the parts of an input that came from the event stay', async () => {
+test('the parts of an input that came from the event are kept', async () => {
   const { cli, node } = await openShop();
   const inputs: unknown[] = [];
   const ship = fromPromise(async ({ input }) => {
@@ -210,7 +210,7 @@ test.each<[string, Parameters<typeof invoking>[0], string]>([
   await expect.poll(() => inputs[1]).toMatchObject({ cents: 10 });
 });
 
-test('`--input` changes an input alone, is shown without secrets, and is in the history', async () => {
+test('`--input` changes only an input, is shown without secrets, and is in the history', async () => {
   const { cli, inputs, repair } = await haltedBill(
     invoking(({ context }) => ({ cents: context.price, token: 'abc' })),
   );
@@ -223,13 +223,13 @@ test('`--input` changes an input alone, is shown without secrets, and is in the 
   expect((await cli('history', 'bills/b')).stdout).toContain('inputs: { charge: { cents: 7 } }');
 });
 
-test('`{}` accepts an input that is no object', { tags: 'slow' }, async () => {
+test('`{}` accepts an input that is not an object', { tags: 'slow' }, async () => {
   const { inputs, repair } = await haltedBill(invoking(({ event }) => event.quantity));
   await repair('{"price":10}', '--input', 'charge={}');
   await expect.poll(() => inputs).toEqual([2, 2]);
 });
 
-test('the context of an inner machine is decided on, and reaches its invocations', async () => {
+test('the context of a child machine needs a decision, which reaches its invocations', async () => {
   const { inputs, repair } = await haltedBill((charge) => {
     const payment = setup({
       types: { context: {} as Price, input: {} as Price },
@@ -252,7 +252,7 @@ test('the context of an inner machine is decided on, and reaches its invocations
   await expect.poll(() => inputs).toEqual([{ cents: 1000 }, { cents: 10 }]);
 });
 
-test('a spawned actor is decided on, too', async () => {
+test('a spawned actor needs a decision, too', async () => {
   const { inputs, repair } = await haltedBill((charge) =>
     setup({ actors: { charge } }).createMachine({
       context: { price: 1000 },
@@ -277,7 +277,7 @@ test.each([
   expect(await stateOf('o-1')).toMatchObject({ context: { currency: 'EURO' } });
 });
 
-test('a repair gives a migration what it lacks, and is stored only if that helps', {
+test('a repair supplies what a migration lacks, and is stored only if that helps', {
   tags: 'slow',
 }, async () => {
   const { cli, node } = await openShop();
@@ -353,7 +353,7 @@ async function haltedCart() {
 const MORE_SEATS = '{"seats":5,"isBroken":false}';
 
 test.each([[MORE_SEATS], ['{"isBroken":false}', '--input', 'hold={"payload":{"seats":5}}']])(
-  'a repair does not pretend to change a question that has left: %s',
+  'a repair refuses to change a request that was already sent: %s',
   async (...args) => {
     const { repair } = await haltedCart();
     const { code, stderr } = await repair(...args);
@@ -370,7 +370,7 @@ test.each([
   { args: [MORE_SEATS, '--input', 'hold={}'], questions: [2], answer: 2 },
   { args: ['{"isBroken":false}'], questions: [2], answer: 2 },
 ])(
-  'after a repair with $args a question gets its own answer',
+  'after a repair with $args a request gets its own reply',
   async ({ args, questions, answer }) => {
     const { asked, repair, held } = await haltedCart();
     expect((await repair(...args)).code).toBe(0);
@@ -407,7 +407,7 @@ const onGo = (...actions: readonly unknown[]) => ({ on: { go: { actions } } });
 const centsOf = ({ context }: { context: Price }) => ({ cents: context.price });
 const booking = ({ context }: { context: Price }) => ({ type: 'book', cents: context.price });
 
-test('the params of a waiting action are decided on', async () => {
+test('the params of a pending action need a decision', async () => {
   const { calls, repair } = await haltedByAction(onGo({ type: 'pay', params: centsOf }));
   expect(await repair('{"price":10}')).toMatchObject({
     code: 1,
@@ -439,7 +439,7 @@ test('the copy of a context gets only what the repair changes', async () => {
   expect(calls[1]?.context).toEqual({ price: 1000, bank: 'y' });
 });
 
-test('delayed events are decided on, and the plan says that they keep their time', {
+test('delayed events need a decision, and the plan says that they keep their time', {
   tags: 'slow',
 }, async () => {
   const later = (delay: number) => raise(booking, { delay });
@@ -457,7 +457,9 @@ test('delayed events are decided on, and the plan says that they keep their time
   await expect.poll(() => calls[2]?.event).toEqual({ type: 'book', cents: 10 });
 });
 
-test('the plan of many delays is short, and has the one in doubt', { tags: 'slow' }, async () => {
+test('the plan for many delays is truncated, and names the one that needs a decision', {
+  tags: 'slow',
+}, async () => {
   const ticks = Array.from({ length: 300 }, () => raise({ type: 'tick' }, { delay: 3_600_000 }));
   const { repair } = await haltedByAction({
     on: { go: { actions: [...ticks, raise(booking, { delay: 7_200_000 }), 'pay'] }, '*': {} },
@@ -468,7 +470,7 @@ test('the plan of many delays is short, and has the one in doubt', { tags: 'slow
   expect((await repair('{"price":10}', '--input', 'event:book={}')).code).toBe(0);
 });
 
-test('an event that waits for a callback is decided on', { tags: 'slow' }, async () => {
+test('an event that waits for a callback needs a decision', { tags: 'slow' }, async () => {
   const { heard, repair } = await haltedByAction({
     invoke: { id: 'listener', src: 'listener' },
     ...onGo('pay', sendTo('listener', booking)),
@@ -478,7 +480,7 @@ test('an event that waits for a callback is decided on', { tags: 'slow' }, async
   expect(heard.at(-1)).toEqual({ type: 'book', cents: 10 });
 });
 
-test('the output of an entity that has halted in its final state is decided on', async () => {
+test('the output of an entity that has halted in its final state needs a decision', async () => {
   const { bill, repair } = await haltedByAction({
     initial: 'open',
     states: { open: { on: { go: 'paid' } }, paid: { type: 'final', entry: 'pay' } },
@@ -505,7 +507,7 @@ test('a list that is copied from `show` loses no hidden value, and shows what di
   expect(stderr).toContain('  context.items[0].cents: 1000 -> 10\n  context.items[0].at: ');
 });
 
-test('the plan tells of a type that JSON cannot give again', async () => {
+test('the plan warns of a type that JSON cannot restore', async () => {
   const items = [{ at: new Date(0) }, { at: new Date(1) }];
   const context = { cents: 1000n, stock: new Map([['a', 1]]), items, due: new Date(0) };
   const { repair } = await haltedByAction({ context, ...onGo('pay') });
@@ -517,7 +519,7 @@ test('the plan tells of a type that JSON cannot give again', async () => {
   expect(stderr).toContain(' -> null\n');
 });
 
-test('the receiver of a delayed event is shown and decided on', async () => {
+test('the receiver of a delayed event is shown and needs a decision', async () => {
   const bank = ({ context }: { context: { bank: string } }) => entity('banks', context.bank);
   const { repair } = await haltedByAction(
     onGo(sendTo(bank, { type: 'credit' }, { delay: 3_600_000 }), 'pay'),
@@ -531,7 +533,7 @@ test('the receiver of a delayed event is shown and decided on', async () => {
   expect((await repair('{"bank":"y"}', '--input', 'event:credit={}')).code).toBe(0);
 });
 
-test('a repair does not pretend to change the type of an event', async () => {
+test('a repair refuses to change the type of an event', async () => {
   const { repair } = await haltedByAction({
     on: { go: { actions: [raise(booking, { delay: 3_600_000 }), 'pay'] }, '*': {} },
   });
@@ -542,7 +544,7 @@ test('a repair does not pretend to change the type of an event', async () => {
   expect((await repair('{}', '--input', 'event:book={"type":"book","cents":1}')).code).toBe(0);
 });
 
-test('a stored repair whose owner leaves before the answer is not called undone', {
+test('a stored repair is not reported as unapplied when its owner leaves before replying', {
   tags: 'slow',
 }, async () => {
   const node = await LocalNode.start({ nodeName: 'shop', guestsMayManage: true });
@@ -578,7 +580,7 @@ test('the plan counts the items of a list that is too long to be shown', async (
 
 const byPrice = invoking(({ context }) => ({ cents: context.price }));
 
-/** The store takes none of its next writes. */
+/** Makes the next writes to the store fail. */
 function failWrites(count: number) {
   const write = vi.spyOn(MemorySession.prototype, 'write');
   onTestFinished(() => write.mockRestore());
@@ -591,7 +593,7 @@ test.each([
   [['repair', 'bills/b', '{"price":10}', '--yes'], 10],
   [['retry', 'bills/b'], 1000],
 ])(
-  '%j is done only when a failing store has taken its write',
+  '%j succeeds only once a failing store has accepted its write',
   { tags: 'slow' },
   async (args, cents) => {
     const { cli, bill, inputs } = await haltedBill(byPrice);
@@ -602,7 +604,7 @@ test.each([
   },
 );
 
-test('an entity stays halted when the time of its repair runs out before the write', {
+test('an entity stays halted when its repair times out before the write', {
   tags: 'slow',
 }, async () => {
   const { node, bill, inputs } = await haltedBill(byPrice);
@@ -617,7 +619,7 @@ test('an entity stays halted when the time of its repair runs out before the wri
     vi.spyOn(MemorySession.prototype, 'read'),
   ];
   onTestFinished(() => void vi.restoreAllMocks());
-  // The write fails, and after the next read the process stands still for the rest of the time.
+  // The write fails, and after the next read the process is blocked until the timeout.
   write.mockImplementationOnce(async () => {
     read.mockImplementationOnce(async function (this: MemorySession, query) {
       const found = await this.read(query);

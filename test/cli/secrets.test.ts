@@ -6,7 +6,7 @@ import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { openShop } from './shop.ts';
 
-test('secrets are hidden at any depth, and all else stays as it is', () => {
+test('secrets are redacted at any depth, and everything else is unchanged', () => {
   const same = { at: new Date(0), big: 5n, long: 'x'.repeat(2_000), pin: null };
   const value = { ...same, users: [new Map([['password', 1]])], lastError: 'bad pin: 1234' };
   expect(hidden({ ...value, error: new RangeError('token=abc') }, isSecretName)).toEqual({
@@ -21,7 +21,7 @@ test.each([
   [[], '"token":"[hidden]","voucher":"[hidden]"'],
   [['--reveal'], '"token":"abc","voucher":"XMAS"'],
 ])('`watch` with %j prints %s, and ends when its reader has left', async (more, fields) => {
-  // The program enters through a node that knows nothing of the secret.
+  // The program connects through a node that knows nothing of the secret.
   const door = await LocalNode.start({ nodeName: 'door' });
   const { orders } = await openShop({ secretNames: ['voucher'], seeds: [door.id] });
   await expect.poll(() => door.cluster.getConnectedNodeCount()).toBe(1);
@@ -41,14 +41,14 @@ test.each([
   ]);
 });
 
-test('an error that has become plain data hides the secrets in its text', () => {
+test('secrets are redacted in the text of an error that has become plain data', () => {
   const value = { lastError: { cause: { message: 'bad token=abc' } }, note: 'token=abc' };
   const expected = { lastError: { cause: { message: 'bad token=[hidden]' } }, note: 'token=abc' };
   expect(hidden(value, isSecretName)).toEqual(expected);
   expect(shown(value, isSecretName)).toEqual(expected);
 });
 
-test('`history` and the error of a command hide the `secretNames` in texts', {
+test('`history` and the error of a command redact the `secretNames` in strings', {
   tags: 'slow',
 }, async () => {
   const config = { secretNames: ['voucher'], store: memoryStore() };

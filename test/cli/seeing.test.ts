@@ -1,4 +1,4 @@
-/** Troubles, histories, dead letters and fields: through the nodes, and from the store alone. */
+/** Problems, histories, dead letters and fields: through the nodes, and from the store alone. */
 import { expect, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
 import { troublesIn } from '../../src/cli/troubles.ts';
@@ -10,7 +10,7 @@ import { LocalNode } from '../support/local-node.ts';
 import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { Provider } from './shop.ts';
 
-/** `o-1` has halted for its currency, `o-2` is paid, and `o-3` is open. */
+/** `o-1` has halted because of its currency, `o-2` is paid, and `o-3` is open. */
 async function shopOn(store: EntityStore = memoryStore(), feeds: readonly string[] = []) {
   const node = await LocalNode.start({ nodeName: 'shop', store, guestsMayManage: true });
   const kind = {
@@ -48,7 +48,7 @@ const cells = (text: string) =>
     .split('\n')
     .map((line) => line.split(/ {2,}/));
 
-test('`ls` and `doctor` tell of halted entities, and fail for them only with `--strict`', {
+test('`ls` and `doctor` report halted entities, and fail for them only with `--strict`', {
   tags: 'slow',
 }, async () => {
   const { cli, node } = await shopOn();
@@ -66,7 +66,7 @@ test('`ls` and `doctor` tell of halted entities, and fail for them only with `--
   expect((await cli('ls', '--strict')).code).toBe(1);
 });
 
-test('each trouble of a kind has its line, and a feed that keeps up has none', () => {
+test('each problem of a kind gets a line, and a feed that keeps up gets none', () => {
   const feeds = [
     { name: 'mail', waiting: 9, heldUp: 0, since: 0 },
     { name: 'search', waiting: 1, heldUp: 0, since: 599_000 },
@@ -95,11 +95,13 @@ test('each trouble of a kind has its line, and a feed that keeps up has none', (
     'orders: 9 entries wait for the feed mail, the oldest for 10 min',
     'orders: 1,200 of old versions',
   ]);
-  // A node of an earlier release tells only how many stand still.
+  // A node of an earlier release reports only how many are halted.
   expect(troublesIn([total], 0)[0]?.says).toBe('orders: 2 halted');
 });
 
-test('`show` tells of an old version, which fails no strict `ls`', { tags: 'slow' }, async () => {
+test('`show` reports an old version, which does not fail `ls --strict`', {
+  tags: 'slow',
+}, async () => {
   const { cli, node, kind, orders } = await shopOn();
   await orders.forget('o-1');
   await orders.stop();
@@ -113,7 +115,9 @@ test('`show` tells of an old version, which fails no strict `ls`', { tags: 'slow
     });
 });
 
-test('`history` has each step with who caused it, also a repair', { tags: 'slow' }, async () => {
+test('`history` lists each transition with who caused it, including a repair', {
+  tags: 'slow',
+}, async () => {
   const { cli, orders } = await shopOn();
   await cli('repair', 'orders/o-1', '{"currency":"USD","token":"new"}', '--yes');
   await expect.poll(() => orders.get('o-1').snapshot()).toHaveProperty('value', 'paid');
@@ -155,14 +159,14 @@ test('`--where` selects by indexed fields, for lists and for actions', {
   expect(await found()).toHaveLength(2);
 });
 
-test('a value stands for its text, and for the number that it spells exactly', () => {
+test('a value matches as a string, and as a number if it spells one exactly', () => {
   expect(searchesFor(['a=17', 'b=007', 'c=1234567890123456789', 'd=x=y'])).toEqual([
     { a: '17', b: '007', c: '1234567890123456789', d: 'x=y' },
     { a: 17, b: '007', c: '1234567890123456789', d: 'x=y' },
   ]);
 });
 
-test('dead letters are listed, sent again and discarded', { tags: 'slow' }, async () => {
+test('dead letters are listed, resent and discarded', { tags: 'slow' }, async () => {
   const { cli, node, orders } = await shopOn();
   const machine = createMachine({
     entry: [
@@ -198,7 +202,7 @@ test('dead letters are listed, sent again and discarded', { tags: 'slow' }, asyn
   expect((await cli('discard', 'orders', '--yes')).stderr).toContain('orders has no dead letter');
 });
 
-test('`resend` warns of letters to a finished entity', async () => {
+test('`resend` warns of dead letters for a finished entity', async () => {
   const { cli, orders } = await shopOn();
   const order = orders.get('late');
   await order.ask({ type: 'pay' });

@@ -20,7 +20,7 @@ const machine = createMachine({
   },
 });
 
-/** Each claim has got the event that is its key. */
+/** Each claim has received the event that its key names. */
 async function claimsOn(store: EntityStore) {
   const node = await LocalNode.start({ nodeName: 'a', store });
   const kind = defineKind({ name: 'claims', machine, index: { year: () => 2026 } });
@@ -68,7 +68,7 @@ test('a name that selects several states is reported with their full names', asy
   expect(await list('claim.failed')).toMatchObject({ code: 0, stderr: '' });
 });
 
-test('an empty state with its own `id` is no unknown state', async () => {
+test('an empty state with its own `id` is not treated as unknown', async () => {
   const { node, claims } = await claimsOn(memoryStore());
   await claims.forget('review');
   const args = ['ls', 'entities', '--seed', node.id, '--state', 'review'];
@@ -87,7 +87,7 @@ test.each([
   expect(await stateOf('o-0')).toBeDefined();
 });
 
-test('`ls` with a repeated filter warns, and keeps its code', async () => {
+test('`ls` with a repeated filter warns, and keeps its exit code', async () => {
   const { cli } = await openShop();
   expect(await cli('ls', 'entities', '--state', 'paid', '--state', 'open')).toMatchObject({
     code: 0,
@@ -95,7 +95,7 @@ test('`ls` with a repeated filter warns, and keeps its code', async () => {
   });
 });
 
-test('the parts of a cause count only in their order', async () => {
+test('the parts of a cause match only in order', async () => {
   const { cli, stateOf } = await shopWithHalts([
     'charge 18 failed',
     'mail failed after charge 17 ',
@@ -105,7 +105,7 @@ test('the parts of a cause count only in their order', async () => {
   expect(await stateOf('o-1')).toBeDefined();
 });
 
-test('a restart of what hangs retries no halted entity of that state', async () => {
+test('a restart of hanging work retries no halted entity in that state', async () => {
   const { cli, orders, provider, stateOf } = await shopWithHalts(['declined']);
   provider.hangs = true;
   await orders.get('hung').ask({ type: 'pay' });
@@ -127,7 +127,7 @@ test('a command for all kinds fails when the nodes of a counted kind have gone',
   });
 });
 
-test('`ls` and `doctor` hear of a kind without a node from the other kinds of its store', async () => {
+test('`ls` and `doctor` learn of an unserved kind from the other kinds of its store', async () => {
   const { node, claims } = await claimsOn(memoryStore());
   for (const name of ['bills', 'carts']) {
     await entities(node.cluster, defineKind({ name, machine })).started;
@@ -143,7 +143,7 @@ test('`ls` and `doctor` hear of a kind without a node from the other kinds of it
   });
 });
 
-test('`doctor` tells of messages for a misspelt kind', async () => {
+test('`doctor` reports messages for a misspelt kind', async () => {
   const { node } = await claimsOn(memoryStore());
   const sender = createMachine({ entry: sendTo(entity('claim', 'c'), { type: 'fail' }) });
   await entities(node.cluster, defineKind({ name: 'bills', machine: sender })).create('b');
@@ -153,7 +153,7 @@ test('`doctor` tells of messages for a misspelt kind', async () => {
   });
 });
 
-test('steps that wait for a feed count as messages of their kind, served or not', {
+test('transitions that wait for a feed count as messages of their kind, served or not', {
   tags: 'slow',
 }, async () => {
   const { node } = await claimsOn(memoryStore());
@@ -178,7 +178,7 @@ test.each([
   [['ls', 'entities', 'claims'], 1],
   [['retry', 'claims', '--halted', '--yes'], 1],
   [['show', 'claims/fail'], 1],
-])('%j names a kind that it misses for lack of a node', async (args, code) => {
+])('%j names a kind that it skips because no node serves it', async (args, code) => {
   const { node, claims } = await claimsOn(memoryStore());
   await entities(node.cluster, defineKind({ name: 'bills', machine })).started;
   await claims.stop();
@@ -209,7 +209,7 @@ test.each([
   [['retry', '', '--halted'], 'ENTITY|KIND'],
   [['retry', ''], 'ENTITY|KIND'],
   [['copy', 'shop.db', ''], 'URL'],
-])('the empty word of %j does not stand for all, or for a default', async (args, name) => {
+])('the empty argument in %j does not mean all, or a default', async (args, name) => {
   expect(await callProgram([...args, '--yes'], { CHARTMESH_STORE: 'shop.db' })).toMatchObject({
     code: 1,
     stderr: expect.stringContaining(`chartmesh: ${name} is empty\n`),
@@ -217,7 +217,7 @@ test.each([
 });
 
 describeSqlite('with `--store`', () => {
-  test('an outer state is not taken for the machine while no node runs', {
+  test('an outer state is not mistaken for the machine id while no node runs', {
     tags: 'slow',
   }, async () => {
     const file = newFile();
@@ -226,7 +226,7 @@ describeSqlite('with `--store`', () => {
     expect(await listed('--store', file, '--state', 'claim.failed')).toEqual(['fail']);
   });
 
-  test('`doctor` tells of a kind that no node serves any more', { tags: 'slow' }, async () => {
+  test('`doctor` reports a kind that no node serves any more', { tags: 'slow' }, async () => {
     const file = newFile();
     const { node } = await claimsOn(sqliteStore(file));
     await LocalNode.start({ nodeName: 'b', store: sqliteStore(file) });

@@ -10,7 +10,7 @@ import { LocalNode } from '../support/local-node.ts';
 const show = (target: string, seed: string) =>
   callProgram(['show', target, '--seed', seed, '--timeout', '1']);
 
-test('a node is found by its name or address, and two of one name are told apart', async () => {
+test('a node is found by name or address, and two with the same name are distinguished', async () => {
   const first = await startEnd('web');
   const second = await startEnd('web', { seeds: [first.id] });
   const [, address = ''] = second.id.split('@');

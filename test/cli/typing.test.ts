@@ -51,7 +51,7 @@ test.each([
   expect(() => readEvent(text)).toThrow(new RegExp(`The mistake is at ${place}$`));
 });
 
-test('the quotes and backslashes that Windows shells pass on are taken off', async () => {
+test('the quotes and backslashes that Windows shells pass on are stripped', async () => {
   for (const argument of [`'${PAY}'`, PAY.replaceAll('"', '\\"'), `\ufeff${PAY}`]) {
     expect(readEvent(await textFor(argument, {}))).toEqual({ type: 'pay', for: 'Zoë' });
   }
@@ -82,7 +82,7 @@ test('a number that would be rounded is refused', () => {
   ]);
 });
 
-test('a time may have several units', () => {
+test('a duration may have several units', () => {
   const times = ['10m', '1h30m', '1h 30min', '1w', '250ms', '', '10', '1h30', '3 months', '-1h'];
   expect(times.map(durationIn)).toEqual([
     600_000,
@@ -116,12 +116,12 @@ test.each([
   expect(await callProgram(['members', ...args])).toMatchObject({ code: 0, stderr: '' });
 });
 
-test('`--version` prints that of the package', async () => {
+test('`--version` prints the package version', async () => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
   expect(await callProgram(['--version'])).toEqual({ code: 0, stdout: `${version}\n`, stderr: '' });
 });
 
-test('a narrow terminal cuts other columns, and never a key', () => {
+test('a narrow terminal truncates other columns, and never a key', () => {
   let text = '';
   const write = (more: string) => {
     text += more;
@@ -132,7 +132,7 @@ test('a narrow terminal cuts other columns, and never a key', () => {
   expect(text.split('\n')[1]).toBe(`${row.key}  eeeeeeeee…`);
 });
 
-test('a key and an error write no lines into the log', async () => {
+test('a key or an error cannot inject lines into the log', async () => {
   const texts: string[] = [];
   const log = (_: unknown, text: string) => void texts.push(text);
   const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: log };
@@ -146,6 +146,6 @@ test('a key and an error write no lines into the log', async () => {
     ]);
 });
 
-test('SECURITY.md tells what the secret of a guest allows', () => {
+test('SECURITY.md states what the secret of a guest allows', () => {
   expect(readFileSync('SECURITY.md', 'utf8')).toContain('secret of a guest is that of a member');
 });

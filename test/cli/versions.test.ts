@@ -31,7 +31,7 @@ async function storedRooms(): Promise<string> {
 }
 
 describeSqlite('with a file of SQLite', () => {
-  test('`check` prints sentences, fails for a misfit, and leaves the file as it is', {
+  test('`check` prints sentences, fails for an incompatibility, and does not change the file', {
     tags: 'slow',
   }, async () => {
     const file = await storedRooms();
@@ -55,7 +55,7 @@ describeSqlite('with a file of SQLite', () => {
     expect(readFileSync(file).equals(before)).toBe(true);
   });
 
-  test('`migrate` writes those that fit, and `--json` has a line for each kind', {
+  test('`migrate` writes the compatible entities, and `--json` has a line for each kind', {
     tags: 'slow',
   }, async () => {
     const env = { CHARTMESH_STORE: await storedRooms() };
@@ -96,7 +96,7 @@ describeSqlite('with a file of SQLite', () => {
     ]);
   });
 
-  test('`doctor` blames no port for a store that lists no node', async () => {
+  test('`doctor` does not blame a port when the store lists no node', async () => {
     const { code, stdout } = await callProgram(['doctor', '--store', await storedRooms()]);
     expect(code).toBe(3);
     expect(stdout).toContain('the nodes of the sqlite store: none is listed there\n');
@@ -105,7 +105,7 @@ describeSqlite('with a file of SQLite', () => {
 
   test.each(['check', 'migrate'])('`%s` shows its progress on standard error', async (command) => {
     const env = { CHARTMESH_STORE: await storedRooms() };
-    // A log gets a line each five seconds.
+    // A log gets a line every five seconds.
     let now = systemClock.now();
     const clock = vi.spyOn(systemClock, 'now').mockImplementation(() => (now += 5_000));
     onTestFinished(() => clock.mockRestore());
@@ -149,7 +149,7 @@ test.each([
   [['migrate'], 'usage: chartmesh migrate MODULE'],
   [['check', 'none.mjs', '--store', MODULE], 'there is no file'],
   [['check', WITHOUT_KINDS, '--store', MODULE], 'exports no kind of defineKind()'],
-])('the wrong call %j ends with code 2', async (args, message) => {
+])('the invalid call %j exits with code 2', async (args, message) => {
   const { code, stderr } = await callProgram(args);
   expect({ code, stderr }).toEqual({ code: 2, stderr: expect.stringContaining(message) });
 });

@@ -30,7 +30,7 @@ test.each([
     ['--state', 'unpaid'],
     ['a', 'b'],
   ],
-])('a list by %j follows entities into states that had none before', async (filter, keys) => {
+])('a list by %j follows entities into states that were empty before', async (filter, keys) => {
   const node = await LocalNode.start({ nodeName: 'a', store: memoryStore() });
   const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order }));
   for (const key of ['a', 'b', 'c']) await orders.create(key);
@@ -67,14 +67,14 @@ async function auditsOn(store: EntityStore) {
   return node;
 }
 
-test('a filter judges a very long state by its record', { tags: 'slow' }, async () => {
+test('a filter matches a very long state by reading its record', { tags: 'slow' }, async () => {
   const node = await auditsOn(memoryStore());
   const { stdout } = await callProgram([...LAST_PASSED, '--seed', node.id]);
   expect(keysIn(stdout)).toEqual(['b']);
   expect(stdout).toContain('complianceCheckNumber68.open, complianceCheckNumber69.passed');
 });
 
-test('`doctor` and `ls` say that their counts by state lack very long states', {
+test('`doctor` and `ls` say that their counts by state omit very long states', {
   tags: 'slow',
 }, async () => {
   const node = await auditsOn(memoryStore());
@@ -87,7 +87,7 @@ test('`doctor` and `ls` say that their counts by state lack very long states', {
 });
 
 describeSqlite('while no node runs', () => {
-  test('very long states are judged by their records, and counted together', {
+  test('very long states are matched by their records, and counted together', {
     tags: 'slow',
   }, async () => {
     const file = newFile();

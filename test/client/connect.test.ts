@@ -156,7 +156,7 @@ describe('an entity', () => {
     expect(await shop.settle(shown)).toBe(7);
   });
 
-  test('tells a failure by `ask` and in the snapshot, and repeats no refusal', async () => {
+  test('reports a failure through `ask` and the snapshot, and does not retry a refusal', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     const error = await shop.settle(order.ask({ type: 'crash' }).catch((thrown) => thrown));
@@ -172,7 +172,7 @@ describe('an entity', () => {
     expect(shop.requests).toEqual(['ask', 'ask']);
   });
 
-  test('keeps a refusal of the client through the other events of the same click', async () => {
+  test('keeps a client-side refusal through the other events of the same click', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     order.send({ type: 'add', cents: Number('12,50') });
@@ -186,7 +186,7 @@ describe('an entity', () => {
   test.each([
     ['the handler', { type: 'pay' }],
     ['the client', { type: 'add', cents: Number.NaN }],
-  ] as const)('lets a page answer a refusal of %s with one event', async (_, refused) => {
+  ] as const)('lets a page react to a refusal of %s with one event', async (_, refused) => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     let effects = 0;
@@ -202,7 +202,7 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 1 }, failure: undefined });
   });
 
-  test('leaves the page running while an effect repeats what the client refuses', async () => {
+  test('does not hang the page while an effect repeats an event that the client refuses', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     let cents = Number('12,50');
@@ -222,10 +222,10 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 1_250 }, failure: undefined });
   });
 
-  test('empties `pending` although a binding puts copies in place of its events', async () => {
+  test('empties `pending` even if a binding replaces its events with copies', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
-    // A store of Solid does so with the frozen items of each array that is not frozen itself.
+    // A Solid store does this with the frozen items of each array that is not frozen itself.
     order.subscribe(({ pending }) => {
       for (const [at, event] of pending.entries()) Reflect.set(pending, at, { ...event });
     });
@@ -235,7 +235,7 @@ describe('an entity', () => {
     expect(order.getSnapshot()).toMatchObject({ context: { cents: 2 }, pending: [] });
   });
 
-  test('sends a waiting event as it was, whatever a binding writes into `pending`', async () => {
+  test('sends a queued event unchanged, whatever a binding writes into `pending`', async () => {
     const shop = await Shop.open();
     const order = shop.client('ann').entity('orders', 'o-1');
     for (const cents of [1, 10, 100]) order.send({ type: 'add', cents });
@@ -264,7 +264,7 @@ describe('an entity', () => {
 });
 
 describe('a state never goes backwards', () => {
-  test('when the stream is behind the answers', async () => {
+  test('when the stream lags behind the replies', async () => {
     const shop = await Shop.open();
     const stream = gate(shop, 'watch');
     const order = shop.client('ann', stream).entity('orders', 'o-1');
@@ -277,7 +277,7 @@ describe('a state never goes backwards', () => {
     expect(cents).toEqual(['loading', 0, 1, 2, 3]);
   });
 
-  test('when the stream is behind with the news that the right had ended', async () => {
+  test('when the stream reports late that access had been revoked', async () => {
     const shop = await Shop.open();
     const stream = gate(shop, 'watch');
     const order = shop.client('ann', stream).entity('orders', 'o-1');
@@ -379,7 +379,7 @@ describe('an event', () => {
     expect(await shop.settle(order.ask(ADD))).toBe(1);
   });
 
-  test('that a browser cannot follow to a login service is `unauthenticated`', async () => {
+  test('that is redirected to a login service that a browser cannot reach is `unauthenticated`', async () => {
     const shop = await Shop.open();
     browser();
     const fetch = async (_: string, { redirect }: RequestInit) => {
@@ -411,7 +411,7 @@ describe('an event', () => {
     ['a reset', () => Promise.reject(new TypeError('fetch failed'))],
     ['the page of a portal', async () => new Response('<h1>Welcome</h1>')],
   ])(
-    'whose answer is replaced by %s is repeated, and runs once',
+    'whose reply is replaced by %s is retried, and runs once',
     { tags: 'slow' },
     async (_, lost) => {
       const shop = await Shop.open();
@@ -429,7 +429,7 @@ describe('an event', () => {
     },
   );
 
-  test('among many that have waited is not lost to the rate of its caller', {
+  test('in a large backlog is not lost to the rate limit of its caller', {
     tags: 'slow',
   }, async () => {
     const shop = await Shop.open({ limits: { requestBurst: 20, requestsPerSecond: 10 } });
@@ -462,7 +462,7 @@ describe('an event', () => {
     expect(await shop.stored()).toMatchObject({ cents: 1 });
   });
 
-  test('is refused at once when a thousand wait', { tags: 'slow' }, async () => {
+  test('is refused at once when a thousand are queued', { tags: 'slow' }, async () => {
     const shop = await Shop.open();
     browser().navigator.onLine = false;
     const order = shop.client('ann').entity('orders', 'o-1');
@@ -563,7 +563,7 @@ describe('the connection', () => {
     expect(client.connection.getSnapshot().status).toBe('polling');
   });
 
-  test('keeps a stream whose frame takes longer than two pings on a slow line', async () => {
+  test('keeps a stream whose frame takes longer than two pings on a slow network', async () => {
     const shop = await Shop.open();
     await shop.tell({ type: 'note', text: 'x'.repeat(40_000) });
     const fetch = async (url: string, init: RequestInit) => {
@@ -582,7 +582,7 @@ describe('the connection', () => {
     expect([cents, shop.requests]).toEqual([['loading', 0], ['watch']]);
   });
 
-  test('gets all states on a line that takes longer for them than a stream lasts', {
+  test('gets all states on a network so slow that one stream does not last long enough', {
     tags: 'slow',
   }, async () => {
     const shop = await Shop.open({ limits: { streamMs: 10_000 } });
@@ -600,11 +600,11 @@ describe('the connection', () => {
     for (const order of orders) order.subscribe(() => {});
     await shop.sim.advance(60_000);
     expect(orders.filter((order) => order.getSnapshot().status === 'loading')).toHaveLength(0);
-    // The last stream has not come to all of them.
+    // The last stream has not reached all of them.
     expect(orders.some((order) => order.getSnapshot().stale)).toBe(true);
   });
 
-  test('tells the error of `headers`, for which no request leaves', async () => {
+  test('reports an error from `headers`, which prevents the request', async () => {
     const shop = await Shop.open();
     const cause = new Error('The token cannot be renewed');
     const client = shop.client('ann', { headers: () => Promise.reject(cause) });
@@ -636,19 +636,22 @@ describe('another login in the same page', () => {
   test.each([
     ['bob', 'missing'],
     ['', 'loading'],
-  ])('as "%s" sees nothing of the last one, not even where nobody watched', async (next, shown) => {
-    const shop = await Shop.open();
-    browser();
-    let user = 'ann';
-    const client = shop.client(() => user);
-    const [watched, other] = [client.entity('orders', 'o-1'), client.entity('orders', 'o-2')];
-    watched.subscribe(() => {});
-    await shop.settle(other.create({ cents: 7 }));
-    await shop.sim.advance(1_000);
-    user = next;
-    await shop.sim.advance(60_000);
-    expect([watched.getSnapshot(), other.getSnapshot()].map(centsOf)).toEqual([shown, 'loading']);
-  });
+  ])(
+    'as "%s" sees nothing of the previous login, not even in unwatched entities',
+    async (next, shown) => {
+      const shop = await Shop.open();
+      browser();
+      let user = 'ann';
+      const client = shop.client(() => user);
+      const [watched, other] = [client.entity('orders', 'o-1'), client.entity('orders', 'o-2')];
+      watched.subscribe(() => {});
+      await shop.settle(other.create({ cents: 7 }));
+      await shop.sim.advance(1_000);
+      user = next;
+      await shop.sim.advance(60_000);
+      expect([watched.getSnapshot(), other.getSnapshot()].map(centsOf)).toEqual([shown, 'loading']);
+    },
+  );
 
   test('is seen at once after `reconnect`', async () => {
     const shop = await Shop.open();
@@ -662,25 +665,28 @@ describe('another login in the same page', () => {
     expect(cents).toEqual(['loading', 0, 'loading', 'missing']);
   });
 
-  test.each([true, false])('gets no click of the last one (watched: %s)', async (isWatched) => {
-    const shop = await Shop.open();
-    const { navigator } = browser();
-    let user = 'ann';
-    const client = shop.client(() => user);
-    const order = client.entity('orders', 'o-1');
-    if (isWatched) order.subscribe(() => {});
-    await shop.sim.advance(500);
-    navigator.onLine = false;
-    const asked = order.ask(ADD).catch((error) => error);
-    await shop.tell({ type: 'transfer', to: 'bob' });
-    user = 'bob';
-    if (!isWatched) client.reconnect();
-    navigator.onLine = true;
-    expect(await shop.settle(asked)).toMatchObject({ reason: 'other_caller', delivered: 'no' });
-    expect(await shop.stored()).toMatchObject({ cents: 0 });
-  });
+  test.each([true, false])(
+    'does not send a click of the previous login (watched: %s)',
+    async (isWatched) => {
+      const shop = await Shop.open();
+      const { navigator } = browser();
+      let user = 'ann';
+      const client = shop.client(() => user);
+      const order = client.entity('orders', 'o-1');
+      if (isWatched) order.subscribe(() => {});
+      await shop.sim.advance(500);
+      navigator.onLine = false;
+      const asked = order.ask(ADD).catch((error) => error);
+      await shop.tell({ type: 'transfer', to: 'bob' });
+      user = 'bob';
+      if (!isWatched) client.reconnect();
+      navigator.onLine = true;
+      expect(await shop.settle(asked)).toMatchObject({ reason: 'other_caller', delivered: 'no' });
+      expect(await shop.stored()).toMatchObject({ cents: 0 });
+    },
+  );
 
-  test('gets no click of the last one that has waited for its token', async () => {
+  test('does not send a click of the previous login that was waiting for its token', async () => {
     const shop = await Shop.open();
     let logIn = (_: { user: string }) => {};
     const token = new Promise<{ user: string }>((resolve) => {
@@ -742,7 +748,7 @@ describe('a page that adds entities faster than a request is answered', () => {
   });
 });
 
-test('the events of a burst that wait until their time is over are not sent', async () => {
+test('the events of a burst that time out in the queue are not sent', async () => {
   const shop = await Shop.open();
   let requests = 0;
   const fetch = (_: string, { signal }: RequestInit) => {
@@ -759,10 +765,10 @@ test('the events of a burst that wait until their time is over are not sent', as
   expect([delivered, requests]).toEqual([['maybe', 'no', 'no'], 1]);
 });
 
-test('a computer that wakes up sends no event whose time ended while it slept', async () => {
+test('a computer that wakes up sends no event that timed out while it slept', async () => {
   const shop = await Shop.open();
   const { clock } = shop.sim;
-  /** The timers of a browser stand still during the sleep, and its date goes on. */
+  /** The timers of a browser pause during the sleep, while its date advances. */
   const own = createSimulation({ seed: 1, nodes: 1 });
   onTestFinished(() => own.dispose());
   const sleepy = {
@@ -793,7 +799,7 @@ test('a computer that wakes up sends no event whose time ended while it slept', 
   ]);
 });
 
-describe('a first state', () => {
+describe('an initial state', () => {
   const firstOf = (shop: Shop, user: string) => {
     const request = new Request('http://shop.test/', { headers: { user } });
     return shop.settle(shop.api().read(request, 'orders', 'o-1'));
@@ -816,7 +822,7 @@ describe('a first state', () => {
     const initial = await firstOf(shop, 'ann');
     browser();
     const outcome = await shop.ask('ann', ADD);
-    // The proxy and the clock of the shop keep what ended requests refer to.
+    // The proxy and the clock of the shop retain what finished requests refer to.
     const client = connect<Api>('/api', { fetch: async () => Response.json(outcome) });
     const mount = () => client.entity('orders', 'o-1', { initial });
     const click = () => mount().ask(ADD);

@@ -48,7 +48,7 @@ test('a redirect that adds a trailing slash works', async () => {
   expect(await order.ask(ADD)).toBe(1);
 });
 
-test('a redirect that turns the POST into a GET is named', async () => {
+test('a redirect that turns the POST into a GET is named in the error', async () => {
   const { origin, order } = await behind(slash(301));
   await expect(order.ask(ADD)).rejects.toMatchObject({
     reason: 'bad_request',

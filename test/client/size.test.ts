@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib';
 import { buildSync } from 'esbuild';
 import { expect, test } from 'vitest';
 
-/** What a bundler makes of the built client. It fails for an import of Node.js. */
+/** The built client after bundling. Bundling fails if it imports a Node.js module. */
 function bundled() {
   const { outputFiles, metafile } = buildSync({
     entryPoints: [fileURLToPath(new URL('../../dist/client/index.js', import.meta.url))],
@@ -18,13 +18,13 @@ function bundled() {
   return { code: outputFiles[0]?.text ?? '', inputs: Object.keys(metafile.inputs) };
 }
 
-test('the client has at most 6 kB, gzipped, and no other package', { tags: 'slow' }, () => {
+test('the client is at most 6 kB gzipped, and includes no other package', { tags: 'slow' }, () => {
   const { code, inputs } = bundled();
   expect(gzipSync(code).length).toBeLessThanOrEqual(6_000);
   expect(inputs.filter((path) => path.includes('node_modules'))).toEqual([]);
 });
 
-test('the client runs with the globals of the web alone', { tags: 'slow' }, async () => {
+test('the client runs with web globals only', { tags: 'slow' }, async () => {
   const state = { status: 'active', life: 'a', revision: 1, value: 'open', context: { cents: 5 } };
   const frames = [
     { type: 'hello', caller: 'ann', now: 0, pingMs: 15_000 },

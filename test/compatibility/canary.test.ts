@@ -1,5 +1,5 @@
 // @module-tag full
-/** Who runs the entities of a kind while nodes of the release and of today's build serve it. */
+/** Which node runs the entities of a kind while the release and today's build both serve it. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';
 import { describeRelease } from './release.ts';
@@ -7,12 +7,12 @@ import { ask, describeStores, snapshot, stop } from './site.ts';
 
 const OLD = '66eb89d5';
 
-/** Nodes look at the store every second. So one that wants shards has got some after this time. */
+/** Nodes poll the store every second, so a node that wants shards has some after this time. */
 const SHARING_MS = 4_000;
 
 describeRelease(OLD, 'new nodes beside those of release', () => {
   describeStores((openSite) => {
-    test('a canary runs no entity while one old node serves, and can be taken back', async () => {
+    test('a canary runs no entity while one old node serves, and can be rolled back', async () => {
       const site = await openSite();
       const load = new Load();
       const [first, second] = [await site.start(OLD), await site.start(OLD)];

@@ -82,7 +82,7 @@ describeReleases('clusters with nodes of release', (release) => {
 
     // Release 1a1867f knows no guests.
     if (release === '1a1867f') {
-      test('a guest leaves nodes that would take it for a member, and uses the others', async () => {
+      test('a guest avoids nodes that would mistake it for a member, and uses the others', async () => {
         const [older, newer] = first === release ? [a, b] : [b, a];
         const refused = createGuest({ seeds: older.id, clusterSecret: SECRET });
         await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'version' });
@@ -142,7 +142,7 @@ describeReleases('clusters with nodes of release', (release) => {
       expect(await answer).toEqual(values);
     });
 
-    test('a text that is cut inside an emoji arrives, or is refused for 1a1867f', async () => {
+    test('a string that is cut inside an emoji arrives, or is refused for 1a1867f', async () => {
       const cut = 'cut 😀'.slice(0, -1);
       const asked = [a, b].map(({ id }) =>
         (first === 'today' ? a : b).run(
@@ -196,7 +196,7 @@ describeReleases('clusters with nodes of release', (release) => {
       });
     });
 
-    test('an actor whose start is given up does not stay', async () => {
+    test('an actor whose spawn is aborted is not left running', async () => {
       const given = b.run(async ({ actors }, on) => {
         const controller = new AbortController();
         const spawned = actors.spawn('visitor', { on, signal: controller.signal });
@@ -218,7 +218,7 @@ describeReleases('clusters with nodes of release', (release) => {
       expect(await list).toEqual(Array.from({ length: 5_000 }, (_, n) => n));
     });
 
-    test('monitors and links tell of a failure', async () => {
+    test('monitors and links report a failure', async () => {
       const told = b.run(async ({ actors, until }, on) => {
         const there = await actors.spawn('counter', { on, input: { from: 0 } });
         const here = await actors.spawn('counter', { input: { from: 0 } });
@@ -233,7 +233,7 @@ describeReleases('clusters with nodes of release', (release) => {
       ]);
     });
 
-    test('monitors tell of a restart and a stop, and links can be undone', async () => {
+    test('monitors report a restart and a stop, and links can be undone', async () => {
       const told = b.run(async ({ actors }, on) => {
         const there = await actors.spawn('phoenix', { on, input: { from: 1 } });
         const here = await actors.spawn('phoenix', { input: { from: 1 } });
@@ -257,7 +257,7 @@ describeReleases('clusters with nodes of release', (release) => {
       expect(await told).toEqual(['RangeError: once more', true, 'stopped', 2]);
     });
 
-    test('a name is known everywhere and given once', async () => {
+    test('a name is known everywhere and can be registered only once', async () => {
       await b.run(async ({ actors }, on) => {
         await actors.register('clerk', await actors.spawn('echo', { on }));
       }, a.id);
@@ -273,7 +273,7 @@ describeReleases('clusters with nodes of release', (release) => {
       expect(await Promise.all(asked)).toEqual(Array(3).fill(['hello', 'NAME_TAKEN']));
     });
 
-    test('nodes that part and meet again know the names, which can be taken back', async () => {
+    test('nodes that disconnect and reconnect know the names, which can be unregistered', async () => {
       const known = d.run(async ({ cluster, actors }, on) => {
         const parted = await cluster.disconnect(on);
         await cluster.connect(on);
@@ -346,7 +346,7 @@ describeReleases('clusters with nodes of release', (release) => {
       await answers.toEqual(Array(4).fill(['a,c,d', 'HANDLER_FAILED', 'yes']));
     });
 
-    test('a killed node and a goodbye are told apart', async () => {
+    test('a killed node is distinguished from a graceful shutdown', async () => {
       await d.kill();
       expect(await downAt(a, d.id)).toBe('connection_closed');
       await b.run(({ cluster }) => cluster.stop());
@@ -354,7 +354,7 @@ describeReleases('clusters with nodes of release', (release) => {
     });
   });
 
-  test.each(orders)('a node that stood still: %s first, then %s', async (first, second) => {
+  test.each(orders)('a node that was paused: %s first, then %s', async (first, second) => {
     const config = { heartbeatIntervalMs: 200, heartbeatMissThreshold: 15 };
     const a = await start(first, { nodeName: 'a', ...config });
     const b = await start(second, { nodeName: 'b', seeds: [a.id], ...config });
@@ -375,7 +375,7 @@ describeReleases('clusters with nodes of release', (release) => {
     expect(await asked).toBe('hello');
   });
 
-  test.each(orders)('a wrong address is told: %s first, then %s', async (first, second) => {
+  test.each(orders)('a wrong address is reported: %s first, then %s', async (first, second) => {
     const a = await start(first, { nodeName: 'a', limits: { dialBackDelayMs: 1 } });
     const advertisePort = await freePort();
     const b = await start(second, { nodeName: 'b', advertisePort, seeds: [a.id] });
@@ -403,7 +403,7 @@ describeReleases('clusters with nodes of release', (release) => {
 });
 
 describeRelease('1a1867f', 'what came after release', () => {
-  test('a node of the release skips news of addresses, and keeps the link', async () => {
+  test('a node of the release ignores address updates, and keeps the link', async () => {
     // No dial leads back to the insider, which does not listen.
     const limits = { dialBackDelayMs: 60_000 };
     const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET, limits });
@@ -427,7 +427,7 @@ describeRelease('1a1867f', 'what came after release', () => {
     expect(RARE_MESSAGES.filter((name) => !text.includes(name))).toEqual([]);
   });
 
-  test('asks and requests of a trace reach a node that knows no traces', async () => {
+  test('traced asks and requests reach a node that does not support tracing', async () => {
     const collected = new Collected();
     const older = await start('1a1867f', { nodeName: 'older', clusterSecret: SECRET });
     const { cluster, journal } = await LocalNode.start({

@@ -1,4 +1,4 @@
-/** Earlier releases skip the stored lease time, and today's build notices that they do. */
+/** Earlier releases ignore the stored lease time, and today's build notices that they do. */
 import { expect, test } from 'vitest';
 import { describeRelease } from './release.ts';
 import { ask, describeStores } from './site.ts';

@@ -1,4 +1,4 @@
-/** Lets nodes ask without a break, and judges what the entities have made of it. */
+/** Makes nodes send asks continuously, and checks how the entities have processed them. */
 import { expect } from 'vitest';
 import type { Asked } from './kinds.mjs';
 import type { Member } from './member.ts';
@@ -21,7 +21,7 @@ export class Load {
     this.#running.add(member);
   }
 
-  /** Waits for the asks under way, and expects the right answer to each ask of this node. */
+  /** Waits for the asks in flight, and expects the right answer to each ask of this node. */
   async stop(member: Member): Promise<readonly Asked[]> {
     this.#running.delete(member);
     const asked = await member.run(({ kinds }) => kinds.stopLoad());
@@ -70,7 +70,7 @@ export class Load {
     const builds = new Set<string>();
     for (const [ledger, got] of ledgers) {
       const contextOf = async () => (await snapshot(member, 'ledgers', ledger))?.context;
-      // The last messages may still be on their way.
+      // The last messages may still be in flight.
       await expect.poll(async () => (await contextOf())?.got).toEqual(got);
       builds.add((await contextOf()).builds.join(' '));
       for (const [teller, numbers] of Object.entries(got)) {

@@ -63,7 +63,7 @@ export class Member {
       execArgv: [],
       stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     });
-    // Each task under way listens for the end of the process.
+    // Each running task listens for the exit of the process.
     this.#process.setMaxListeners(0);
     this.#process.stderr?.setEncoding('utf8').on('data', (text: string) => {
       this.#log += text;
@@ -91,7 +91,9 @@ export class Member {
     return Object.assign(member, { id });
   }
 
-  /** Runs the function in the process of the node. Only its text is sent, so it has no closure. */
+  /**
+   * Runs the function in the process of the node. Only its source is sent, so it has no closure.
+   */
   async run<TArgs extends readonly unknown[], TResult>(
     task: (scene: Scene, ...args: TArgs) => TResult,
     ...args: TArgs
@@ -121,7 +123,7 @@ export class Member {
     if (this.isRunning) await once(this.#process, 'exit');
   }
 
-  /** Ends the process without a goodbye. */
+  /** Kills the process without a graceful shutdown. */
   kill(): Promise<void> {
     this.#process.kill('SIGKILL');
     return this.ended();

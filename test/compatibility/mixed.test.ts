@@ -136,7 +136,7 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
   });
 
   describeSqlite('the options of `retry`', () => {
-    test('an owner of the release takes `restart`, and refuses `resetAttempts`', async () => {
+    test('an owner that runs the release accepts `restart`, and refuses `resetAttempts`', async () => {
       const { b, keys } = await startBoth(sqliteSite(), OLD);
       const retry = (key: string, options: object) =>
         b.run(

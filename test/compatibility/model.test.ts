@@ -1,5 +1,5 @@
 // @module-tag full
-/** The model campaign is worth its name only while it finds the known faults of a release. */
+/** The model campaign is useful only as long as it finds the known bugs of a release. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { releaseFolder } from '../../campaigns/support/release.mjs';
@@ -27,7 +27,7 @@ describeRelease('66eb89d5', 'the model campaign against release', () => {
     expect(await linesOf(seed)).toContainEqual(expect.stringContaining(`seed ${seed}: ${finding}`));
   });
 
-  test('a seed repeats exactly', async () => {
+  test('a seed reproduces exactly', async () => {
     const [first, second] = await Promise.all([linesOf(334), linesOf(334)]);
     expect(first[0]).toMatch(/ hash [\da-f]{12}$/);
     expect(second).toEqual(first);

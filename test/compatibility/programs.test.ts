@@ -106,7 +106,7 @@ describeReleases('programs written for release', (release) => {
     ]);
   });
 
-  test('compile, as its examples do', () => {
+  test('compile, like its examples', () => {
     expect(compile('examples')).toEqual([]);
   });
 
@@ -120,7 +120,7 @@ describeReleases('programs written for release', (release) => {
   }
 
   if (release === '1e0283a1') {
-    test('compile and pass their tests, as its shop does', () => {
+    test('compile and pass their tests, like its shop', () => {
       expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
       consumer.bundle(`${SHOP}/shop.test.ts`, 'built/shop.js', ['chartmesh', 'xstate']);
       const { status, stdout } = consumer.node('built/shop.js', '--test-reporter=tap');
@@ -130,12 +130,12 @@ describeReleases('programs written for release', (release) => {
   }
 
   test.concurrent.for(readExamples(folder))(
-    'do what they did, as its example %s',
+    'behave as before, like its example %s',
     // An example looks for free ports before it listens, and another one may take them meanwhile.
     { retry: { count: 2, condition: /EADDRINUSE/ } },
     async ([name, lines], { expect, onTestFinished, skip }) => {
       if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
-      // Node.js 22 warns of its SQLite.
+      // Node.js 22 prints a warning about its built-in SQLite.
       const quiet = '--disable-warning=ExperimentalWarning';
       const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
       onTestFinished(() => example.dispose());

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { releaseProblem } from '../../campaigns/support/release.mjs';
 
-test('a history without the release is named as the reason why nothing is built', () => {
+test('a git history without the release is reported as the reason why nothing is built', () => {
   const checkout = mkdtempSync(join(tmpdir(), 'chartmesh-history-'));
   onTestFinished(() => rmSync(checkout, { recursive: true }));
   execFileSync('git', ['init', '--quiet', checkout]);

@@ -118,7 +118,7 @@ describeRelease(OLD, 'the data of release', () => {
       }
     }, 300_000);
 
-    test('is closed to a rollback only while deferred events wait, which then survive', async () => {
+    test('blocks a rollback only while deferred events wait, which then survive', async () => {
       const site = await openSite();
       let member = await site.startShop(OLD, 'first');
       const deploy = async (build: Build) => {

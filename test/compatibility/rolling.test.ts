@@ -1,5 +1,5 @@
 // @module-tag full
-/** A cluster of the release becomes one of today's build, while its entities are in use. */
+/** A rolling upgrade from the release to today's build, while the entities are in use. */
 import { expect, test } from 'vitest';
 import { Load } from './load.ts';
 import { describeRelease } from './release.ts';
@@ -9,7 +9,7 @@ const OLD = '66eb89d5';
 
 describeRelease(OLD, 'a rolling upgrade from release', () => {
   describeStores((openSite) => {
-    test('five nodes are replaced one by one, and no ask or message suffers', async () => {
+    test('five nodes are replaced one by one, and no ask or message is affected', async () => {
       const site = await openSite();
       const load = new Load();
       const places = [];

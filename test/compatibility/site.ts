@@ -142,7 +142,7 @@ export function snapshot(member: Member, kind: KindName, key: string) {
   return member.run(({ kinds }, name, id) => kinds.of(name).get(id).snapshot(), kind, key);
 }
 
-/** Ends the node as a deploy does. */
+/** Stops the node as a deploy does. */
 export async function stop(member: Member): Promise<void> {
   await member.run(({ cluster }) => cluster.stop());
   await member.kill();

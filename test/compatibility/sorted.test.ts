@@ -39,7 +39,7 @@ async function start(build: Build, file: string) {
 
 describeRelease(OLD, 'lists and creations with release', () => {
   describeSqlite('in SQLite', () => {
-    test('its node honours ifExists, and refuses the orders that it does not know', async () => {
+    test('its node honours ifExists, and refuses the sort orders that it does not know', async () => {
       const file = newFile();
       await (await start(OLD, file)).serve().started;
       const orders = (await start('today', file)).use();

@@ -1,4 +1,4 @@
-/** Today's build goes on from all that a process of the release has stored before it was killed. */
+/** Today's build resumes from everything that the release had stored before it was killed. */
 import { expect, test } from 'vitest';
 import type { KindName } from './kinds.mjs';
 import type { Member } from './member.ts';
@@ -16,7 +16,7 @@ function eventually(member: Member, kind: KindName, key: string) {
   return expect.poll(() => snapshot(member, kind, key));
 }
 
-/** A further question passes the same way, so a doubled message would come before its answer. */
+/** A further request takes the same path, so a duplicate would arrive before its reply. */
 async function expectLedger(member: Member, numbers: readonly number[]): Promise<void> {
   const last = { type: 'question', n: 99, to: 'l' };
   expect(await ask(member, 'tellers', 't', last)).toEqual({ n: 99, by: 'today' });
@@ -27,7 +27,7 @@ async function expectLedger(member: Member, numbers: readonly number[]): Promise
 
 describeRelease(OLD, 'what was stored by release', () => {
   describeStores((openSite) => {
-    test('delays end by themselves and once, and a long one keeps its time', async () => {
+    test('delays fire by themselves and once, and a long one keeps its due time', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'long', { type: 'reserve' });
@@ -48,7 +48,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       expect((await site.list('orders'))[0]).toEqual(reserved);
     });
 
-    test('an action that was cut off runs again with its key', async () => {
+    test('an interrupted action runs again with its key', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       askInVain(old, 'orders', 'o', { type: 'remind', crash: true });
@@ -65,7 +65,7 @@ describeRelease(OLD, 'what was stored by release', () => {
         ]);
     });
 
-    test('spawned and invoked children go on from their states', async () => {
+    test('spawned and invoked children resume from their states', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       for (const type of ['wrap', 'pack', 'deliver', 'knock']) {
@@ -83,7 +83,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       });
     });
 
-    test('running invocations begin again by themselves, with their keys', async () => {
+    test('running invocations restart by themselves, with their keys', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       await ask(old, 'orders', 'parent', { type: 'pay' });
@@ -107,12 +107,12 @@ describeRelease(OLD, 'what was stored by release', () => {
         begun.map((effect) => ({ ...effect, build: 'today' })),
       );
 
-      // A payment provider would take a new invocation with an old key for a repetition.
+      // A payment provider would treat a new invocation with an old key as a retry.
       await ask(today, 'orders', 'parent', { type: 'pay' });
       await expect.poll(() => new Set(site.effects().map(({ key }) => key)).size).toBe(3);
     });
 
-    test('messages and a passed-on question on their way arrive once and in order', async () => {
+    test('messages and a forwarded request in flight arrive once and in order', async () => {
       const site = await openSite();
       const old = await site.start(OLD, ['tellers']);
       const question = { type: 'question', n: 3, to: 'l' };
@@ -132,7 +132,7 @@ describeRelease(OLD, 'what was stored by release', () => {
     });
 
     test.each(['note', 'question'])(
-      'a %s that has arrived, while its sender has not stored that, does not arrive again',
+      'a %s that was delivered before its sender recorded the delivery does not arrive again',
       async (type) => {
         const site = await openSite();
         const old = await site.start(OLD);
@@ -149,7 +149,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       },
     );
 
-    test('a passed-on question that its receiver keeps is answered', async () => {
+    test('a forwarded request that its receiver keeps open is answered', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       const question = { type: 'keep', n: 1, to: 'l' };
@@ -164,7 +164,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       await expectLedger(today, [1]);
     });
 
-    test('`once` gives the first answer again, and refuses another event', async () => {
+    test('`once` returns the first reply again, and refuses a different event', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       const add = (member: Member, text: string, once: string) =>
@@ -204,7 +204,7 @@ describeRelease(OLD, 'what was stored by release', () => {
       await expectLedger(today, [1, 2]);
     });
 
-    test('a finished entity keeps its output, and a forgotten one begins anew', async () => {
+    test('a finished entity keeps its output, and a forgotten one starts afresh', async () => {
       const site = await openSite();
       const old = await site.start(OLD);
       for (const key of ['finished', 'forgotten'])

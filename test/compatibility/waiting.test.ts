@@ -18,7 +18,7 @@ function fail(): never {
   throw new Error('a bug');
 }
 
-/** A node in this process. Only today's build gives the question a deadline. */
+/** A node in this process. Only today's build gives the request a deadline. */
 async function start(build: Build, file: string) {
   const load = (path: string) => import(join(folderOf(build), 'dist', path));
   const main: typeof Main = await load('index.js');
@@ -79,7 +79,7 @@ describeRelease(OLD, 'waiting for an entity on a node of release', () => {
       expect(await outcomeOf('done')).toBe('closed');
     });
 
-    test('the deadline of a question holds after a rollback', async () => {
+    test('the deadline of a request still applies after a rollback', async () => {
       const file = newFile();
       const today = await start('today', file);
       await (await today.serve().create('a')).ask({ type: 'ask' });

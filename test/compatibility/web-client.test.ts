@@ -6,7 +6,7 @@ import { folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 
 describeRelease('1e0283a1', 'the browser client of release', () => {
-  test('follows an entity whose steps report', async () => {
+  test('follows an entity whose steps report progress', async () => {
     const { connect } = await import(join(folderOf('1e0283a1'), 'dist/client/index.js'));
     const chat = await Chat.open();
     await chat.report('Hello');

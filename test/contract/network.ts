@@ -7,13 +7,13 @@ export interface NetworkWorld {
   readonly far: Network;
   readonly farHost: string;
   readonly isEncrypted?: boolean;
-  /** Lets things happen until the condition holds. */
+  /** Runs until the condition holds. */
   until(condition: () => boolean): Promise<void>;
-  /** Lets everything happen that is under way. */
+  /** Runs until all pending work has settled. */
   quiet(): Promise<void>;
 }
 
-/** What every network has to do, whoever calls and whatever carries the bytes. */
+/** The contract of every network, whatever the caller and whatever carries the bytes. */
 export function networkContract(name: string, makeWorld: () => NetworkWorld): void {
   const closers: (() => void)[] = [];
   afterEach(() => {
@@ -63,7 +63,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
     return { ...server, near, far };
   }
 
-  /** Opens a link and writes down all that its handlers are told. */
+  /** Opens a link and records every call of its handlers. */
   function opened(link: Link) {
     const seen = { chunks: [] as Uint8Array[], bytes: 0, drains: 0, closed: [] as unknown[] };
     const sum = () => seen.chunks.length + seen.drains + seen.closed.length;
@@ -86,14 +86,14 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
   const bytes = (value: string) => new TextEncoder().encode(value);
 
   describe(`${name}, as a network`, () => {
-    it('knows both ends of a link alike', async () => {
+    it('gives both ends of a link matching addresses', async () => {
       const { near, far, port } = await connected(makeWorld());
       expect(near.remote.port).toBe(port);
       expect(far.local).toEqual(near.remote);
       expect(far.remote).toEqual(near.local);
     });
 
-    it('binds both ends of an encrypted link, and no plain one, before the first data', async () => {
+    it('has a channel binding at both ends before the first data, only if encrypted', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       const bindings: (Uint8Array | null)[] = [];
@@ -112,7 +112,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(mine).toEqual(yours);
     });
 
-    it('delivers every byte in order, however they are written and chopped', async () => {
+    it('delivers every byte in order, however they are written and chunked', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       const [nearSeen, farSeen] = [opened(near), opened(far)];
@@ -132,7 +132,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(near.flushedBytes).toBe(expected.length);
     });
 
-    it('has read what was written once nothing is queued', async () => {
+    it('has consumed the written buffer once nothing is queued', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       opened(near);
@@ -156,7 +156,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(text(seen.chunks)).toBe('early');
     });
 
-    it('asks the writer to wait for a reader who does not read, and to go on later', async () => {
+    it('applies backpressure while the reader does not read, and lets the writer resume later', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       const nearSeen = opened(near);
@@ -217,7 +217,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(farSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
     });
 
-    it('says once that a link is closed, whatever is called afterwards', async () => {
+    it('reports the close of a link once, whatever is called afterwards', async () => {
       const world = makeWorld();
       const { near, far } = await connected(world);
       const [nearSeen, farSeen] = [opened(near), opened(far)];
@@ -233,7 +233,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect([nearSeen.closed.length, farSeen.closed.length]).toEqual([1, 1]);
     });
 
-    it('tells who opens a link that is closed already', async () => {
+    it('reports the close to a caller that opens an already closed link', async () => {
       const world = makeWorld();
       const { near } = await connected(world);
       near.destroy();
@@ -254,7 +254,7 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(await dial(world, port)).toMatchObject({ ok: false, failure: 'refused' });
     });
 
-    it('never answers an aborted dial', async () => {
+    it('never calls back for an aborted dial', async () => {
       const world = makeWorld();
       const { port } = await listening(world);
       const results: Dialled[] = [];
@@ -296,13 +296,13 @@ export function networkContract(name: string, makeWorld: () => NetworkWorld): vo
       expect(told).toEqual(['free']);
     });
 
-    it('says that a port is in use', async () => {
+    it('reports that a port is in use', async () => {
       const world = makeWorld();
       const { port } = await listening(world);
       expect((await listening(world, { port })).failures).toEqual(['EADDRINUSE']);
     });
 
-    it('says that an address is not of this machine', async () => {
+    it('reports that an address is not local', async () => {
       const world = makeWorld();
       expect((await listening(world, { host: '192.0.2.7' })).failures).toEqual(['EADDRNOTAVAIL']);
     });

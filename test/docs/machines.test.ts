@@ -33,7 +33,7 @@ test('its early event is deferred in plain XState', async () => {
   expect(await run('early.mjs', blockOf('docs/machines.md', 'withDeferred(payment)'))).toBe('');
 });
 
-test('its step repeats a status 503 under one key, and gives up at 402', async () => {
+test('its step retries a status 503 under one key, and gives up at 402', async () => {
   const keys: unknown[] = [];
   const bank = createServer(({ headers }, response) => {
     response.writeHead(keys.push(headers['idempotency-key']) === 1 ? 503 : 402).end();

@@ -373,13 +373,13 @@ describe.each([true, false])('with prune: %s, the search finds', (prune) => {
     ).rejects.toMatchObject(violates('never charged and locked'));
   });
 
-  test('a guard that takes an interrupted attempt for a declined card', twoFaults, async () => {
+  test('a guard that mistakes an interrupted attempt for a declined card', twoFaults, async () => {
     const guard = 'guard: ({ event }) => event.error.retryable === false';
     const machine = await machineIn(replaced(retryRecipe(), 'guard: isDefiniteFailure', guard));
     await expect(payment(machine, { prune, faults: 2 })).rejects.toMatchObject(WRONG_PAYMENT);
   });
 
-  test('a time to pay that restarts with each declined card', twoFaults, async () => {
+  test('a payment deadline that restarts with each declined card', twoFaults, async () => {
     const edit = (text: string) =>
       replaced(text, /payWithin: \(\{.*/, 'payWithin: 15 * MINUTE_MS,');
     await expect(shop({ prune, faults: 2 }, { isDeclined: true, edit })).rejects.toMatchObject({

@@ -27,7 +27,7 @@ async function output(source: string): Promise<string> {
   const port = await freePort();
   const program = source.replace("host: '127.0.0.1'", `$&, port: ${port}`);
   writeFileSync(`${folder}/program.mjs`, program);
-  // Node.js 22 warns of its SQLite.
+  // Node.js 22 prints a warning about its built-in SQLite.
   const child = new Program(['--disable-warning=ExperimentalWarning', `${folder}/program.mjs`]);
   onTestFinished(() => child.dispose());
   expect(await child.exit(), child.log).toBe(0);
@@ -68,7 +68,7 @@ describe('docs/versions.md', () => {
     expect(await output(versions)).toBe("{ cents: 420, currency: 'EUR' }\n");
   });
 
-  test('has a kind that takes a deploy back', async () => {
+  test('has a kind that rolls a deploy back', async () => {
     const back = `
       await orders.stop();
       {
@@ -99,7 +99,7 @@ describe('docs/versions.md', () => {
         for (let n = 0; n < 12; n += 1) await orders.get('o-' + n).ask({ type: 'pay' });
         await Cluster.stop();`);
       mkdirSync(`${folder}/src`);
-      // No Node.js runs an enum by itself.
+      // No Node.js version runs an enum by default.
       const kinds = `${imports}
         enum Version { Second = 2 }
         const states = { open: { after: { closeIn: {} } }, charging: {} };

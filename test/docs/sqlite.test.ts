@@ -27,7 +27,7 @@ const MB = 1_000_000;
 const SLOW = { timeout: 60_000 };
 const ADD = { type: 'add' };
 
-/** A node that counts, and whose bank notes the key of each charge and never answers. */
+/** A node that counts, and whose bank records the key of each charge and never answers. */
 async function shop(file: string) {
   const charges: unknown[] = [];
   const charge = fromPromise(({ self }) => new Promise(() => charges.push(invocationKey(self))));
@@ -113,7 +113,7 @@ describeSqlite('docs/sqlite.md', () => {
     },
   );
 
-  test('a backup has the answered writes, which a plain copy of a file in use lacks', async () => {
+  test('a backup has the acknowledged writes, which a plain copy of a file in use lacks', async () => {
     const file = newFile();
     await (await ownerOf(sqliteStore(file))).write(newRecord(LIFE, 'a'));
     expect(await keysIn(sqliteStore(await backUp(file)))).toEqual(['a']);
@@ -123,7 +123,7 @@ describeSqlite('docs/sqlite.md', () => {
   });
 
   test(
-    'after `Cluster.stop()` the file is closed and whole, and can be used again',
+    'after `Cluster.stop()` the file is closed and complete, and can be used again',
     SLOW,
     async () => {
       const [file, copy] = [newFile(), newFile()];
@@ -164,7 +164,7 @@ describeSqlite('docs/sqlite.md', () => {
   });
 
   test(
-    'a node on a copy runs unfinished work unasked, with the keys of the original',
+    'a node on a copy resumes unfinished work by itself, with the keys of the original',
     SLOW,
     async () => {
       const [file, copy] = [newFile(), newFile()];

@@ -35,7 +35,7 @@ test('docs/actors.md lists the reasons of an AskError, and which are worth a ret
   expect([...backticked(sentence)].sort()).toEqual(retryable.sort());
 });
 
-test('docs/actors.md has the limits that hold', () => {
+test('docs/actors.md has the actual limits', () => {
   const rows = tableRows(section(read('actors'), 'Limits'));
   expect(rows.length).toBeGreaterThan(8);
   for (const [name = '', value = ''] of rows) {
@@ -53,7 +53,7 @@ test('docs/sharding.md names exports and errors that exist', () => {
   expect([...names, ...errors].filter((name) => !(name in exported))).toEqual([]);
 });
 
-test('docs/sharding.md has the limits that hold', () => {
+test('docs/sharding.md has the actual limits', () => {
   const rows = tableRows(section(read('sharding'), 'Guarantees'));
   expect(rows).toHaveLength(6);
   for (const [name = '', value = ''] of rows) {
@@ -62,7 +62,7 @@ test('docs/sharding.md has the limits that hold', () => {
   }
 });
 
-test('docs/tls.md says for how long the former secret holds', () => {
+test('docs/tls.md says how long the previous secret stays valid', () => {
   expect(read('tls').replace(/\s+/g, ' ')).toContain(
     `\`limits.secretGraceMs\` (${LIMITS.secretGraceMs / 60_000} minutes)`,
   );

@@ -1,4 +1,4 @@
-/** What docs/tls.md tells to type is typed, and nodes meet, and renew, by what comes of it. */
+/** Runs the commands of docs/tls.md. Nodes connect with the certificates, and renew them. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Program } from '../support/program.ts';
 
-test('the certificates of docs/tls.md, made as it says, let two nodes meet', async () => {
+test('the certificates of docs/tls.md, made as it says, let two nodes connect', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'chartmesh-docs-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const run = (script: string) =>
@@ -32,7 +32,7 @@ test('the certificates of docs/tls.md, made as it says, let two nodes meet', asy
   expect(await billing.cluster.connect(orders.id)).toBe(orders.id);
   expect(orders.journal.events('warning')).toEqual([]);
 
-  // One that is allowed to be `billing` is nobody else.
+  // A certificate for `billing` is not valid for any other node name.
   const impostor = await LocalNode.start({
     nodeName: 'impostor',
     clusterName: 'shop',
@@ -43,7 +43,7 @@ test('the certificates of docs/tls.md, made as it says, let two nodes meet', asy
   });
 });
 
-/** Around the page's program: tells of every success, and stops the node when it is asked to. */
+/** Wraps the page's program: reports every success, and stops the node on request. */
 const BEFORE = `
   console.error = console.log;
   const setTls = Cluster.setTls.bind(Cluster);
@@ -57,7 +57,7 @@ const AFTER = `
   console.log('started');
 `;
 
-test('the program of docs/tls.md outlives half-written certificates, and ends with its node', async () => {
+test('the program of docs/tls.md survives half-written certificates, and exits with its node', async () => {
   const root = fileURLToPath(new URL('../../', import.meta.url));
   // Inside the checkout, so that 'chartmesh' is this package.
   mkdirSync(`${root}.tmp`, { recursive: true });

@@ -30,11 +30,11 @@ function findings(
   return findingsOf({ now: 10_000, counts, mesh, names, news: [], commonIn: () => undefined });
 }
 
-test('a sound cluster has nothing to look at', () => {
+test('a healthy cluster has no findings', () => {
   expect(findings([])).toEqual([]);
 });
 
-test('a node that nobody hears is one finding, not one for each connection', () => {
+test('a silent node is one finding, not one for each connection', () => {
   const silent = [peer(A, C, 'connected.suspect', 7_000), peer(B, C, 'connected.suspect', 6_000)];
   expect(findings(silent)).toEqual([
     {
@@ -66,14 +66,14 @@ test('instances that stay too long are found in their innermost state', () => {
       place: { machine: 'entity:orders', state: 'order.paying.card' },
     },
   ]);
-  // A store counts no further.
+  // A store stops counting at this number.
   const many = machine('entity:orders', { 'order.open': inState(900, { stuck: 200 }) });
   expect(findings([], [many])).toMatchObject([{ title: 'At least 200 orders are stuck in open' }]);
   const few = machine('entity:orders', { 'order.open': inState(9, { stuck: 4, usualMs: 5_000 }) });
   expect(findings([], [few])).toEqual([]);
 });
 
-test('halted entities and seeds without an answer need a look', () => {
+test('halted entities and unresponsive seeds are findings', () => {
   const orders = machine('entity:orders', {}, { halted: 1 });
   const seeds = machine('node:seed', { 'seed.waiting': inState(2) });
   expect(findings([], [orders, seeds]).map(({ title }) => title)).toEqual([
@@ -99,7 +99,7 @@ const cause = (count: number, text: string, isUnreadable = false) => ({
   keys: [],
 });
 
-test('a kind without a node is told once, unless the page has found a node of it', () => {
+test('an unserved kind is reported once, unless the page has found a node that serves it', () => {
   const unserved = [
     { kind: 'orders', count: 20_000 },
     { kind: 'carts', count: 1 },
@@ -114,7 +114,7 @@ test('a kind without a node is told once, unless the page has found a node of it
   ]);
 });
 
-test('what is broken comes first, by cause, whatever the names of the kinds', () => {
+test('failures come first, by cause, regardless of the names of the kinds', () => {
   const misfit = "The stored entity cannot be restored: '…' does not fit the machine: no currency";
   const claims = machine(
     'entity:claims',
@@ -149,7 +149,7 @@ test('what is broken comes first, by cause, whatever the names of the kinds', ()
   expect(findings([], [machine('entity:orders', {}, { trouble: WELL })])).toEqual([]);
 });
 
-test('a refused program is found in the text of the log', () => {
+test('a refused program is detected from the log message', () => {
   const event: ClusterEvent = {
     ...{ type: 'peer.refused', direction: 'inbound', reason: 'auth', nodeId: null },
     ...{ address: '10.0.0.9:5', detail: 'the proof is wrong', suppressed: 0 },

@@ -1,4 +1,4 @@
-/** Who may read the page, tried on a server of the test. */
+/** Access control of the page, tested against a server that the test starts. */
 import { createHash } from 'node:crypto';
 import { request } from 'node:http';
 import { expect, test } from 'vitest';
@@ -7,14 +7,14 @@ import { MAX_WAITING_BYTES, Stream } from '../../../src/cli/page/stream.ts';
 import { ask, serve } from './serving.ts';
 import { countsOf, machine, standIn } from './stand-in.ts';
 
-test('only the names of this machine lead to the page', async () => {
+test('only a `Host` header that names this machine is accepted', async () => {
   const address = await serve();
   const { port } = new URL(address);
   const statusFor = async (host: string) => (await ask(address, { headers: { host } })).status;
   expect(await statusFor(`127.0.0.1:${port}`)).toBe(200);
   expect(await statusFor(`localhost:${port}`)).toBe(200);
   expect(await statusFor('[::1]:8080')).toBe(200);
-  // A site can let its own name lead to this machine, and would then read the page.
+  // DNS rebinding: a site can resolve its own name to this machine, and could then read the page.
   expect(await statusFor(`evil.example:${port}`)).toBe(421);
   expect(await statusFor(`127.0.0.1.evil.example:${port}`)).toBe(421);
   expect(
@@ -59,7 +59,7 @@ test('the browser runs no script and loads nothing that does not come from the p
 });
 
 test.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
-  '%s is refused: the page only reads',
+  '%s is refused: the page is read-only',
   async (method) => {
     expect(await ask(await serve(), { method })).toMatchObject({
       ...{ status: 405, text: 'This page is read-only: use the program chartmesh to act.' },
@@ -82,7 +82,7 @@ test('on this machine no token is needed, elsewhere each request needs it', () =
   );
 });
 
-test('the printed address lets a browser in, and leaves the token out of the next one', async () => {
+test('the printed URL admits a browser, and redirects to a URL without the token', async () => {
   const address = await serve({ host: '0.0.0.0' });
   const [, port, token] = /^http:\/\/0\.0\.0\.0:(\d+)\/\?token=([\w-]{32})$/.exec(address) ?? [];
   const here = `http://127.0.0.1:${port}/`;
@@ -110,7 +110,7 @@ test('a browser may have two pages of one machine open, each with its token', as
   }
 });
 
-test('a browser that takes nothing is dropped, and others go on', () => {
+test('a browser that stops reading is dropped, and the others continue', () => {
   const reader = (writableLength: number) => {
     const got: string[] = [];
     let isDropped = false;
@@ -133,7 +133,7 @@ test.each(['identity', 'gzip'])(
   { tags: 'slow' },
   async (encoding) => {
     let round = 0;
-    /** Random text, which no part on the way can shorten. */
+    /** Random text, so that nothing in between can compress it. */
     const noise = () => {
       round += 1;
       const part = (_: unknown, index: number) =>
@@ -148,7 +148,7 @@ test.each(['identity', 'gzip'])(
         response.pause();
         response.on('error', () => {});
         response.on('close', resolve);
-        // The test hears of the end while it does not read.
+        // Detects the close without reading the response.
         response.socket.on('close', resolve);
       });
       asked.on('error', reject).end();

@@ -6,11 +6,11 @@ import { A, B, C } from './stand-in.ts';
 const names = shortNames([A, B, C]);
 const item = { type: 'node.down', about: C, text: `node down: ${C} (connection_closed)`, times: 1 };
 
-test('what several nodes tell at the same time is one headline', () => {
+test('what several nodes report at the same time is one headline', () => {
   const news = [
     { ...item, node: B, at: 90_000 },
     { ...item, node: A, at: 89_500 },
-    // Another time, another loss.
+    // At another time, it is a separate loss.
     { ...item, node: A, at: 20_000 },
   ];
   expect(headlinesOf(news, names)).toEqual([
@@ -32,7 +32,7 @@ test('a refusal names who was refused, and why', () => {
   ]);
 });
 
-test('a goodbye is no loss, and texts of the log get short names', () => {
+test('a graceful shutdown is not a loss, and log messages get short node names', () => {
   const left = { ...item, node: A, at: 2, text: `node down: ${C} (graceful_shutdown)` };
   const other = { ...item, type: 'link.fault', node: A, at: 1, text: `the link to ${C} is broken` };
   expect(headlinesOf([left, other], names).map(({ text }) => text)).toEqual([

@@ -7,12 +7,12 @@ const alive = (count: number) => machine('node:peer', { 'peer.connected.alive': 
 const peer = (node: typeof A, key: string, state: string) =>
   row({ machine: 'node:peer', node, key, state });
 
-test('a small mesh is listed whole: what is not listed does not exist', () => {
+test('a small mesh is listed in full: an unlisted connection does not exist', () => {
   const counts = countsOf([alive(1)], [A, B]);
   expect(meshOf(counts, [peer(A, B, 'connected.alive')], true).rows).toEqual(['-.', '?-']);
 });
 
-test('a large mesh lists troubles, and the counts say whether the rest is sound', async () => {
+test('a large mesh lists only faults, and the counts show whether the rest is healthy', async () => {
   const nodes = [A, B, C];
   const troubled = machine('node:peer', {
     'peer.connected.alive': inState(1),
@@ -31,7 +31,7 @@ test('a large mesh lists troubles, and the counts say whether the rest is sound'
     return { rows: [peer(B, C, 'connected.suspect')], next: null };
   };
   const { rows } = await readMesh(standIn({ list }), counts);
-  // The third node counts one sound connection of two: nobody knows which.
+  // The third node counts one healthy connection of two, and it is unknown which.
   expect(rows).toEqual(['-..', '.-s', '??-']);
   expect(asked.map(({ state }) => state)).toEqual(['peer.connected.suspect']);
 });
@@ -51,7 +51,7 @@ test('a lost connection counts from its loss, not from the last dial', () => {
   expect([...withLosses(mesh, news).since]).toEqual([[pair(A, B), 8_000]]);
 });
 
-test('nodes are named without their hosts, unless two have one name', () => {
+test('nodes are named without their hosts, unless two share a name', () => {
   expect([...shortNames([A, B, 'b@10.0.0.9:4369']).values()]).toEqual([
     ...['a', 'b@10.0.0.2:4369', 'b@10.0.0.9:4369'],
   ]);

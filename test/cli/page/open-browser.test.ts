@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { openBrowser } from '../../../src/cli/page/open-browser.ts';
 import { describeUnless } from '../../support/describe-unless.ts';
 
-/** What the browser was told, a line for each start. */
+/** The arguments that the browser received, one line per launch. */
 function fakeBrowser() {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -21,7 +21,7 @@ describeUnless(problem, 'the command', () => {
   test('gives a browser the address, and no secret', async () => {
     const { folder, read } = fakeBrowser();
     const env = { PATH: folder, DISPLAY: ':7', CHARTMESH_SECRET: 'hush' };
-    // Its token would stand in the list of processes.
+    // Its token would be visible in the process list.
     openBrowser('http://10.0.0.5:4380/?token=hush', 'linux', env);
     openBrowser('http://127.0.0.1:4380/', 'linux', env);
     await expect.poll(read).toContain('127.0.0.1');

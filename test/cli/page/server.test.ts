@@ -27,7 +27,7 @@ test.each(['plex-license.txt', 'charts.json', '../serve.ts', '/', 'constructor',
   },
 );
 
-test('a stream has everything first, and then what has changed', { tags: 'slow' }, async () => {
+test('a stream sends the full state first, and then the changes', { tags: 'slow' }, async () => {
   let open = 2;
   const counts = async () => {
     open += 1;
@@ -44,7 +44,7 @@ test('a stream has everything first, and then what has changed', { tags: 'slow' 
   expect(second?.[1]).not.toHaveProperty('chart');
 });
 
-test('a page that nobody looks at asks the cluster nothing', async () => {
+test('a page without viewers sends no requests to the cluster', async () => {
   let asked = 0;
   const counts = async () => {
     asked += 1;
@@ -57,7 +57,7 @@ test('a page that nobody looks at asks the cluster nothing', async () => {
   expect(asked).toBe(1);
 });
 
-test('an instance is found by its id, alone or behind the name of its kind', async () => {
+test('an instance is found by its id, alone or prefixed with its kind', async () => {
   const rows = [instance({ machine: 'entity:bills', node: B }), instance()];
   const carts = [A, B].map((node) => ({ machine: 'actor:cart', key: '16', node }));
   rows.push(...carts.map(instance));
@@ -75,7 +75,7 @@ test('an instance is found by its id, alone or behind the name of its kind', asy
   expect(await placeOf('')).toBe(404);
 });
 
-test('an instance comes with the names of people, and says when it has ended', async () => {
+test('an instance has human-readable names, and is marked as missing when it has ended', async () => {
   const counts = async () => countsOf([machine('entity:orders', { 'order.open': inState(1) })]);
   const show = async ({ key }: { key: string }) => (key === 'o-17' ? instance() : undefined);
   const address = await serve({ source: standIn({ counts, show }) });
@@ -88,7 +88,7 @@ test('an instance comes with the names of people, and says when it has ended', a
   ]);
 });
 
-test('nobody knows whether something has ended while a node is silent', async () => {
+test('whether an instance has ended is unknown while a node is silent', async () => {
   const counts = async (): Promise<ClusterCounts> => {
     const orders = machine('entity:orders', { 'order.open': inState(1) });
     const { machines, nodes } = countsOf([orders]);
@@ -109,7 +109,7 @@ test('nobody knows whether something has ended while a node is silent', async ()
   });
 });
 
-test('an actor is asked for on its own node alone, and an entity may have moved', async () => {
+test('an actor is looked up only on its own node, but an entity on any node', async () => {
   const asked: unknown[] = [];
   const cart = machine('actor:cart', { 'cart.open': inState(1) });
   const orders = machine('entity:orders', { 'order.open': inState(1) });
@@ -127,7 +127,7 @@ test('an actor is asked for on its own node alone, and an entity may have moved'
   expect(asked).toEqual([B, undefined]);
 });
 
-test('a chart lists first what stands still after an error', async () => {
+test('a chart lists halted instances first', async () => {
   const orders = machine('entity:orders', { 'order.open': inState(9) }, { halted: 1 });
   const list = async ({ isHalted }: { isHalted?: boolean | undefined }) => ({
     ...{ rows: isHalted ? [row({ halted: 'out of paper' })] : [], next: null },
@@ -140,7 +140,7 @@ test('a chart lists first what stands still after an error', async () => {
   ]);
 });
 
-test('a taken port is an error if it was asked for', async () => {
+test('a port that is in use is an error if it was requested explicitly', async () => {
   const other = createServer();
   const port = await new Promise<number>((resolve) => {
     other.listen(0, '127.0.0.1', () =>

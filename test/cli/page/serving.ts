@@ -1,4 +1,4 @@
-/** The page of a stand-in on a port of this machine, and requests as any program may send them. */
+/** Serves the page for a stub cluster on a local port, and sends arbitrary HTTP requests to it. */
 import { type IncomingMessage, type RequestOptions, request } from 'node:http';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';

@@ -1,4 +1,4 @@
-/** The answers of a cluster, given as values. */
+/** A stub cluster with canned answers. */
 import type {
   ClusterCounts,
   FoundView,

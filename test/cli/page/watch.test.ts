@@ -3,7 +3,7 @@ import { Watch } from '../../../src/cli/page/watch.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { countsOf, inState, instance, machine, row, standIn } from './stand-in.ts';
 
-test('of many stuck states twenty are compared, and not every second', {
+test('only twenty of many stuck states are compared, and not every second', {
   tags: 'slow',
 }, async () => {
   const clock = new TestClock();
@@ -32,7 +32,7 @@ test('of many stuck states twenty are compared, and not every second', {
   expect(compared).toEqual(names.slice(0, 20));
 });
 
-test('who opens the page soon reads what stuck instances have in common', async () => {
+test('a newly opened page soon shows what stuck instances have in common', async () => {
   const clock = new TestClock();
   const since = clock.wallNow() - 60_000;
   const paying = inState(10, { stuck: 10, usualMs: 1 });
@@ -56,7 +56,7 @@ test('who opens the page soon reads what stuck instances have in common', async 
   expect(written[1]).toContain('10 of 10 orders looked at have isPaid false');
 });
 
-test('a question without an answer is told, beside what is known', async () => {
+test('a failed request is reported alongside the known data', async () => {
   const clock = new TestClock();
   const orders = machine('entity:orders', { 'order.open': inState(9) });
   let isBroken = false;

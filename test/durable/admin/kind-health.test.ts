@@ -1,4 +1,4 @@
-/** What the inventory tells about the trouble of a kind. */
+/** What the inventory reports about the problems of a kind. */
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, createMachine, fromPromise, raise, setup } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
@@ -72,7 +72,7 @@ test('halted entities are counted by cause', async () => {
   });
 });
 
-test('an entity that does not fit looks unreadable, before and after it wakes', {
+test('an incompatible entity is listed as unreadable, before and after it wakes', {
   tags: 'slow',
 }, async () => {
   const fail = () => {
@@ -111,7 +111,7 @@ test('a record of damaged bytes is shown as unreadable, with its stored state', 
   });
 });
 
-test('more than a thousand unreadable entities are told once each, and have one cause', {
+test('more than a thousand unreadable entities are reported once each, with one cause', {
   tags: 'slow',
 }, async () => {
   const timed = createMachine({ on: { hold: {} }, after: { 20000: {} } });
@@ -126,7 +126,7 @@ test('more than a thousand unreadable entities are told once each, and have one 
   expect(await readerOf(site).total()).toMatchObject({ trouble });
 });
 
-test('posts that wait for a place among the awake entities are late after a minute', {
+test('posts that wait for a `maxAwake` slot count as late after a minute', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(() => [{ name: 'orders', machine: order, maxAwake: 2 }]);
@@ -143,7 +143,7 @@ test('posts that wait for a place among the awake entities are late after a minu
   expect((await readerOf(site).total())?.trouble).toMatchObject({ late: 0 });
 });
 
-test('unfinished work that waits for a place is told once', { tags: 'slow' }, async () => {
+test('unfinished work that waits for a slot is reported once', { tags: 'slow' }, async () => {
   const site = await Site.start(({ lives }) => [
     { name: 'orders', machine: order, maxAwake: lives === 1 ? 4 : 1 },
   ]);
@@ -156,7 +156,7 @@ test('unfinished work that waits for a place is told once', { tags: 'slow' }, as
   ]);
 });
 
-test('a queue for places that keeps moving is not told', { tags: 'slow' }, async () => {
+test('a queue for slots that keeps moving is not reported', { tags: 'slow' }, async () => {
   const slow = setup({ actors: { hang: fromPromise(() => new Promise(() => {})) } }).createMachine({
     initial: 'open',
     states: {
@@ -174,7 +174,7 @@ test('a queue for places that keeps moving is not told', { tags: 'slow' }, async
   expect((await readerOf(site).total())?.states).toMatchObject({ '(machine).open': { count: 8 } });
 });
 
-test('a singleton that cannot begin counts as halted, also after a forget', async () => {
+test('a singleton that cannot start counts as halted, also after a forget', async () => {
   let isBroken = true;
   const input = (key: string) => {
     if (isBroken && key === 'clerk') throw new Error('no settings');
@@ -198,7 +198,7 @@ test('a singleton that cannot begin counts as halted, also after a forget', asyn
   expect(await troubleAfter(1_000)).toMatchObject(halted);
 });
 
-test('a long wait for a place is told, though an earlier one ends and later ones begin', () => {
+test('a long wait for a slot is reported, though an earlier one ends and later ones begin', () => {
   const clock = new TestClock();
   const entity = (key: string) => ({ assignment: { key } }) as Entity;
   const [a, b, c, d] = [entity('a'), entity('b'), entity('c'), entity('d')];
@@ -220,7 +220,7 @@ test('a long wait for a place is told, though an earlier one ends and later ones
   expect(clock.pending).toBe(0);
 });
 
-test('a planned wait is not stuck, but a stay without a plan and hanging work are', {
+test('a scheduled wait is not stuck, but an unscheduled wait and hanging work are', {
   tags: 'slow',
 }, async () => {
   const site = await shop();
@@ -237,7 +237,7 @@ test('a planned wait is not stuck, but a stay without a plan and hanging work ar
   });
 });
 
-test('the time that a state declares holds after a restart', async () => {
+test('the time that a state declares still applies after a restart', async () => {
   const site = await shop();
   await tell(site, 'a', 'pack');
   await site.crash('n1', 50_000);
@@ -247,7 +247,7 @@ test('the time that a state declares holds after a restart', async () => {
   expect(await packing()).toMatchObject({ stuck: 1, isStuckCut: false });
 });
 
-test('a declared time that is no number is refused', async () => {
+test('a declared time that is not a number is refused', async () => {
   const { cluster } = await LocalNode.start({ nodeName: 'one' });
   const wrong = createMachine({ initial: 'a', states: { a: { meta: { stuckAfterMs: '1h' } } } });
   expect(() => entities(cluster, { name: 'orders', machine: wrong, store: memoryStore() })).toThrow(
@@ -255,7 +255,7 @@ test('a declared time that is no number is refused', async () => {
   );
 });
 
-test('a kind that gets another machine after its stop is one machine', async () => {
+test('a kind that is served with another machine after a stop is listed once', async () => {
   const site = await shop();
   await tell(site, 'a', 'wait');
   await site.sim.settle(site.of('orders').stop());
@@ -269,7 +269,7 @@ test('a kind that gets another machine after its stop is one machine', async () 
   expect(await kinds()).toMatchObject([{ machine, total: 1 }]);
 });
 
-test('the versions of a large kind are counted with pauses, beside the answers', async () => {
+test('the versions of a large kind are counted in the background, with pauses', async () => {
   const clock = new TestClock();
   const pages: number[] = [];
   const none = { halted: 0, unreadable: 0, groups: [], deadLetters: 0, late: 0, lateSince: null };
@@ -296,7 +296,7 @@ test('the versions of a large kind are counted with pauses, beside the answers',
   expect(pages.map((at) => at - (pages[0] ?? 0))).toEqual([0, 500, 1_000]);
 });
 
-test('a count that had to wait for its store hides new trouble for at most 30 s', async () => {
+test('a count that had to wait for its store hides new problems for at most 30 s', async () => {
   const clock = new TestClock();
   const found = { halted: 0, unreadable: 0, groups: [], deadLetters: 0, late: 0, lateSince: null };
   const store = {

@@ -50,7 +50,7 @@ async function shop() {
   return { reader: new InventoryReader(guest), tell, ids: [one.id, two.id] };
 }
 
-test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, async () => {
+test('counts, lists and views include sleeping entities', { tags: 'slow' }, async () => {
   const { reader, tell, ids } = await shop();
   const began = Date.now();
   await tell('a', 'add');
@@ -74,7 +74,7 @@ test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, as
   const { rows } = await reader.list({ machine: 'entity:orders', state: 'paying' });
   expect(rows.map(({ key, state, due }) => [key, state, due])).toEqual([
     ['b', 'paying.asked', expect.any(Number)],
-    // Its code runs, and nobody knows until when.
+    // Its code is running, so it has no due time.
     ['c', 'paying.charging', null],
   ]);
   const first = await reader.list({ machine: 'entity:orders', limit: 2 });
@@ -93,7 +93,7 @@ test('counts, lists and views have sleeping entities, too', { tags: 'slow' }, as
   expect(awake).toMatchObject({
     ...{ machine: 'entity:orders', invocations: [{ name: 'charge' }], due: null },
   });
-  // On a busy machine it has slept before its last event, and then tells that one alone.
+  // On a busy machine it has slept before its last event, and then reports only that one.
   expect(awake?.steps.at(-1)).toMatchObject({ event: 'charge', state: 'paying.charging' });
   expect(await reader.show({ machine: 'entity:orders', key: 'none' })).toBeUndefined();
 });
@@ -110,7 +110,7 @@ test('a list follows an entity into a state that was empty', { tags: 'slow' }, a
   expect(await listed()).toEqual([['a', 'paying.asked']]);
 });
 
-test('a list needs no count, which takes long in a large store', async () => {
+test('a list does not need a count, which is slow in a large store', async () => {
   const fate = (statement: string) =>
     statement === 'count' ? ({ lost: 'refused' } as const) : null;
   const { cluster } = await LocalNode.start({ nodeName: 'one' });
@@ -173,7 +173,7 @@ test('an entity in very many states at once is listed, too', { tags: 'slow' }, a
   expect(rows.map(({ key }) => key)).toEqual(['a']);
 });
 
-test('an entity that has halted says why', { tags: 'slow' }, async () => {
+test('a halted entity shows its error', { tags: 'slow' }, async () => {
   const { reader, tell } = await shop();
   await tell('a', 'add');
   await tell('b', 'add');
@@ -224,13 +224,13 @@ test('an entity without states is listed when it has halted', async () => {
   expect(machines.find(({ machine: id }) => id === 'entity:sums')).toMatchObject({ halted: 1 });
 });
 
-test('an open page does not ask for the stuck ones at each count', async () => {
+test('an open page does not query the stuck entities on every count', async () => {
   const clock = new TestClock();
   const inventory = new Inventory(clock);
   const busy = createActor(machine);
   inventory.watch(busy, 'entity:orders', 'busy');
   busy.start();
-  // So the usual stay is known.
+  // Establishes the usual time in the state.
   for (let round = 0; round < 60; round += 1) {
     clock.advance(10);
     busy.send({ type: round % 2 === 0 ? 'pay' : 'cancel' });

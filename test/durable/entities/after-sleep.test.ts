@@ -33,7 +33,7 @@ const child = createMachine({
   },
 });
 
-/** The types of XState want ids that are texts, and programs in JavaScript give numbers. */
+/** XState's types require string ids, but JavaScript programs may pass numbers. */
 const spawning = (options: object) =>
   assign({ refs: ({ context, spawn }) => [...context.refs, spawn('child', options)] });
 const refAt = (at: number) => (args: object) => (args as Args).context.refs.at(at) as AnyActorRef;
@@ -55,7 +55,7 @@ async function expectSeen(seen: unknown, steps: readonly unknown[], on: object =
   expect([plain.context?.seen, entity.context?.seen, troubles]).toEqual([seen, seen, []]);
 }
 
-test('references to one ended child are one object, and two with one id are two', async () => {
+test('references to one ended child are identical, and two children with one id are distinct', async () => {
   const round = [spawning({ id: 'k' }), stopChild(last)];
   const prices = assign({
     prices: (args) => new Map([first(args), last(args)].map((ref, at) => [ref, 100 + at])),
@@ -136,20 +136,23 @@ test.each([
     5,
   ],
   ['the output if that gives none', () => {}, 'out'],
-])('a kept question waits for the last action, and gets %s', async (_, actions, answer) => {
-  const keep = assign({ asker: ({ event }) => event.replyTo });
-  const config: object = {
-    context: {},
-    initial: 'a',
-    states: {
-      a: { on: { ask: { target: 'b', actions: keep } } },
-      b: { after: { 500: { target: 'end', actions } } },
-      end: { type: 'final' },
-    },
-    output: 'out',
-  };
-  const { simulation, kind } = await entityOf(createMachine(config));
-  await simulation.advance(2_000);
-  const asked = kind.get('a').ask({ type: 'ask' });
-  expect(await simulation.settle(asked, { withinMs: 600 })).toBe(answer);
-});
+])(
+  'a request that is kept open waits for the last action, and gets %s',
+  async (_, actions, answer) => {
+    const keep = assign({ asker: ({ event }) => event.replyTo });
+    const config: object = {
+      context: {},
+      initial: 'a',
+      states: {
+        a: { on: { ask: { target: 'b', actions: keep } } },
+        b: { after: { 500: { target: 'end', actions } } },
+        end: { type: 'final' },
+      },
+      output: 'out',
+    };
+    const { simulation, kind } = await entityOf(createMachine(config));
+    await simulation.advance(2_000);
+    const asked = kind.get('a').ask({ type: 'ask' });
+    expect(await simulation.settle(asked, { withinMs: 600 })).toBe(answer);
+  },
+);

@@ -32,7 +32,7 @@ async function start() {
   return { sim, cluster, forms, form };
 }
 
-test('an entity takes `xstate.route` by ask and by post, only to a state with `route`', async () => {
+test('an entity accepts `xstate.route` by ask and by post, only to a state with `route`', async () => {
   const { sim, form } = await start();
   const value = async () => (await sim.settle(form.snapshot()))?.value;
   await sim.settle(form.ask({ type: 'xstate.route', to: '#address' }));

@@ -85,7 +85,7 @@ async function startClerk(clerk: (lives: number) => AnyActorLogic, nodes = 1) {
   return { site, tell, result, state };
 }
 
-test('a question keeps its place among the messages, also in the first state', {
+test('a request keeps its order among the messages, also in the initial state', {
   tags: 'slow',
 }, async () => {
   const noting = (n: string) => sendTo(at('desks', 'd'), { type: 'note', n });
@@ -118,7 +118,7 @@ test.each([0, 1, 2, 4, 8, 16])(
   },
 );
 
-test('an open question is shown, and an answer after a week wakes the asker', async () => {
+test('a pending request is shown, and a reply after a week wakes the caller', async () => {
   const { site, tell, result, state } = await startClerk(() => clerkOf(ask('desks', 'later')));
   await tell('clerks/c', 'go');
   expect(await state()).toMatchObject({
@@ -130,7 +130,7 @@ test('an open question is shown, and an answer after a week wakes the asker', as
   expect(await result()).toEqual({ type: 'at last' });
 });
 
-test('the answer to an earlier entry of the state does not end the present one', async () => {
+test('a reply from an earlier visit to the state does not end the current visit', async () => {
   const { tell, state } = await startClerk(() => clerkOf(ask('desks', 'later')));
   await tell('clerks/c', 'go');
   await tell('clerks/c', 'cancel');
@@ -144,7 +144,7 @@ test.each([
   ['bad', 'threw', 'no'],
   ['odd', 'not_storable', 'yes'],
   ['pass', 'no_transition', 'yes'],
-])('onError hears of the event %s: %s', async (type, reason, delivered) => {
+])('onError gets the failure of the event %s: %s', async (type, reason, delivered) => {
   const { tell, result } = await startClerk(() => clerkOf(ask('desks', type)));
   await tell('clerks/c', 'go');
   expect(await result()).toMatchObject({
@@ -155,7 +155,7 @@ test.each([
   });
 });
 
-test('onError hears of a receiver that is forgotten, and of one that has finished', async () => {
+test('onError gets an error for a forgotten receiver, and for a finished one', async () => {
   const { site, tell, result } = await startClerk(() => clerkOf(ask('desks', 'later')));
   await tell('clerks/c', 'go');
   await site.sim.settle(site.of('desks').forget('d'));
@@ -169,13 +169,13 @@ test.each([
   [{ key: 17 }, 'the key must be a string'],
   [{ key: 'a\0' }, 'the key must be a string'],
   [{ payload: 'one' }, 'the payload must be an object'],
-])('onError hears of the input %j', async (input, text) => {
+])('onError gets an error for the input %j', async (input, text) => {
   const { tell, result } = await startClerk(() => clerkOf(ask('desks', 'count')));
   await tell('clerks/c', 'go', { input });
   expect(await result()).toMatchObject({ message: expect.stringContaining(text) });
 });
 
-test('without onError a refusal halts the asker, and waits for a machine that has one', async () => {
+test('without onError a refusal halts the caller, and is kept for a machine that has one', async () => {
   const { site, tell, result, state } = await startClerk((lives) =>
     clerkOf(ask('desks', 'bad'), lives > 1),
   );
@@ -188,7 +188,7 @@ test('without onError a refusal halts the asker, and waits for a machine that ha
   expect(site.letters).toEqual(['desks/d bad threw']);
 });
 
-test('an answer whose transition kills the process halts the asker', { tags: 'slow' }, async () => {
+test('a reply whose transition kills the process halts the caller', { tags: 'slow' }, async () => {
   let isDying = false;
   const dies = () => {
     isDying = true;
@@ -211,7 +211,7 @@ test('an answer whose transition kills the process halts the asker', { tags: 'sl
   expect(site.told.at(-1)).toMatch(/^entity.halted clerks\/c: PoisonError/);
 });
 
-test('a running promise that has become a question asks', async () => {
+test('a running promise that a deploy has replaced with askEntity sends its request', async () => {
   const { site, tell, result } = await startClerk((lives) =>
     clerkOf(lives > 1 ? ask('desks', 'count') : fromPromise(() => new Promise(() => {}))),
   );
@@ -221,7 +221,7 @@ test('a running promise that has become a question asks', async () => {
   expect([await result(), await site.context('desks', 'd')]).toMatchObject(['1', { seen: '1' }]);
 });
 
-test('addresses lie in contexts and events, and a key that no store takes is refused', {
+test('addresses can be kept in contexts and events, and an unstorable key is refused', {
   tags: 'slow',
 }, async () => {
   const clerk = createMachine({
@@ -243,7 +243,7 @@ test('addresses lie in contexts and events, and a key that no store takes is ref
   await expect(tell('clerks/c', 'go')).rejects.toMatchObject({ reason: 'not_storable' });
 });
 
-test('onError hears of each refusal by a kind of defineKind', async () => {
+test('onError gets each refusal by a kind of defineKind', async () => {
   const { site, tell, result } = await startClerk(() => clerkOf(ask('offices', 'count')));
   const schema = v.looseObject({ type: v.string(), n: v.optional(v.number()) });
   const kind = defineKind({ name: 'offices', machine: desk, schema });
@@ -260,7 +260,7 @@ test('onError hears of each refusal by a kind of defineKind', async () => {
   expect(await reasonFor(3)).toBe('finished');
 });
 
-test('`timeoutMs` fails a question at its stored deadline, across a crash and sleep', async () => {
+test('`timeoutMs` fails a request at its stored deadline, across a crash and sleep', async () => {
   const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 600_000 }));
   const { site, tell, result, state } = await startClerk(() => clerk);
   await tell('clerks/c', 'go');
@@ -277,7 +277,7 @@ test('`timeoutMs` fails a question at its stored deadline, across a crash and sl
   expect([site.letters, site.told]).toEqual([[], []]);
 });
 
-test('a timeout without `onError` halts the asker, and says that the event may still run', async () => {
+test('a timeout without `onError` halts the caller, and says that the event may still run', async () => {
   const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 100 }), false);
   const { tell, state } = await startClerk(() => clerk);
   await tell('clerks/c', 'go');
@@ -286,7 +286,7 @@ test('a timeout without `onError` halts the asker, and says that the event may s
   });
 });
 
-test('the deadline of an answered or abandoned question does not end the next one', async () => {
+test('the deadline of an answered or abandoned request does not end the next one', async () => {
   const clerk = clerkOf(ask('desks', 'later', { timeoutMs: 6_500 }));
   const { site, tell, result, state } = await startClerk(() => clerk);
   await tell('clerks/c', 'go');

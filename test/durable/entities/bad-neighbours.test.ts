@@ -75,7 +75,7 @@ test.each([
   ['a slow write', 'add', 2],
   ['an event that the machine drops', 'unknown', 1],
 ] as const)(
-  'an event that waits behind %s does not run after its time limit',
+  'an event that waits behind %s does not run after its timeout',
   async (_, type, count) => {
     let isSlow = false;
     const service = await Service.start({
@@ -105,7 +105,7 @@ test.each([
 test.each([
   ['before it', 100],
   ['in the same turn', 0],
-])('events run after a bad one while a question that came %s is open', async (_, ms) => {
+])('events run after a bad one while a request that came %s is pending', async (_, ms) => {
   const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
   const { simulation } = service;
   const counter = service.of<typeof machine>('counters').get('a');
@@ -122,7 +122,7 @@ test.each([
   ['after a bad event', true],
   ['at the first failure', false],
 ])(
-  'an open question is not to blame when own work cannot be stored, %s',
+  "a pending request is not blamed when the entity's own work cannot be stored, %s",
   { tags: 'slow' },
   async (_, isSpoiled) => {
     const service = await Service.start({ kinds: () => [{ name: 'counters', machine }] });
@@ -142,7 +142,7 @@ test.each([
 test.each(
   ['delay', 'promise'].flatMap((work) => ['value', 'name', 'row'].map((part) => [work, part])),
 )(
-  'messages are not to blame when a %s spoils a %s in a write that they share',
+  'messages are not blamed when a %s makes a %s unstorable in a write that they share',
   async (initial, part) => {
     let isRepaired = false;
     const spoil = [
@@ -155,7 +155,7 @@ test.each(
     const desk = setup({
       types: {} as { context: { readonly letters: number; readonly extra: unknown } },
       actions: { spoil: assign({ extra: () => () => {} }) },
-      // Ends late in the turn of its start.
+      // Ends late in the tick in which it starts.
       actors: {
         work: fromPromise(async () => {
           for (let step = 0; step < 50; step += 1) await null;
@@ -182,7 +182,7 @@ test.each(
           { name: 'writers', machine: createMachine({ on: { write: { actions: post } } }) },
         ];
       },
-      // Letters come during each write.
+      // Messages arrive during each write.
       fate: (statement) => ({ delayMs: statement === 'write' ? 400 : 1, replyMs: 1 }),
     });
     const { simulation } = service;
@@ -204,7 +204,7 @@ test.each(
   },
 );
 
-test('a bad event fails, and the next one runs, beside code that never rests', async () => {
+test('a bad event fails, and the next one runs, beside code that is never idle', async () => {
   let tick = () => {};
   const restless = setup({
     types: {} as { context: { readonly ticks: number } },
@@ -242,7 +242,7 @@ test('a bad event fails, and the next one runs, beside code that never rests', a
   expect(await simulation.settle(bad)).toBe('not_storable');
 });
 
-test('no message overtakes one that goes back because the store fails for a moment', async () => {
+test('no message overtakes one that is requeued because the store fails briefly', async () => {
   const desk = createMachine({
     types: {} as { context: { readonly letters: readonly string[] } },
     context: { letters: [] },

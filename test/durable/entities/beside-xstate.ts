@@ -7,7 +7,7 @@ import { createSimulation } from '../../../src/testing/index.ts';
 const IDLE_MS = 100;
 
 export async function simulated() {
-  /** The texts of `entity.troubled`. */
+  /** The messages of `entity.troubled`. */
   const troubles: string[] = [];
   const simulation = createSimulation({
     seed: 1,

@@ -62,7 +62,7 @@ test('the messages of 10,000 senders leave nothing in the record of their receiv
   expect(Math.max(...own.map(([{ body }]) => body?.length ?? 0))).toBeLessThan(250);
 });
 
-test('large answers that a broken link has lost are given again, and no event runs twice', {
+test('large replies that a broken link has lost are sent again, and no event runs twice', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
@@ -90,7 +90,7 @@ test('no answer is dropped while a slow link is full', { tags: 'slow' }, async (
   expect(await site.outcome(Promise.all(asks).then((all) => all.length))).toBe(80);
 });
 
-test('600 overdue delays, each with an action, all end in their order', {
+test('600 overdue delays, each with an action, all fire in order', {
   tags: 'slow',
 }, async () => {
   const mailed: number[] = [];
@@ -119,7 +119,7 @@ test('600 overdue delays, each with an action, all end in their order', {
   expect(mailed).toEqual(upTo(600));
 });
 
-test('16 MiB are stored; a reader is told their size, and a larger state is refused by its path', {
+test('16 MiB are stored; a reader gets their size, and a larger state is refused with its path', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(counters);
@@ -137,7 +137,7 @@ test('16 MiB are stored; a reader is told their size, and a larger state is refu
   expect(await site.context('counters', 'c')).toEqual({ n: 0, text: 'x' });
 });
 
-test('300 watchers of a key share one read for a change, and each begins with the present state', {
+test('300 watchers of a key share one read per change, and each starts with the current state', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(({ name }) => (name === 'n1' ? counters() : []), 2);
@@ -217,7 +217,7 @@ test.each([
   ['wait for a place', { maxAwake: 2 }],
   ['run long promises', {}],
 ])(
-  '2,500 entities that %s make no delay of a sleeping entity late',
+  '2,500 entities that %s do not make the delay of a sleeping entity fire late',
   { tags: 'slow' },
   async (_, options) => {
     const rang: number[] = [];
@@ -240,7 +240,7 @@ test.each([
   },
 );
 
-test('an entity whose asker has given up makes room for one that waits for its place', async () => {
+test('an entity whose caller has given up frees its slot for one that is waiting', async () => {
   const machine = createMachine({
     on: { look: {}, keep: { actions: assign(({ event }) => ({ event })) } },
   });

@@ -5,7 +5,7 @@ import { reply } from '../../../src/actors/refs/reply.ts';
 import { Service } from './service.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, index) => `o${index}`);
-/** The process stands still after each of its first answers. */
+/** The process is paused after each of its first replies. */
 const STALLS_MS = [200, 100, 50, 25];
 
 test('a new process that is slow at first delays few answers', { tags: 'slow' }, async () => {

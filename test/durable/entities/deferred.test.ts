@@ -177,7 +177,7 @@ test('posts and sends keep their order through a crash, and run before a later e
   expect(await state()).toEqual(['awaiting', [0, 1, 2, 3]]);
 });
 
-test('a delay releases events, and a deferral beats the transition of the root', {
+test("a delay releases events, and a deferral takes precedence over the root's transition", {
   tags: 'slow',
 }, async () => {
   const { send, post, state } = await start();
@@ -218,7 +218,7 @@ test.each(['post', 'send'] as const)(
   },
 );
 
-test('an ask that times out stays deferred, and its repetition gets the reply', async () => {
+test('an ask that times out stays deferred, and its retry gets the reply', async () => {
   const { sim, order, send } = await start();
   const settle = (timeoutMs: number) => order.ask({ type: 'settled' }, { once: 'k', timeoutMs });
   const error = await sim.settle(settle(2_000).catch((each) => each));
@@ -242,7 +242,7 @@ test.each([
   expect(await state(100, 'asker')).toEqual(outcome);
 });
 
-test('a final state makes dead letters of what waits, and refuses a waiting ask', async () => {
+test('a final state turns deferred events into dead letters, and refuses a waiting ask', async () => {
   const { sim, order, send, post, letters } = await start();
   await post({ type: 'note', n: 1 });
   await sim.advance(100);
@@ -264,7 +264,7 @@ test('an entity expires only after its refused events have become dead letters',
   expect(await state(1_000)).toEqual([undefined, undefined]);
 });
 
-test('a released event that throws or has no transition costs no other its effect', async () => {
+test('a released event that throws or has no transition does not affect the others', async () => {
   const { send, post, state, letters, charges } = await start();
   await send('pay');
   for (const type of ['bad', 'stray', 'note']) await post({ type, n: 1 });
@@ -288,7 +288,7 @@ test.each(['go', 'wait', 'pay'])(
   },
 );
 
-test('a refused event stays refused until it is resent, and keeps its key and its form', async () => {
+test('a refused event stays refused until it is resent, and keeps its key and raw payload', async () => {
   const schema = v.pipe(
     v.looseObject({ type: v.string(), n: v.optional(v.string()) }),
     v.transform((event) => (event.type === 'stray' ? { ...event, n: `<${event.n}>` } : event)),

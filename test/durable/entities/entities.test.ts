@@ -54,7 +54,7 @@ test('the first event of a sleeping entity costs one read and one write, also wi
   }
 });
 
-test('an answer that cannot be stored fails again when its event is repeated', {
+test('a reply that cannot be stored fails again when its event is retried', {
   tags: 'slow',
 }, async () => {
   const machine = setup({ types: {} as { events: { readonly type: 'ask' } } }).createMachine({
@@ -73,7 +73,7 @@ test('an answer that cannot be stored fails again when its event is repeated', {
   }
 });
 
-test('an event with `once` waits for a store that is away, which is not asked all the time', {
+test('an event with `once` waits for an unavailable store, without querying it constantly', {
   tags: 'slow',
 }, async () => {
   let refusals = 0;
@@ -122,7 +122,7 @@ const lamp = setup({
   output: 'burnt out',
 });
 
-test('an entity whose own work throws halts, is reported once, and goes on after `retry`', {
+test('an entity whose own work throws halts, is reported once, and resumes after `retry`', {
   tags: 'slow',
 }, async () => {
   let isRepaired = false;
@@ -302,7 +302,7 @@ test('messages wait for a receiver that has halted, and arrive once and in order
   expect(await numbers()).toEqual([1, 2]);
 });
 
-test('entities wait for the start of their node, and go on after its next one', async () => {
+test('entities wait for their node to start, and resume after it restarts', async () => {
   const simulation = createSimulation({ nodes: 1 });
   const store = memoryStore({ clock: simulation.clock });
   simulation.start();
@@ -330,7 +330,7 @@ test('a kind that is added later is served at once', async () => {
   }
 });
 
-test('a store that is away is reported once, and entities go on when it is back', async () => {
+test('an unavailable store is reported once, and entities resume when it is back', async () => {
   let isAway = false;
   const service = await Service.start({
     nodes: ['n1'],

@@ -11,7 +11,7 @@ import { Service } from './service.ts';
 const NOTE = { type: 'note' } as const;
 const KEEP = { type: 'keep' } as const;
 
-/** Answers `note`. An asker of `keep` hears nothing. */
+/** Answers `note`, and never replies to `keep`. */
 const desk = setup({
   types: {} as { events: { readonly type: 'note' | 'keep'; readonly replyTo?: unknown } },
 }).createMachine({
@@ -22,7 +22,7 @@ const desk = setup({
   },
 });
 
-/** Passes `keep` on, so that the receiver has to answer. */
+/** Forwards `keep`, so that the receiver has to answer. */
 const porterFor = (receiver: EntityRef) =>
   setup({ types: {} as { events: { readonly type: 'keep' } } }).createMachine({
     on: { keep: { actions: sendTo(receiver, ({ event }) => event) } },
@@ -44,7 +44,7 @@ beforeAll(async () => {
   });
 });
 
-/** Does something while the ask is open. */
+/** Does something while the ask is pending. */
 function during(asked: Promise<unknown>, then: () => unknown): Promise<unknown> {
   service.simulation.clock.setTimeout(then, 50);
   return asked;
@@ -145,7 +145,7 @@ test.each<Case>([
   if (delivered === 'no') expect(await simulation.settle(ref.snapshot())).toBeUndefined();
 });
 
-test('a passed question fails as forgotten when its receiver is, and is no dead letter', async () => {
+test('a forwarded request to a forgotten receiver fails as forgotten, without a dead letter', async () => {
   const { simulation } = service;
   const errors: unknown[] = [];
   const letters = simulation.node('n1').cluster.actors.deadLetters$;

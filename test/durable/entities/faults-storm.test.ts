@@ -37,13 +37,13 @@ test('the entities of a killed process are served again within 500 ms', {
   expect(await longestWait(({ simulation }) => simulation.kill('n1'), 1_000)).toBeLessThan(500);
 });
 
-test('those of a silent machine within 6 s', { tags: 'slow' }, async () => {
+test('the entities of a silent machine are served again within 6 s', { tags: 'slow' }, async () => {
   const waitMs = await longestWait(({ simulation }) => simulation.freeze('n1'), 7_000);
   expect(waitMs).toBeGreaterThan(3_000);
   expect(waitMs).toBeLessThan(6_000);
 });
 
-test('nobody notices that a node leaves', { tags: 'slow' }, async () => {
+test('no request waits 100 ms when a node leaves gracefully', { tags: 'slow' }, async () => {
   expect(await longestWait(({ simulation }) => simulation.stop('n1'), 2_000)).toBeLessThan(100);
 });
 

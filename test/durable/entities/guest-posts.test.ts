@@ -1,4 +1,4 @@
-/** Posts of a guest that has the whole kind, and another store than the nodes of that kind. */
+/** Posts of a guest that has the full kind definition, but not the store of the kind's nodes. */
 import { expect, onTestFinished, test } from 'vitest';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { createCluster, createGuest } from '../../../src/index.ts';
@@ -17,7 +17,7 @@ async function start() {
   return { far, guest, tabs: entities(guest, tabKind) };
 }
 
-test('a guest stores no post where it knows that the kind does not live', {
+test('a guest stores no post in a store that it knows the kind does not use', {
   tags: 'slow',
 }, async () => {
   const { far, tabs } = await start();
@@ -30,7 +30,7 @@ test('a guest stores no post where it knows that the kind does not live', {
   await expect(tab.post({ type: 'add', n: 1 }, brief)).rejects.toMatchObject({ delivered: 'no' });
 });
 
-test('a guest that could not know tells of its posts when the kind is served', {
+test('a guest that has posted to the wrong store warns once the kind is served', {
   tags: 'slow',
 }, async () => {
   const { far, guest, tabs } = await start();

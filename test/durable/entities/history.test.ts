@@ -1,4 +1,4 @@
-/** The steps of entities, as their histories and the inboxes of their feeds get them. */
+/** The transitions of entities, as their histories and the inboxes of their feeds get them. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
   type AnyActorLogic,
@@ -145,7 +145,7 @@ const numbers = (entries: readonly HistoryEntry[]) => entries.map(({ seq }) => s
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
 
 describe('a history', () => {
-  test('has each step from the first to the last, with who caused it', async () => {
+  test('has each transition from the first to the last, with who caused it', async () => {
     const site = await start();
     await site.create('o', { seats: 2 }, 'ada');
     await site.ask({ type: 'look', at: new Date(5) }, 'bob');
@@ -179,7 +179,7 @@ describe('a history', () => {
     expect(Number(entries[5]?.at) - Number(entries[4]?.at)).toBeCloseTo(1_000, -1);
   });
 
-  test('has nothing of refused and repeated events in a batch', { tags: 'slow' }, async () => {
+  test('omits refused and duplicate events in a batch', { tags: 'slow' }, async () => {
     const site = await start();
     await site.create();
     const types = ['add', 'bad', 'add', 'unknown', 'unstorable', 'add'];
@@ -235,7 +235,7 @@ describe('a history', () => {
     expect(step).toMatchObject({ from: 'active', to: 'active', emitted: [{ type: 'counted' }] });
   });
 
-  test('counts on through lost replies, late writes and the deaths of nodes', {
+  test('keeps its numbering through lost replies, late writes and node crashes', {
     tags: 'slow',
   }, async () => {
     const site = await start(orders({ feeds: ['sales'] }));
@@ -259,7 +259,7 @@ describe('a history', () => {
     expect((await site.fed('sales')).slice(1)).toMatchObject(expected);
   });
 
-  test('counts on through migrations, with the steps that their new work causes', {
+  test('keeps its numbering through migrations, with the transitions that their new work causes', {
     tags: 'slow',
   }, async () => {
     const child = createMachine({ entry: sendParent({ type: 'hello' }) });
@@ -287,7 +287,7 @@ describe('a history', () => {
     }
   });
 
-  test('has no secret of a step in `migrateAll`, which does not know their names', async () => {
+  test('leaks no secret from a transition in `migrateAll`, which does not know the secret names', async () => {
     const child = createMachine({ entry: sendParent({ type: 'hello', nickname: 'Lovelace' }) });
     const machine = setup({ actors: { child } }).createMachine({
       context: { count: 0, kept: null },
@@ -302,7 +302,7 @@ describe('a history', () => {
     expect((await site.history())[1]?.event).toEqual({ type: 'hello', nickname: '[hidden]' });
   });
 
-  test('outlasts a `forget` with a `tx`, which no rollback would undo', async () => {
+  test('survives a `forget` with a `tx`, which is refused since no rollback would undo it', async () => {
     const site = await start();
     await site.create();
     const forget: (key: string, options: object) => Promise<void> = site.all.forget;
@@ -311,7 +311,7 @@ describe('a history', () => {
     expect(numbers(await site.history())).toEqual([1]);
   });
 
-  test('keeps the order of its times when the date is set back', () => {
+  test('keeps its timestamps in order when the clock is set back', () => {
     const step = { by: null, from: 'a', to: 'a', hidden: Uint8Array.of(1), open: null };
     const list = [4_000, 6_000.5, 5_500].map((at) => ({ ...step, at }));
     const place = { kind: definitionOf(orders()), key: 'o' };
@@ -319,7 +319,7 @@ describe('a history', () => {
     expect(history.map(({ seq, at }) => `${seq} ${at}`)).toEqual(['9 5000', '10 6000', '11 6000']);
   });
 
-  test('is read by a guest, and wakes nobody', { tags: 'slow' }, async () => {
+  test('is read by a guest, and wakes no entity', { tags: 'slow' }, async () => {
     const store = memoryStore();
     const first = await LocalNode.start({ nodeName: 'first', store });
     await entities(first.cluster, orders()).create('o');
@@ -334,7 +334,9 @@ describe('a history', () => {
     expect(machines.find(({ machine }) => machine === 'entity:orders')?.running).toBe(0);
   });
 
-  test('has no ceiling, and comes in pages of entries and of bytes', { tags: 'slow' }, async () => {
+  test('has no length limit, and is paginated by entries and by bytes', {
+    tags: 'slow',
+  }, async () => {
     const site = await start();
     await site.create();
     await site.run(Promise.all(upTo(2_100).map(() => site.all.get('o').ask({ type: 'add' }))));
@@ -346,7 +348,7 @@ describe('a history', () => {
     expect(await site.history('o', { after: 2_109 })).toHaveLength(4);
   });
 
-  test('hides secrets before the write, also in errors, maps and emitted events', {
+  test('redacts secrets before the write, also in errors, maps and emitted events', {
     tags: 'slow',
   }, async () => {
     const site = await start();
@@ -372,7 +374,7 @@ describe('a history', () => {
     expect(Buffer.concat(rows.map(({ body }) => body)).toString('latin1')).not.toMatch(/S[1-5]/);
   });
 
-  test('leaves out what is huge or no data, says so, and halts nobody', {
+  test('omits huge and non-data values, says so, and does not halt the entity', {
     tags: 'slow',
   }, async () => {
     const site = await start(orders({ feeds: ['sales'] }));
@@ -412,7 +414,7 @@ describe('a history', () => {
     ]);
   });
 
-  test('is erased by forget, and the next life begins at 1', { tags: 'slow' }, async () => {
+  test('is erased by forget, and the next generation begins at 1', { tags: 'slow' }, async () => {
     const site = await start();
     await site.create('o', 'first');
     await site.ask({ type: 'add' });
@@ -437,7 +439,7 @@ describe('a history', () => {
     expect(await site.run(site.store.clean(site.sim.clock.wallNow()))).toBe(0);
   });
 
-  test('loses old steps, also by a shorter keepMs and after it is turned off', {
+  test('drops old transitions, also after keepMs is shortened and after it is turned off', {
     tags: 'slow',
   }, async () => {
     const site = await start();
@@ -453,7 +455,7 @@ describe('a history', () => {
     expect(await site.stored()).toEqual([]);
   });
 
-  test('is off by default, and shows the steps that it has missed as a gap', {
+  test('is off by default, and shows the transitions that it has missed as a gap', {
     tags: 'slow',
   }, async () => {
     const site = await start(orders({ history: undefined }));
@@ -493,7 +495,7 @@ describe('a history', () => {
 });
 
 describe('the rows of feeds', () => {
-  test('have each step with nothing hidden, the stored context, and the end', {
+  test('have each transition unredacted, the stored context, and the deletion', {
     tags: 'slow',
   }, async () => {
     const site = await start(orders({ history: undefined, feeds: ['sales', 'search'] }));
@@ -519,7 +521,9 @@ describe('the rows of feeds', () => {
     expect(await site.fed('sales')).toEqual(fed);
   });
 
-  test('refuse an event whose steps no write can hold, and say why', { tags: 'slow' }, async () => {
+  test('refuse an event whose transitions do not fit into a write, and say why', {
+    tags: 'slow',
+  }, async () => {
     const site = await start(orders({ feeds: upTo(16).map(String) }));
     await site.create();
     const error = await site.ask({ type: 'grow', bytes: 9_000_000 });
@@ -531,7 +535,7 @@ describe('the rows of feeds', () => {
     expect(lines(await site.fed('16')).slice(1)).toEqual(['2 add open>open null']);
   });
 
-  test('begin with later steps, and go on under a program that lacks the feed', {
+  test('begin with later transitions, and continue under a program that lacks the feed', {
     tags: 'slow',
   }, async () => {
     const site = await start();

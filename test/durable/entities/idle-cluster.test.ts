@@ -14,7 +14,7 @@ const order = setup({ delays: { patience: 30 * 86_400_000 } }).createMachine({
   },
 });
 
-/** The statements of two minutes, by name, after so many orders of three nodes went to sleep. */
+/** The statements of two minutes, by name, after that many orders on three nodes went to sleep. */
 async function statementsWith(sleepers: number): Promise<Readonly<Record<string, number>>> {
   const counts: Record<string, number> = {};
   const service = await Service.start({

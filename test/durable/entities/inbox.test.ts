@@ -1,4 +1,7 @@
-/** Messages between entities are rows of the store: they arrive once and in order, or are told. */
+/**
+ * Messages between entities are rows of the store: they arrive once and in order, or their failure
+ * is reported.
+ */
 import { afterEach, expect, test } from 'vitest';
 import { assign, createMachine, sendTo } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
@@ -55,7 +58,7 @@ test('a refused message is a stored dead letter, and stays refused after a crash
   ]);
 });
 
-test('a message whose nudge dies with its node arrives within two seconds', async () => {
+test('a message whose notification is lost with its node arrives within two seconds', async () => {
   const site = await Site.start(
     (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
     2,
@@ -70,7 +73,7 @@ test('a message whose nudge dies with its node arrives within two seconds', asyn
 });
 
 test.each(['sender', 'receiver'])(
-  'a lost reply to the write of the %s doubles nothing',
+  'a lost reply to the write of the %s duplicates nothing',
   async (who) => {
     const site = await Site.start(
       (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
@@ -83,7 +86,7 @@ test.each(['sender', 'receiver'])(
   },
 );
 
-test('messages wait for a kind that nobody serves, which is told once, and outlive their sender', {
+test('messages wait for an unserved kind, which is reported once, and outlive their sender', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start((life) => kinds(life).slice(1));
@@ -98,7 +101,7 @@ test('messages wait for a kind that nobody serves, which is told once, and outli
   expect(await site.context('lists', 'a')).toEqual({ seen: upTo(1_000) });
 });
 
-test('messages wait for a halted receiver, and come before what is asked after its retry', async () => {
+test('messages wait for a halted receiver, and run before asks made after its retry', async () => {
   const site = await Site.start(kinds);
   bug.isThere = true;
   await site.outcome(site.get('lists', 'a').ask({ type: 'break' }));
@@ -182,7 +185,7 @@ test('messages reach a kind in another store once and in order, through crashes'
   expect(await site.outcome(passed)).toEqual(upTo(1_200));
 });
 
-test('a message that is larger than a link takes reaches another store in parts', {
+test('a message above the size limit of a link reaches another store in parts', {
   tags: 'slow',
 }, async () => {
   const sizes = createMachine({
@@ -205,7 +208,7 @@ test('a message that is larger than a link takes reaches another store in parts'
   expect(await site.context('sizes', 'a')).toEqual({ length: 3_000_000 });
 });
 
-test('a passed question is answered by its receiver, or fails with the true reason', {
+test('a forwarded request is answered by its receiver, or fails with the actual reason', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(kinds, 3);
@@ -222,7 +225,7 @@ test('a passed question is answered by its receiver, or fails with the true reas
   expect(await pass('close')).toBeUndefined();
 });
 
-test('a question inside a message is answered days later, and not by an entity that only saw it', async () => {
+test('a request nested in a message is answered days later, not by an entity that only saw it', async () => {
   const site = await Site.start(({ to }) => {
     const wrapped = ({ event }: { event: object }) => ({ type: 'note', request: event });
     const desk = createMachine({
@@ -269,7 +272,7 @@ test('messages for a finished entity are dead letters, and an ask gets its outpu
   expect(await site.deadRows('lists')).toEqual(['a finished finished']);
 });
 
-test('a finished entity is not forgotten by time while its passed question is open', async () => {
+test('a finished entity does not expire while its forwarded request is pending', async () => {
   const site = await Site.start(({ to }) => {
     const pass = { target: 'over', actions: sendTo(to('slows', 's'), ({ event }) => event) };
     const front = createMachine({
@@ -293,7 +296,7 @@ test('a finished entity is not forgotten by time while its passed question is op
   expect(await site.outcome(site.get('fronts', 'f').snapshot())).toBeUndefined();
 });
 
-test('a first message that the machine takes only later begins the entity, and is told', async () => {
+test('a first message that only a later state handles creates the entity, and is reported', async () => {
   const account = createMachine({
     initial: 'new',
     states: { new: { on: { open: 'open' } }, open: { on: { credit: 'open' } } },

@@ -115,7 +115,7 @@ export async function startJobs(run: (attempt: Attempt) => unknown, options: Job
     create: (...keys: readonly string[]) =>
       sim.settle(Promise.all(keys.map((key) => jobs().create(key, key)))),
     stateOf: async (key: string, node = 'n1') => sim.settle(jobs(node).get(key).snapshot()),
-    /** An orderly stop, and a new process. */
+    /** A graceful stop, and a new process. */
     redeploy: async (node = 'n1') => {
       await sim.settle(sim.node(node).cluster.stop());
       sim.kill(node);

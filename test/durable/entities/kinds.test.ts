@@ -1,4 +1,4 @@
-/** Kinds of `defineKind`: how their entities begin and end, and which events they take. */
+/** Kinds of `defineKind`: how their entities are created and end, and which events they accept. */
 import * as v from 'valibot';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
@@ -49,7 +49,7 @@ const order = createMachine({
 });
 const orderKind = defineKind({ name: 'orders', machine: order });
 
-/** Passes `event.event` on to `event.to`, with the `replyTo` of an ask. */
+/** Forwards `event.event` to `event.to`, with the `replyTo` of an ask. */
 const desk = createMachine({
   types: { events: {} as AnyEventObject },
   on: {
@@ -86,7 +86,7 @@ async function start(kind: AnyKind, released?: EntityOptions) {
       promise.catch((error) => error),
       { withinMs: 20_000 },
     );
-  /** Makes the calls in one moment. An event of the type `create` stands for that call. */
+  /** Makes the calls in one tick. An event of the type `create` stands for that call. */
   const atOnce = (key: string, ...events: readonly Event[]) => {
     const call = (event: Event) =>
       event.type === 'create'
@@ -121,7 +121,7 @@ const creation = (input: unknown) => ({ type: 'create', input });
 const refused = (reason: string) => ({ reason, delivered: 'no', retryable: false });
 
 describe('create', () => {
-  test('stores the first state, and only an equal input may repeat it', {
+  test('stores the initial state, and may be repeated only with an equal input', {
     tags: 'slow',
   }, async () => {
     const { create, context, crash } = await start(orderKind);
@@ -148,7 +148,7 @@ describe('create', () => {
     });
   });
 
-  test('keeps its order with the calls of the same moment', { tags: 'slow' }, async () => {
+  test('keeps its order among the calls of the same tick', { tags: 'slow' }, async () => {
     const { atOnce } = await start(orderKind);
     const pay = (cents: number) => ({ type: 'pay', cents });
     const calls = [pay(1), creation(1), pay(2), creation(2), creation(1), pay(3)];
@@ -162,7 +162,7 @@ describe('create', () => {
     ]);
   });
 
-  test('knows the input after later events and the end, until a forget', {
+  test('remembers the input after later events and the final state, until a forget', {
     tags: 'slow',
   }, async () => {
     const { create, ask, of, outcome } = await start(orderKind);
@@ -190,7 +190,7 @@ describe('create', () => {
     expect(await context('a')).toEqual({ made: 7 });
   });
 
-  test('may be repeated after a time-out', { tags: 'slow' }, async () => {
+  test('may be retried after a timeout', { tags: 'slow' }, async () => {
     const { sim, create } = await start(orderKind);
     sim.store.cut();
     const failure = await create('a', 1);
@@ -199,7 +199,7 @@ describe('create', () => {
 });
 
 describe('an unknown key', () => {
-  test('refuses asks, sends and messages, and begins nothing', async () => {
+  test('refuses asks, sends and messages, and creates nothing', async () => {
     const { sim, ask, pass, of, letters, context } = await start(orderKind);
     expect(await ask('a', { type: 'pay' })).toMatchObject(refused('not_found'));
     expect(await pass('a', { type: 'pay' })).toMatchObject({ reason: 'not_found' });
@@ -209,7 +209,7 @@ describe('an unknown key', () => {
     expect([await context('a'), await context('b')]).toEqual([undefined, undefined]);
   });
 
-  test('begins with a first accepted event where the kind has an input', async () => {
+  test('is created by the first accepted event if the kind has an input', async () => {
     const kind = defineKind({ name: 'orders', machine: order, input: (key) => ({ key }) });
     const { sim, ask, of, letters, context, create, atOnce } = await start(kind);
     of().get('a').send({ type: 'pya' });
@@ -222,7 +222,7 @@ describe('an unknown key', () => {
     expect(await context('c')).toEqual({ input: 'own', paid: [] });
   });
 
-  test('begins by itself when it is kept awake', { tags: 'slow' }, async () => {
+  test('is created automatically when it is kept awake', { tags: 'slow' }, async () => {
     const { ask } = await start(defineKind({ name: 'orders', machine: order, keepAwake: ['a'] }));
     expect(await ask('a', { type: 'pay', cents: 5 })).toEqual([5]);
   });
@@ -250,7 +250,7 @@ describe('schema', () => {
     expect(await pass('a', { type: 'pay' })).toEqual([5, 1]);
   });
 
-  test('refuses asks and messages with the field, and begins no entity', {
+  test('refuses asks and messages, names the field, and creates no entity', {
     tags: 'slow',
   }, async () => {
     const { ask, pass, letters, context } = await start(kind);
@@ -262,7 +262,7 @@ describe('schema', () => {
     expect([letters, await context('a')]).toEqual([['orders/a close invalid'], undefined]);
   });
 
-  test('cannot make an event of XState', { tags: 'slow' }, async () => {
+  test('cannot produce an internal XState event', { tags: 'slow' }, async () => {
     const forged = v.pipe(
       v.unknown(),
       v.transform(() => ({ type: 'xstate.done.actor.charge' })),
@@ -317,7 +317,7 @@ describe('a kept event', () => {
 test.each([
   ['whole', (event: Event) => ({ type: 'log', event }), 'answered'],
   ['by name', (event: Event) => ({ type: 'unknown', asker: event.replyTo }), 'refused'],
-])('a question that lies %s inside a message leaves no asker waiting', async (_, inside, value) => {
+])('a request nested %s inside a message leaves no caller waiting', async (_, inside, value) => {
   const machine = setup({
     types: { events: {} as Event },
     actors: { question: askEntity('nodes', 'question') },
@@ -347,7 +347,9 @@ test.each([
   expect(await sim.settle(of().get('asker').snapshot())).toMatchObject({ value });
 });
 
-test('a kind opens the records of the form with a store of its own', { tags: 'slow' }, async () => {
+test('a kind reads the records that were written with `entities({ name, machine, store })`', {
+  tags: 'slow',
+}, async () => {
   const { ask, crash, create } = await start(orderKind, { name: 'orders', machine: order });
   expect(await ask('a', { type: 'pay', cents: 1 })).toEqual([1]);
   await crash();

@@ -1,4 +1,4 @@
-/** Events whose askers give up while the store is away, or slow. */
+/** Events whose callers give up while the store is unavailable or slow. */
 import { expect, test } from 'vitest';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
@@ -30,7 +30,7 @@ test.each([
   expect(state).toMatchObject({ context: { numbers: [1, 2] } });
 });
 
-test('begin no entity', { tags: 'slow' }, async () => {
+test('create no entity', { tags: 'slow' }, async () => {
   const service = await Service.start({
     kinds: () => [{ name: 'counters', machine: counter }],
     fate: (statement) => ({ delayMs: statement === 'read' ? 100 : 1, replyMs: 1 }),

@@ -1,4 +1,4 @@
-/** The lease of a node, as its running steps feel it. */
+/** How the lease of a node affects its running steps. */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
@@ -54,7 +54,7 @@ async function startExport({ leaseMs = 4_000, hasRival = true } = {}) {
   sim.start();
   await sim.advance(2_000);
   const exports = entities<ReturnType<typeof kindOf>>(sim.node('n1').cluster, { name: 'exports' });
-  // Exports end at once on n2, until a key falls to n1.
+  // Exports end at once on n2, until a key is assigned to n1.
   let key = '';
   while (log.length === 0 && key.length < 20) {
     key += 'a';
@@ -212,7 +212,7 @@ describe('after a stall that was longer than the lease', () => {
     expect(await secondsUntil('n1 aborts')).toEqual(between(0.499, 0.502));
   });
 
-  test('further stalls do not put off the abort while the store fails', async () => {
+  test('further stalls do not postpone the abort while the store fails', async () => {
     const { sim, events } = await stalled(false);
     sim.store.restart({ downMs: 10_000 });
     for (let round = 0; round < 2; round += 1) {
@@ -267,7 +267,7 @@ describe('beside a node that stores no lease time', () => {
     return { ...started, leave: () => sim.settle(older.end(7, null)) };
   }
 
-  test('4 s apply, with one warning', async () => {
+  test('the lease time is 4 s, with one warning', async () => {
     const { sim, reports, secondsUntil } = await besideOlder(20_000);
     expect(reports).toEqual([
       'n1 CHARTMESH_FIXED_LEASE: leaseMs is 20000, but old@10.0.0.9:4369 runs an earlier release of ' +

@@ -29,7 +29,7 @@ test('a large answer is in the record until its entity sleeps', { tags: 'slow' }
   expect(await bytes()).toBeLessThan(1_000);
 });
 
-test('a child whose id another one takes is told, and one that was stopped first is not', async () => {
+test('reusing the id of a running child is reported, and that of a stopped one is not', async () => {
   const spawn = spawnChild('mail', { id: 'mail' });
   const machine = createMachine(
     { on: { add: { actions: spawn }, replace: { actions: [stopChild('mail'), spawn] } } },

@@ -1,4 +1,4 @@
-/** When an entity begins, how long it knows an event, and how it ends. */
+/** When an entity is created, how long it deduplicates an event, and how it ends. */
 import { expect, test } from 'vitest';
 import { fieldsOf } from '../../../src/fields.ts';
 import { DURABLE } from '../../../src/limits/durable.ts';
@@ -40,7 +40,7 @@ test('a reference alone starts nothing', async () => {
   expect(ofEntities()).toEqual(['read', 'write']);
 });
 
-test('a forgotten entity begins anew with its next event', async () => {
+test('a forgotten entity starts afresh with its next event', async () => {
   const { simulation, counters, ref, numbers } = await countersWith();
   await simulation.settle(ref.ask(add(1)));
   await simulation.settle(counters.forget('a'));
@@ -48,7 +48,7 @@ test('a forgotten entity begins anew with its next event', async () => {
   expect(await numbers()).toEqual([2]);
 });
 
-test('an event with `once` is known for `onceForMs`, by default for a day', {
+test('an event with `once` is deduplicated for `onceForMs`, by default for a day', {
   tags: 'slow',
 }, async () => {
   const { simulation, ref, numbers } = await countersWith({ onceForMs: MINUTE_MS });
@@ -66,7 +66,7 @@ test('an event with `once` is known for `onceForMs`, by default for a day', {
 test.each([
   ['removed', {}, 'closed'],
   ['lengthened', { forgetAfterMs: 60_000 }, undefined],
-])('forgetAfterMs that a deploy has %s holds for finished entities', async (_, option, later) => {
+])('forgetAfterMs that a deploy has %s applies to finished entities', async (_, option, later) => {
   const site = await Site.start(({ lives }) => [
     { name: 'lists', machine: list, ...(lives === 1 ? { forgetAfterMs: 10_000 } : option) },
   ]);

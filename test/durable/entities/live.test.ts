@@ -83,7 +83,7 @@ describe('an ask with an expectation', () => {
     ]);
   });
 
-  test('holds for the whole state as it was read, with actors and other values in it', async () => {
+  test('can cover the whole state as it was read, with actors and other values in it', async () => {
     const { live, settle, reasonOf, seen } = await start();
     const { status, value, context } = seen.state;
     const whole = { life: seen.life, status, value: value as string, wholeContext: context };
@@ -123,7 +123,7 @@ describe('an ask with an expectation', () => {
     expect(state?.context.notes).toEqual(['ann', undefined]);
   });
 
-  test('is refused by a finished entity of the other form, too', async () => {
+  test('is also refused by a finished entity that does not use `defineKind`', async () => {
     const { of, settle, reasonOf } = await start();
     const old = liveKindOf(of('old')) as LiveKind;
     await settle(old.ask('o-1', { type: 'close' }, { expect: { life: null } }));
@@ -132,7 +132,7 @@ describe('an ask with an expectation', () => {
   });
 });
 
-test('a watcher hears of absence, new deadlines, the end, forget and the next life', async () => {
+test('a watcher is notified of absence, new deadlines, the end, forget and the next generation', async () => {
   const { sim, of, live, settle } = await start();
   const told: string[] = [];
   const lives: string[] = [];
@@ -171,7 +171,9 @@ test('a watcher hears of absence, new deadlines, the end, forget and the next li
   ]);
 });
 
-test('a `by` that is no text is refused before the event leaves', { tags: 'slow' }, async () => {
+test('a `by` that is not a string is refused before the event is sent', {
+  tags: 'slow',
+}, async () => {
   const { of } = await start();
   const asked = of('orders')
     .get('o-1')
@@ -179,7 +181,7 @@ test('a `by` that is no text is refused before the event leaves', { tags: 'slow'
   await expect(asked).rejects.toMatchObject({ code: 'INVALID_ENTITY_OPTION' });
 });
 
-test('a reader gets each `after`, and the 32 other delays that end first', {
+test('a reader gets each `after`, and the 32 other delays that are due first', {
   tags: 'slow',
 }, async () => {
   const ids = Array.from({ length: 40 }, (_, at) => `hold-${at}`);

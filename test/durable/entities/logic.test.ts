@@ -1,4 +1,4 @@
-/** Logic runs in an entity as it does in a plain actor, or is refused with what to write. */
+/** Logic runs in an entity as it does in a plain actor, or is refused with a suggested fix. */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -83,7 +83,7 @@ describe('a wrapped or edited machine', () => {
     expect(entity.context).toEqual({ n: 1 });
   });
 
-  test('is refused when it stores itself in its own way, or adds to its snapshots', async () => {
+  test('is refused when it customizes its persistence, or adds to its snapshots', async () => {
     const { serve, simulation } = await simulated();
     const machine = counter();
     const hiding = wrapped(machine, { getPersistedSnapshot: (snapshot) => snapshot });
@@ -99,7 +99,7 @@ describe('a wrapped or edited machine', () => {
   });
 });
 
-test('a delay that is planned in the last step of a child is dropped', async () => {
+test('a delay that is scheduled in the last transition of a child is dropped', async () => {
   const alarm = sendParent({ type: 'alarm' }, { delay: 500 });
   const courier = createMachine({
     initial: 'busy',
@@ -140,13 +140,13 @@ describe('children', () => {
       { actors },
     );
 
-  test.each(Object.entries(spawning(line)))('%s takes logic that is in setup', async (_, add) => {
+  test.each(Object.entries(spawning(line)))('%s accepts logic that is in setup', async (_, add) => {
     const { plain, entity } = await bothAfter(cart(add, { line }), [GO, { type: 'ask' }]);
     expect(entity).toEqual(plain);
     expect(entity.context).toEqual({ n: 1 });
   });
 
-  test('other logic is refused with what to write', async () => {
+  test('other logic is refused with a suggested fix', async () => {
     const ADVICE = 'spawns logic that is not in setup({ actors }): write setup({ actors: {';
     const { ask, serve } = await entityOf(cart(spawning(line).spawn, {}));
     await expect(ask(GO)).rejects.toMatchObject({
@@ -221,7 +221,7 @@ describe('another copy of XState', () => {
     expect([plain.value, entity.value]).toEqual(['over', 'over']);
   });
 
-  test('is named when it is XState 6', async () => {
+  test('is refused as XState 6 when it is that version', async () => {
     const { serve } = await simulated();
     const asOfSix = (logic: AnyActorLogic) => ({ ...logic, initialTransition: () => [] });
     expect(() => serve('six', asOfSix(createMachine({})))).toThrow("'six' is logic of XState 6");
@@ -258,7 +258,7 @@ describe('a loop', () => {
     ['raise', raising],
     ['two machines', playing(createMachine({ on: { go: { actions: sendParent(GO) } } }))],
     ['a machine and a function', playing(echo)],
-  ])('of %s without an end throws', { tags: 'slow', timeout: 60_000 }, async (_, machine) => {
+  ])('of %s that never ends throws', { tags: 'slow', timeout: 60_000 }, async (_, machine) => {
     const { ask } = await entityOf(machine);
     await expect(ask(GO)).rejects.toMatchObject({
       reason: 'threw',
@@ -266,7 +266,7 @@ describe('a loop', () => {
     });
   });
 
-  test('of 100,000 microsteps passes, for each event anew', {
+  test('of 100,000 microsteps passes, since the count restarts for each event', {
     tags: 'slow',
     timeout: 60_000,
   }, async () => {
@@ -294,7 +294,7 @@ describe('a loop', () => {
 });
 
 describe('actions', () => {
-  test('an async action that rejects is told, and the entity goes on', async () => {
+  test('an async action that rejects is reported, and the entity continues', async () => {
     const invoice = () => Promise.reject(new Error('deadlock'));
     const machine = setup({ actions: { invoice } }).createMachine({
       context: { n: 0 },
@@ -310,7 +310,7 @@ describe('actions', () => {
     expect((await state()).context).toEqual({ n: 1 });
   });
 
-  test('an enqueued function is found again if the machine knows it, else told once', async () => {
+  test('an enqueued function is found again if the machine knows it, else reported once', async () => {
     const ran: string[] = [];
     const known = () => void ran.push('known');
     const machine = setup({ actions: { known } }).createMachine({
@@ -329,7 +329,7 @@ describe('actions', () => {
     expect(troubles).toEqual([expect.stringMatching(/push\(.new.\).*has no name.*setup/)]);
   });
 
-  test('a simulation tells of an action that changes the context in place', async () => {
+  test('a simulation reports an action that mutates the context', async () => {
     const machine = createMachine({
       context: () => ({ lines: [0] }),
       on: { go: { actions: ({ context }) => void context.lines.push(1) } },
@@ -356,7 +356,7 @@ describe('actions', () => {
     expect((await state()).context).toEqual({ n: 1 });
   });
 
-  test('`reply` answers an entity, and tells of an answer that is no event', async () => {
+  test('`reply` answers an entity, and reports a reply that is not an event', async () => {
     const { serve, simulation, troubles } = await simulated();
     const hall = createMachine({
       on: { hold: { actions: [reply(() => 5), reply(() => ({ type: 'held' }))] } },

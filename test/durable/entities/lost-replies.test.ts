@@ -35,7 +35,7 @@ test('an event whose write had no reply before its node left may have been deliv
   expect(state).toMatchObject({ context: { numbers: [1, 2] } });
 });
 
-test('an event that the only server has stored before its death may have been delivered', async () => {
+test('an event that the only server stored before it crashed may have been delivered', async () => {
   const refusal = new StoreError('closed', 'permission', 'undone');
   const closed = { name: 'closed', open: () => Promise.reject(refusal) };
   const sim: Simulation = createSimulation({
@@ -64,7 +64,7 @@ test('an event that the only server has stored before its death may have been de
   });
 });
 
-test('none of 12,000 refused sends runs behind a later event when their answers are lost', {
+test('none of 12,000 refused sends runs after a later event when their replies are lost', {
   tags: 'slow',
 }, async () => {
   const machine = createMachine({

@@ -1,4 +1,4 @@
-/** Children, events and questions that XState would lose without a word. */
+/** Children, events and requests that XState would lose silently. */
 import { describe, expect, test } from 'vitest';
 import {
   assign,
@@ -46,11 +46,11 @@ describe('children with one id in one transition', () => {
     ['assign', { context: {}, ...onGo(twice) }],
     ['always', into({ entry: spawn, initial: 'x', states: { x: { always: 'y' }, y: invoking } })],
     ['two regions', into({ type: 'parallel', states: { x: invoking, y: invoking } })],
-  ])('are told for %s', async (_, config) => {
+  ])('are reported for %s', async (_, config) => {
     expect(await toldBy(config)).toEqual([expect.stringContaining('takes the id "mail" of one')]);
   });
 
-  test('are told when the stop of the old one removes the new one', async () => {
+  test('are reported when the stop of the old one removes the new one', async () => {
     const old = assign({ old: ({ spawn }) => spawn('mail', { id: 'mail' }) });
     const config = {
       context: {},
@@ -68,7 +68,7 @@ describe('children with one id in one transition', () => {
     ['they have no ids', onGo(spawnChild('mail'), spawnChild('mail'))],
     ['their state is left at once', into({ ...invoking, always: 'a' })],
     ['the machine ends', { entry: spawn, ...into({ type: 'final' }) }],
-  ])('are not told when %s', async (_, config) => {
+  ])('are not reported when %s', async (_, config) => {
     expect(await toldBy(config)).toEqual([]);
   });
 });
@@ -77,7 +77,7 @@ describe('a sendTo without a target', () => {
   const send = (delay?: number) =>
     sendTo(({ context }) => context.peer, { type: 'bill' }, delay ? { delay } : {});
 
-  test.each([undefined, 500])('is told with the delay %s', async (delay) => {
+  test.each([undefined, 500])('is reported with the delay %s', async (delay) => {
     expect(await toldBy({ context: {}, ...onGo(send(delay)) })).toEqual([
       expect.stringContaining('sends "bill" to the machine itself'),
     ]);
@@ -87,7 +87,7 @@ describe('a sendTo without a target', () => {
     ['a state takes the event', { on: { go: { actions: send() }, bill: {} } }],
     ['an `always` may read it', { ...onGo(send()), always: { guard: () => false } }],
     ['it is a raise', onGo(raise({ type: 'bill' }, { delay: 500 }))],
-  ])('is not told when %s', async (_, config) => {
+  ])('is not reported when %s', async (_, config) => {
     expect(await toldBy({ context: {}, ...config })).toEqual([]);
   });
 });
@@ -98,7 +98,7 @@ test.each([
   ['goo', 1],
   ['go', 0],
   ['begin', 0],
-])('a first event %s begins its entity, and is told %i times', async (type, count) => {
+])('a first event %s creates its entity, and is reported %i times', async (type, count) => {
   const site = await Site.start(() => [{ name: 'desks', machine: machineOf(onGo(() => {})) }]);
   site.get('desks', 'a').send({ type });
   await site.sim.advance(1_000);
@@ -115,7 +115,7 @@ test('a first event of an unknown type is a dead letter if it has fields', async
   expect(site.letters).toEqual(['desks/a payout no_transition']);
 });
 
-describe('a first event for a machine that finishes as it begins', () => {
+describe('a first event for a machine that finishes as soon as it starts', () => {
   const machine = machineOf({
     context: {},
     initial: 'open',
@@ -141,7 +141,7 @@ describe('a first event for a machine that finishes as it begins', () => {
   });
 
   test.each([{ type: 'pay' }, { type: 'look', cents: 500 }, { type: 'look' }])(
-    'by an ask of %j with a once begins the entity once, also after its removal',
+    'by an ask of %j with a once creates the entity once, also after its removal',
     async (event) => {
       let begun = 0;
       const counting = machineOf({
@@ -217,7 +217,7 @@ describe('the replyTo of an askEntity in a field of another name', () => {
   const taking = (...actions: readonly unknown[]) => ({ context: {}, on: { price: { actions } } });
   const middle = taking(pass('last', 'replyTo', 'customer'));
 
-  test('is told by the entity that drops it', async () => {
+  test('is reported by the entity that drops it', async () => {
     expect(await toldBy(asker, { middle, last: taking() })).toEqual([
       expect.stringMatching(/last\/x: .*askEntity of "desks\/a" came in a field of another name/),
     ]);
@@ -242,13 +242,13 @@ describe('the replyTo of an askEntity in a field of another name', () => {
     ['finishes', later('end', keep), 1],
     ['drops it, and has answered', later(drop, keep, answer), 0],
     ['finishes, and has answered', later('end', keep, answer), 0],
-  ])('is followed over a sleep, after which the entity %s', async (_, last, count) => {
+  ])('is tracked across a sleep, after which the entity %s', async (_, last, count) => {
     expect(await toldBy(asker, { middle, last })).toEqual(
       Array(count).fill(expect.stringContaining('came in a field of another name')),
     );
   });
 
-  test('is not told when it was answered before it was passed on', async () => {
+  test('is not reported when it was answered before it was forwarded', async () => {
     const answering = taking(
       reply(() => 1),
       pass('last', 'replyTo', 'customer'),
@@ -267,7 +267,7 @@ describe('the replyTo of an askEntity in a field of another name', () => {
     ],
     ['passed on', taking(pass('end', 'customer', 'replyTo'))],
     ['refused', { initial: 'a', states: { a: {}, b: { on: { price: 'a' } } }, context: {} }],
-  ])('is not told when it is %s', async (_, last) => {
+  ])('is not reported when it is %s', async (_, last) => {
     expect(await toldBy(asker, { middle, last, end: taking() })).toEqual([]);
   });
 });

@@ -1,4 +1,4 @@
-/** What a node keeps in memory follows the work in progress. */
+/** The memory use of a node is proportional to its work in progress. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
@@ -7,7 +7,7 @@ import { reply } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, startJobs } from './jobs.ts';
 
-/** Entities that rest in the state `failed`, where they still take events. */
+/** Entities that are idle in the state `failed`, where they still accept events. */
 async function startIdle(entityCacheBytes: number) {
   const declined = Object.assign(new Error('declined'), { retryable: false });
   const site = await startJobs(() => Promise.reject(declined), { config: { entityCacheBytes } });

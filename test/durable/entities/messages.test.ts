@@ -109,7 +109,9 @@ test('a message that the receiver refuses leaves the record of its sender', {
   expect(await rowOf('writers', 'a')).toMatchObject({ due: null });
 });
 
-test('a receiver does not remember messages that are over', { tags: 'slow' }, async () => {
+test('the record of a receiver does not grow with processed messages', {
+  tags: 'slow',
+}, async () => {
   const { simulation, writers, readers, rowOf } = await begin();
   const bytesAfter = async (rounds: number) => {
     for (let round = 0; round < rounds; round += 1) {
@@ -121,7 +123,7 @@ test('a receiver does not remember messages that are over', { tags: 'slow' }, as
     return (await rowOf('readers', 'one')).bytes;
   };
   const few = await bytesAfter(3);
-  // In less time than a message may be on its way.
+  // In less time than a message may be in flight.
   expect(await bytesAfter(10)).toBeLessThan(few + 500);
 });
 
@@ -164,7 +166,7 @@ test('the message of a halted sender does not arrive again when `retry` comes da
   expect(Object(state).context.numbers).toEqual([1, -1, -2, -3, -4, -5, -6, -7]);
 });
 
-test('a message on its way during `retry` does not overtake the one before', async () => {
+test('a message in flight during `retry` does not overtake the one before', async () => {
   let isJammed = true;
   const reader = { isJammed: () => isJammed };
   const service = await Service.start({

@@ -1,9 +1,9 @@
-/** A refused message is told also when its entity leaves the node during the write. */
+/** A refused message is reported even when its entity leaves the node during the write. */
 import { expect, test } from 'vitest';
 import { EntityError } from '../../../src/durable/index.ts';
 import { list, Site, sender } from './site.ts';
 
-/** n1 sends, and n2 has the receiver until its short time for a hand-over is up. */
+/** n1 sends, and n2 hosts the receiver until its short handover timeout expires. */
 async function started() {
   const site = await Site.start(
     (life) =>
@@ -23,11 +23,11 @@ async function started() {
   return { site, letters, tell };
 }
 
-test('a refusal whose write is confirmed after the entity has left is told', async () => {
+test('a refusal whose write is confirmed after the entity has left is reported', async () => {
   const { site, letters, tell } = await started();
   site.sim.store.degrade({ latencyMs: { min: 300, max: 300 } }, 'n2');
   tell();
-  // The message has been read, and the write is on its way.
+  // The message has been read, and the write is in flight.
   await site.sim.advance(700);
   site.sim.store.degrade({}, 'n2');
   void site.of('lists', 'n2').stop();
@@ -36,7 +36,7 @@ test('a refusal whose write is confirmed after the entity has left is told', asy
   expect(letters).toEqual(['no_transition no']);
 });
 
-test('a refusal whose write gets no reply before the entity has left is told as unsure', async () => {
+test('a refusal whose write gets no reply before the entity has left is reported as uncertain', async () => {
   const { site, letters, tell } = await started();
   site.sim.store.loseReply('n2');
   tell();

@@ -1,9 +1,9 @@
-/** Ids and references that XState takes, also after a sleep. */
+/** Ids and references that XState accepts, also after a sleep. */
 import { expect, test } from 'vitest';
 import { assign, cancel, createMachine, raise, sendParent, stopChild } from 'xstate';
 import { Site } from './site.ts';
 
-/** The types of XState want texts, and programs in JavaScript give numbers. */
+/** XState's types require strings, but JavaScript programs may pass numbers. */
 const [ONE, TWO] = JSON.parse('[17, 18]');
 const child = createMachine({ after: { 1000: { actions: sendParent({ type: 'count' }) } } });
 const spawning = assign({ ref: ({ spawn }) => spawn('child', { id: ONE }) });
@@ -16,7 +16,7 @@ test.each([
   ['a spawned child with a number as its id', { entry: spawning }, [], 1],
   ['an invoke with a number as its id', { invoke: { src: 'child', id: ONE } }, [], 1],
   ['the stop of a child that is stopped already', { entry: spawning }, [stopping], 0],
-])('%s outlasts a sleep', async (_, start, actions, count) => {
+])('%s survives a sleep', async (_, start, actions, count) => {
   const config: object = {
     ...start,
     context: { count: 0 },

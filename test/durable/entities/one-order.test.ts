@@ -1,6 +1,4 @@
-/**
- * Asks, sends, `retry` and `forget` stand in one queue, and a failure is the trouble of one event.
- */
+/** Asks, sends, `retry` and `forget` share one queue, and a failure affects only one event. */
 import { afterEach, expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
 import { bug, fail, list, Site } from './site.ts';
@@ -32,7 +30,7 @@ test.each([
     (site: Site) => site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'late' }),
     ['new'],
   ],
-])('%s whose answer is lost does not run again in the next life', async (_, call, seen) => {
+])('%s whose reply is lost does not run again in the next generation', async (_, call, seen) => {
   const site = await Site.start(({ name }) => (name === 'n1' ? lists() : []), 2);
   await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 'old' }));
   site.sim.cut('n1', 'n2', { oneWay: true });
@@ -69,7 +67,7 @@ test('a machine that finishes at its start gives each ask its output', async () 
   expect([await ask(), await ask()]).toEqual([7, 7]);
 });
 
-test('a forget erases the answers of a life that forgetAfterMs has ended', async () => {
+test('a forget erases the stored replies of a generation that forgetAfterMs has ended', async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list, forgetAfterMs: 1_000 }]);
   const ref = site.get('lists', 'a');
   const look = () => site.outcome(ref.ask({ type: 'look' }, { once: 'look' }));
@@ -106,7 +104,7 @@ test('after a crash, the root does not get the event for a callback that has end
   expect(await site.outcome(site.get('lines', 'a').snapshot())).toMatchObject({ value: 'offline' });
 });
 
-test('watchers hear of a forget, also when the next life has begun by then', async () => {
+test('watchers are notified of a forget, even if the next generation has begun by then', async () => {
   const site = await Site.start(lists, 2);
   const ref = site.get('lists', 'a');
   const heard: unknown[] = [];
@@ -146,7 +144,7 @@ test('events that throw neither restart nor starve a running promise', async () 
   expect(starts).toBe(1);
 });
 
-test('an event that changes the context in place before it throws leaves no trace', async () => {
+test('an event that mutates the context before it throws leaves no trace', async () => {
   const spoil = ({ context }: { context: { seen: string[] } }) => {
     context.seen.push('half');
     return fail();
@@ -162,7 +160,7 @@ test('an event that changes the context in place before it throws leaves no trac
 });
 
 test.each(['ask', 'forget'])(
-  'a delay ends in time after an outage in which a %s has failed',
+  'a delay fires on time after an outage in which a %s has failed',
   async (call) => {
     const rang: number[] = [];
     const site: Site = await Site.start(() => {
@@ -189,7 +187,7 @@ test.each(['ask', 'forget'])(
   },
 );
 
-test('an overdue delay answers a kept question with an object', async () => {
+test('an overdue delay answers a pending request with an object', async () => {
   const machine = createMachine({
     context: { asker: null },
     on: { request: { actions: assign({ asker: ({ event }) => event.replyTo }) } },
@@ -225,7 +223,7 @@ test.each([
   expect(await site.outcome(site.get('waits', 'w').snapshot())).toMatchObject({ value });
 });
 
-test('a halt is stored and told once through restarts, whatever its text, and snapshots have it', async () => {
+test('a halt is stored and reported once across restarts, whatever its message, and is in snapshots', async () => {
   let calls = 0;
   const charge = fromPromise(async () => {
     calls += 1;
@@ -245,7 +243,7 @@ test('a halt is stored and told once through restarts, whatever its text, and sn
   expect([calls, site.told.length]).toEqual([1, 1]);
 });
 
-test('an unreadable entity is marked and told once, and goes on by itself with a migration', {
+test('an unreadable entity is marked and reported once, and resumes by itself with a migration', {
   tags: 'slow',
 }, async () => {
   let rang = 0;
@@ -280,7 +278,7 @@ test.each([
   ],
   ['no transition', { type: 'typo' }, 'no_transition', /typo/],
   ['a throw', { type: 'bad' }, 'threw', /a bad event/],
-])('an ask with %s is refused, and begins no entity', async (_, event, reason, text) => {
+])('an ask with %s is refused, and creates no entity', async (_, event, reason, text) => {
   const site = await Site.start(lists);
   expect(await site.outcome(site.get('lists', 'a').ask(event))).toMatchObject({
     reason,
@@ -305,7 +303,7 @@ test('a stored event without an answer is not retryable, and its error says wher
 });
 
 test.each([false, true])(
-  'skip ends each delay at its time; with running code: %s',
+  'skip fires each delay at its time; with running code: %s',
   async (hasCode) => {
     const DAY = 86_400_000;
     const rang: number[] = [];
@@ -341,7 +339,7 @@ test.each([
   ['after a sleep', 100, {}],
   ['with once', 100, { once: 'first' }],
 ])(
-  'a refused call whose answer is lost does not run behind a later one %s',
+  'a refused call whose reply is lost does not run after a later one %s',
   async (_, pauseMs, options) => {
     const door = createMachine({
       initial: 'shut',
@@ -379,7 +377,7 @@ test('a stop stores the sends before it', async () => {
   expect(await site.context('lists', 'a')).toEqual({ seen: [1, 2, 3] });
 });
 
-test('calls that are open at the end of a stop fail, and sends are dead letters', async () => {
+test('calls that are pending at the end of a stop fail, and sends are dead letters', async () => {
   const site = await Site.start(({ name }) => (name === 'n2' ? lists() : []), 2);
   const ref = site.get('lists', 'a');
   site.sim.store.cut();
@@ -390,7 +388,7 @@ test('calls that are open at the end of a stop fail, and sends are dead letters'
   expect(site.letters).toEqual(['lists/a add stopped']);
 });
 
-test('a send with once runs once, also after a crash, and another event with it is told', async () => {
+test('a send with once runs once, also after a crash, and a conflicting event is reported', async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list }]);
   const add = (n: number, once: string) =>
     site.get('lists', 'a').send({ type: 'add', n }, { once });

@@ -7,7 +7,7 @@ import { chartOf } from '../../../../src/inventory/chart.ts';
 const stored: OwnCharts = JSON.parse(readFileSync(CHARTS_PATH, 'utf8'));
 
 test.each(OWN_MACHINES)(
-  'the drawing of $id is fresh; `npm run page:charts` renews it',
+  'the drawing of $id is up to date; `npm run page:charts` regenerates it',
   async (machine) => {
     const chart = chartOf(machine);
     const drawn = stored[chart.hash];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-// @ts-expect-error: a file of the browser, without types.
+// @ts-expect-error: a browser module, without types.
 import * as words from '../../../../src/cli/page/browser/words.js';
 
 const { clearNameIn, commandFor, countdown, nameIn } = words;
@@ -15,7 +15,7 @@ const chart = {
   ],
 };
 
-test('of two states with one name the text tells which is meant', () => {
+test('two states with the same name get distinct labels', () => {
   expect(clearNameIn(chart, 'order.pack.todo')).toBe('pack.todo');
   expect(clearNameIn(chart, 'order.mail.todo')).toBe('mail.todo');
   expect(clearNameIn(chart, 'order.mail.sent')).toBe('sent');
@@ -24,8 +24,8 @@ test('of two states with one name the text tells which is meant', () => {
   expect(nameIn(chart, 'order.pack.todo')).toBe('todo');
 });
 
-test('an overdue delay does not look as if it came in time', () => {
-  // The clock of a page without news stands at 0.
+test('an overdue delay is shown as late', () => {
+  // The clock of a page that has received no update is at 0.
   expect([65_000, -1_000, -120_000].map(countdown)).toEqual(['1:05', '0:00', '2 min late']);
 });
 
@@ -35,7 +35,7 @@ test.each([
   ['entity:orders', "it's", "'orders/it'\\''s'"],
   ['entity:orders', 'a\u202eb', "'orders/a'$'\\u202e''b'"],
   ['actor:cart', '16', 'cart/16@web'],
-])('the command for %s %s has its target as one word of a shell', (machine, key, target) => {
+])('the command for %s %s has its target as a single shell word', (machine, key, target) => {
   const one = { status: 'active', halted: null, node: 'web' };
   expect(commandFor({ machine, key }, one)).toBe(`npx chartmesh send ${target} EVENT`);
 });

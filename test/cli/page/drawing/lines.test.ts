@@ -28,13 +28,13 @@ const order = setup({ guards: { isRich: () => true } }).createMachine({
   },
 });
 
-test('edges between two states are one line, and loops are none', () => {
+test('edges between two states share one line, and self-loops get none', () => {
   const lines = linesOf(chartOf(order)).map(({ id, labels }) => [
     id,
     labels.map(({ text }) => text),
   ]);
   expect(lines).toEqual([
-    // A jump into several regions leads to the state around them.
+    // A transition into several regions leads to the state that contains them.
     ['order.open>order.packing', ['pay [isRich]', 'jump']],
     ['order.open>order.lost', ['pay [else]', 'after 1 min']],
   ]);
@@ -47,7 +47,7 @@ test('a line knows its edges and its delays, which count down for an instance', 
   expect(line?.labels.map(({ delay }) => delay)).toEqual([null, 'xstate.after.60000.order.open']);
 });
 
-test('long labels continue in the next line', () => {
+test('long labels wrap', () => {
   expect(wrapped('authorizeCard failed [canRetry]', 130)).toEqual([
     ...['authorizeCard failed', '[canRetry]'],
   ]);

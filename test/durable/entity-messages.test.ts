@@ -10,7 +10,7 @@ interface Types {
   readonly events: AnyEventObject;
 }
 
-/** Passes questions to the entity of `to`, or keeps them until `ANSWER`. */
+/** Forwards requests to the entity of `to`, or holds them until `ANSWER`. */
 const machine = setup({ types: {} as Types }).createMachine({
   context: { asker: null, got: 0 },
   on: {
@@ -43,7 +43,7 @@ const machine = setup({ types: {} as Types }).createMachine({
   },
 });
 
-test('questions that are passed on or kept are answered, and delayed messages arrive', {
+test('forwarded and held requests are answered, and delayed messages arrive', {
   tags: 'slow',
 }, async () => {
   const first = await LocalNode.start({ nodeName: 'first' });

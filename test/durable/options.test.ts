@@ -1,4 +1,4 @@
-/** What a program can get wrong, and what it is told. */
+/** What a program can get wrong, and the errors that it gets. */
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, expectTypeOf, test } from 'vitest';
@@ -26,7 +26,7 @@ const machine = setup({}).createMachine({ on: { add: {} } });
 const store = memoryStore();
 const cluster = createTestCluster();
 
-/** As JavaScript calls it, whose values have no types. */
+/** Called as from JavaScript, without type checks. */
 const make = (options: unknown): Entities => entities(cluster, Object(options));
 
 test.each([
@@ -105,7 +105,7 @@ test.each([
   expect(register).toThrow(`The machine cannot be stored: ${reason}`);
 });
 
-test('a key and `once` are texts that a store can hold', async () => {
+test('a key and `once` must be strings that a store can hold', async () => {
   const orders = make({ name: 'orders' });
   const ask = (once: unknown) => orders.get('a').ask({ type: 'add' }, Object({ once }));
   for (const wrong of ['', 17, null, {}, 'a\0b', '\ud800', 'x'.repeat(1_025)]) {
@@ -116,7 +116,7 @@ test('a key and `once` are texts that a store can hold', async () => {
   }
 });
 
-test('an option of an ask that does not exist is refused', async () => {
+test('an unknown option of an ask is refused', async () => {
   const order = make({ name: 'orders' }).get('a');
   await expect(order.ask({ type: 'add' }, Object({ onse: 'payment' }))).rejects.toThrow(
     'unknown option "onse"; did you mean "once"?',
@@ -124,7 +124,7 @@ test('an option of an ask that does not exist is refused', async () => {
   await expect(order.snapshot(Object({ once: 'x' }))).rejects.toThrow('unknown option "once"');
 });
 
-test('a reference knows the events, the answers and the state of its machine', () => {
+test('a reference is typed with the events, the replies and the state of its machine', () => {
   const order = setup({
     types: {} as {
       context: { readonly cents: number };
@@ -144,7 +144,7 @@ test('a reference knows the events, the answers and the state of its machine', (
   expect(ref.id).toBe('typed/o-17');
 });
 
-test('a node serves one machine of a name', () => {
+test('a node serves only one machine per name', () => {
   const first = make({ name: 'counters', machine, store });
   expect(make({ name: 'counters', machine, store }).get('a').id).toBe(first.get('a').id);
   const other = { name: 'counters', machine: fromTransition((n: number) => n, 0), store };
@@ -162,7 +162,7 @@ test('an event fails at once, with the reason, when the store cannot be opened',
   expect(node.journal.events('store.failed')).toMatchObject([{ store: 'sqlite' }]);
 });
 
-test('nodes that share a store without a connection are told of the missing seeds', {
+test('unconnected nodes that share a store get an error about the missing seeds', {
   tags: 'slow',
 }, async () => {
   const shared = { name: 'orders', machine, store: memoryStore() };
@@ -190,7 +190,7 @@ test('nodes that share a store without a connection are told of the missing seed
   );
 });
 
-test('times may be infinite, and keys and `once` as long as they may be', async () => {
+test('durations may be infinite, and keys and `once` may have the maximum length', async () => {
   const node = await LocalNode.start({ nodeName: 'a' });
   const { POSITIVE_INFINITY: ever } = Number;
   const times = { idleMs: ever, forgetAfterMs: ever, onceForMs: ever };

@@ -69,7 +69,7 @@ test('the stored cause of a halt has no password of a URL', async () => {
   });
 });
 
-test('a plan hides the secrets in the text of an error, unless they are revealed', async () => {
+test('a plan hides the secrets in the message of an error, unless they are revealed', async () => {
   const { repair } = await haltedBill();
   const changes = { lastError: { message: 'refused password=hunter22' } };
   const plan = async (reveal: boolean) => repair('b', changes, { reveal, confirm: () => false });

@@ -1,4 +1,4 @@
-/** An entity keeps a question that another one has passed on. */
+/** An entity holds a pending request that another entity has forwarded. */
 import { expect, test } from 'vitest';
 import { assign, sendTo, setup } from 'xstate';
 import { type EntityRef, entities } from '../../../src/durable/index.ts';
@@ -9,7 +9,7 @@ interface Call {
   readonly replyTo?: unknown;
 }
 
-/** Keeps a question until `answer`. */
+/** Holds a request until `answer`. */
 const desk = setup({
   types: {} as { context: { readonly asker: unknown }; events: Call },
 }).createMachine({
@@ -27,7 +27,7 @@ const desk = setup({
   },
 });
 
-/** Passes everything on. */
+/** Forwards every event. */
 const porterFor = (receiver: EntityRef) =>
   setup({ types: {} as { events: Call } }).createMachine({
     on: { '*': { actions: sendTo(receiver, ({ event }) => event) } },
@@ -43,7 +43,7 @@ function startWithPorters(): Promise<Service> {
   });
 }
 
-test('the next message arrives although the one before it has thrown', async () => {
+test('the next message arrives although the previous one has thrown', async () => {
   const service = await startWithPorters();
   const { simulation } = service;
   const porter = service.of<ReturnType<typeof porterFor>>('porters').get('p');
@@ -55,7 +55,7 @@ test('the next message arrives although the one before it has thrown', async () 
   expect(await simulation.settle(answer, { withinMs: 1_000 })).toEqual({ type: 'answered' });
 });
 
-test('events go on beside an open question after the store has failed a `snapshot()`', async () => {
+test('events flow beside a pending request after a store read for `snapshot()` fails', async () => {
   let losses = 0;
   const service = await Service.start({
     nodes: ['n1'],

@@ -5,7 +5,7 @@ import { type EntityOptions, entities } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 import { list, Site } from './site.ts';
 
-test('`fromTransition` makes entities, which get an input, sleep and migrate', async () => {
+test('`fromTransition` defines entities that get an input, sleep and migrate', async () => {
   const add = (state: object, { by }: { readonly type: 'add'; readonly by: number }) => ({
     ...state,
     count: Object(state).count + by,
@@ -40,13 +40,13 @@ test('`fromTransition` makes entities, which get an input, sleep and migrate', a
   expect(await count()).toEqual({ name: 'A', count: 6, isOld: true });
 });
 
-test('singletons may not take all places of maxAwake', async () => {
+test('singletons may not take all slots of maxAwake', async () => {
   const { sim } = await Site.start(() => []);
   const kind = { name: 'lists', machine: list, store: sim.store, keepAwake: ['a'], maxAwake: 1 };
   expect(() => entities(sim.node('n1').cluster, kind)).toThrow('maxAwake must be above');
 });
 
-test('an entity that is kept awake starts by itself, runs once, and goes on elsewhere', {
+test('an entity that is kept awake starts by itself, runs once, and resumes elsewhere', {
   tags: 'slow',
 }, async () => {
   const started: string[] = [];

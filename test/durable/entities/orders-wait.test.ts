@@ -9,7 +9,7 @@ import { ASKER, Service } from './service.ts';
 const FINE = { delayMs: 1, replyMs: 1 };
 const REFUSED = { lost: 'refused' } as const;
 
-/** `writes` takes the fates of the next writes. */
+/** `writes` queues the simulated outcomes of the next writes. */
 async function shop() {
   const log: string[] = [];
   const writes: StatementFate[] = [];
@@ -57,7 +57,7 @@ test('the actions of a stored event run before a forget, also after a failed wri
   expect(await simulation.settle(orders().get('a').snapshot())).toBeUndefined();
 });
 
-/** A charge hangs, while a callback has a reminder sent every 5 ms. A write takes 20 ms. */
+/** A charge hangs while a callback triggers a reminder every 5 ms. A write takes 20 ms. */
 async function busyShop() {
   const charges: string[] = [];
   const reminders: unknown[] = [];
@@ -99,7 +99,7 @@ test('a restart of a busy entity ends, and repeats no action', async () => {
   expect(reminders).toEqual([...new Set(reminders)]);
 });
 
-test('a busy entity goes on when the time of its restart runs out', async () => {
+test('a busy entity keeps running when its restart times out', async () => {
   const { simulation, restart, reminders } = await busyShop();
   for (const timeoutMs of [10, 30, 50, 70]) {
     await expect(restart(timeoutMs)).rejects.toMatchObject({ reason: 'timeout' });
@@ -111,7 +111,7 @@ test('a busy entity goes on when the time of its restart runs out', async () => 
   expect(reminders).toEqual([...new Set(reminders)]);
 });
 
-test('an endless chain of actions holds up a restart only for its time', async () => {
+test('an endless chain of actions blocks a restart only until its timeout', async () => {
   const machine = createMachine({
     invoke: { src: fromPromise(() => new Promise(() => {})) },
     on: { next: { actions: ({ self }) => self.send({ type: 'next' }) } },

@@ -86,7 +86,7 @@ describeSqlite('a kind with its own store', () => {
   });
 
   test.each(['node', 'guest'])(
-    'takes the posts of a %s in transactions of its database',
+    'accepts the posts of a %s in transactions of its database',
     { tags: 'slow' },
     async (by) => {
       const { node, files, parcels, main, own, isPacked } = await depot();

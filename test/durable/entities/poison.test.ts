@@ -1,4 +1,4 @@
-/** Work that ends its process is set aside, and no other work is. */
+/** Work that crashes its process is quarantined, and no other work is. */
 import { firstValueFrom, skip } from 'rxjs';
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 'xstate';
@@ -53,7 +53,7 @@ async function startJobs() {
     site.sim.store.heal();
     site.sim.start('n1');
   };
-  /** Lets the time pass, and ends the process whenever poison has run. */
+  /** Advances the clock, and kills the process whenever poison work has run. */
   const live = async (ms: number) => {
     for (const end = site.sim.clock.now() + ms; site.sim.clock.now() < end; ) {
       await site.sim.until(() => state.isDying, { withinMs: 1_000 }).catch(() => {});
@@ -66,7 +66,7 @@ async function startJobs() {
   return { site, running, state, live, crash };
 }
 
-test('of many invocations that always run, the one that kills is halted, and retry runs it again', {
+test('among many long-running invocations, the one that crashes halts, and retry reruns it', {
   tags: 'slow',
 }, async () => {
   const { site, running, state, live } = await startJobs();
@@ -82,7 +82,7 @@ test('of many invocations that always run, the one that kills is halted, and ret
   expect(running.size).toBe(41);
 });
 
-/** Each restart takes longer than the time limit of the work. `beside`: a parallel region. */
+/** Each restart takes longer than the timeout of the work. `beside`: a parallel region. */
 async function startRetries(pauseMs: number, beside = {}) {
   const state = { starts: 0 };
   const work = fromCallback(() => {
@@ -129,7 +129,7 @@ test.each([
   { pause: 'beside a heartbeat', pauseMs: 5_000, beside: heartbeat },
   { pause: 'in which the entity sleeps', pauseMs: 30_000 },
 ])(
-  'work that is retried after a time limit and a pause $pause is found',
+  'poison work that is retried after a timeout and a backoff $pause is detected',
   { tags: 'slow' },
   async (shape) => {
     const { site, killAtNextStart } = await startRetries(shape.pauseMs, shape.beside);
@@ -140,7 +140,7 @@ test.each([
   },
 );
 
-test('work whose retry begins with the answer of another entity is found', {
+test('poison work whose retry is triggered by the reply of another entity is detected', {
   tags: 'slow',
 }, async () => {
   let hasRun = false;
@@ -173,7 +173,7 @@ test('work whose retry begins with the answer of another entity is found', {
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
-test('a retry that its process survives clears the count', { tags: 'slow' }, async () => {
+test('a retry that its process survives resets the crash count', { tags: 'slow' }, async () => {
   const { site, killAtNextStart } = await startRetries(5_000);
   for (let round = 0; round < 3; round += 1) {
     for (let kills = 0; kills < 4; kills += 1) expect(await killAtNextStart()).toBe(true);
@@ -216,7 +216,7 @@ test.each([
   },
 );
 
-test('an ask that ends its process also fails when a supervisor starts that node again', {
+test('an ask that crashes its process also fails when a supervisor restarts that node', {
   tags: 'slow',
 }, async () => {
   const dead = new Set<number>();
@@ -240,12 +240,14 @@ test('an ask that ends its process also fails when a supervisor starts that node
   expect(dead.size).toBe(3);
 });
 
-test('a step that waits for its turn beyond the probation is found', { tags: 'slow' }, async () => {
+test('a poison step that waits for its permit beyond crash-loop isolation is detected', {
+  tags: 'slow',
+}, async () => {
   let hasRun = false;
   const slow = async ({ input }: { input: string }) => {
     hasRun ||= input === 'bad';
     await new Promise((resolve) => site.sim.clock.setTimeout(() => resolve(null), 4_000));
-    // The others always come back, and take the only turn.
+    // The other steps retry forever, and take the only permit.
     throw new Error('503');
   };
   const work = step(slow, { concurrency: 1, retries: Infinity, minDelayMs: 1, maxDelayMs: 1 });
@@ -269,7 +271,7 @@ test('a step that waits for its turn beyond the probation is found', { tags: 'sl
   ]);
 });
 
-test('steps that only wait for a turn gather no attempts from kills', {
+test('kills count as no attempts for steps that only wait for a permit', {
   tags: 'slow',
 }, async () => {
   const work = step(() => new Promise(() => {}), { concurrency: 1, timeoutMs: 600_000 });
@@ -286,7 +288,7 @@ test('steps that only wait for a turn gather no attempts from kills', {
   expect(new Set(await site.sim.settle(Promise.all(reasons)))).toEqual(new Set(['no_transition']));
 });
 
-test('kills from outside fail no message while the entity gets on with its inbox', {
+test('external kills fail no message while the entity makes progress on its inbox', {
   tags: 'slow',
 }, async () => {
   const machine = createMachine({
@@ -311,7 +313,7 @@ test('kills from outside fail no message while the entity gets on with its inbox
   ]);
 });
 
-test('an action whose process dies just after its return is found', async () => {
+test('an action whose process dies just after it returns is detected as poison', async () => {
   let hasRun = false;
   const open = () => {
     hasRun = true;
@@ -328,7 +330,7 @@ test('an action whose process dies just after its return is found', async () => 
   expect(site.told).toEqual([expect.stringMatching(/^entity.halted jobs\/a: PoisonError/)]);
 });
 
-test('kills from outside halt nothing when each process has lived through a probation', {
+test('external kills halt nothing while some processes outlive crash-loop isolation', {
   tags: 'slow',
 }, async () => {
   const { site, running, crash } = await startJobs();
@@ -342,7 +344,7 @@ test('kills from outside halt nothing when each process has lived through a prob
   expect(running.size).toBe(5);
 });
 
-test('deploys that follow each other quickly count as no attempts', { tags: 'slow' }, async () => {
+test('deploys in quick succession do not count as attempts', { tags: 'slow' }, async () => {
   const { site, running } = await startJobs();
   site.get('jobs', 'good').send({ type: 'begin' });
   for (let deploys = 0; deploys < 10; deploys += 1) {
@@ -368,7 +370,7 @@ test('a message that kills its process becomes a dead letter, and its neighbours
   expect(await site.deadRows('desks')).toEqual([expect.stringMatching(/^d halted PoisonError/)]);
 });
 
-test('an invocation that is over before its start leaves no work behind', async () => {
+test('an invocation that is cancelled before it starts leaves no work behind', async () => {
   const machine = setup({ actors: { work: fromCallback(() => {}) } }).createMachine({
     initial: 'first',
     states: { first: { invoke: { src: 'work' }, on: { go: 'second' } }, second: {} },

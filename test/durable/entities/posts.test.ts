@@ -70,7 +70,7 @@ test('a post while no node serves runs when one does', { tags: 'slow' }, async (
 });
 
 test.each([2, 700])(
-  '%i posts and the delays that waited for a node run by their dates',
+  '%i posts and the delays that waited for a node run in timestamp order',
   { tags: 'slow' },
   async (n) => {
     const note = (word: string) => ({ actions: { type: 'note', params: word } }) as const;
@@ -131,7 +131,7 @@ test('a post for a kind that was never served is not stored', { tags: 'slow' }, 
 });
 
 test.each(['n1', 'n3'])(
-  'a post of %s without a reply is safe to repeat only with `once`',
+  'a post of %s without a reply is safe to retry only with `once`',
   async (node) => {
     const { sim, on, outcome } = await start();
     await sim.settle(on(node).get('a').post({ type: 'add', n: 0 }));
@@ -147,7 +147,7 @@ test.each(['n1', 'n3'])(
   },
 );
 
-test('posts and asks share their `once`, and another event with it is a dead letter', {
+test('posts and asks share `once` keys, and a conflicting event becomes a dead letter', {
   tags: 'slow',
 }, async () => {
   const { sim, tab, items, letters } = await start();
@@ -158,7 +158,7 @@ test('posts and asks share their `once`, and another event with it is a dead let
   expect(letters).toEqual(['tabs/a once_conflict']);
 });
 
-test('refused posts are told and kept, and their `once` holds when they are resent', async () => {
+test('refused posts are reported and kept, and `once` deduplicates them when resent', async () => {
   const { sim, tabs, letters } = await start();
   const tab = tabs.get('b');
   for (const _ of upTo(2))

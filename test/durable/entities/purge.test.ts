@@ -60,7 +60,7 @@ test.each([2, 300])(
   },
 );
 
-test('`purge` goes on after a write that has failed', { tags: 'slow' }, async () => {
+test('`purge` continues after a failed write', { tags: 'slow' }, async () => {
   const site = await haltedWith(300);
   const { write } = MemoryTables.prototype;
   const pages: number[] = [];
@@ -75,7 +75,7 @@ test('`purge` goes on after a write that has failed', { tags: 'slow' }, async ()
   expect([pages, await site.context('lists', 'a')]).toEqual([[256, 44, 44], undefined]);
 });
 
-test('an entity whose question is purged gets an error', async () => {
+test('an entity whose request is purged gets an error', async () => {
   const site = await haltedWith(0);
   await site.outcome(site.get('askers', 'x').ask({ type: 'go' }));
   await site.sim.advance(1_000);

@@ -9,7 +9,7 @@ import { Service } from './service.ts';
 const READY = { isReady: true, reason: null, detail: null };
 const kinds = () => [{ name: 'counters', machine: counter }];
 
-test('a node without its store is not ready, and is again when the store answers', async () => {
+test('a node is not ready without its store, and is ready again when the store responds', async () => {
   const store = { isAway: true };
   const service = new Service({
     nodes: ['n1'],
@@ -36,7 +36,7 @@ test('a node without its store is not ready, and is again when the store answers
   expect(cluster.ready()).toEqual(READY);
 });
 
-test('a node is not ready from the call of stop on, while it still hands entities over', {
+test('a node is not ready once stop is called, while it still hands entities over', {
   tags: 'slow',
 }, async () => {
   const worker = (clock: Clock) =>

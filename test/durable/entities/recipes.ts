@@ -14,7 +14,7 @@ const orderKind = defineKind({
   }),
 });
 
-/** `run` gives a block the names of its scope, also those that it imports. */
+/** `run` passes a code block the variables in its scope, including its imports. */
 export async function serveOrders(store: EntityStore) {
   const { cluster } = await nodeOf(store);
   const orders = entities(cluster, orderKind);
@@ -23,7 +23,7 @@ export async function serveOrders(store: EntityStore) {
     const body = `return (async () => {${block.replace(/^import .*$/gm, '')}})()`;
     return new Function(...Object.keys(scope), body)(...Object.values(scope));
   };
-  /** The last post shows that no earlier one waits any more. */
+  /** The last post proves that no earlier one is still pending. */
   const expectSettled = async (times: number) => {
     await orders.get('o-17').post({ type: 'last' });
     await expect.poll(() => orders.discard({ key: 'o-17' })).toBe(1);

@@ -1,4 +1,4 @@
-/** What `get(key)` returns leads to its entity, wherever that runs. */
+/** The reference from `get(key)` reaches its entity, wherever that runs. */
 import { expect, expectTypeOf, test } from 'vitest';
 import { assign, sendTo, setup } from 'xstate';
 import { type EntityRef, entities } from '../../../src/durable/index.ts';
@@ -9,7 +9,7 @@ import { ASKER, Service } from './service.ts';
 const IDLE_MS = 100;
 const NEXT = { type: 'next' } as const;
 
-test('monitors and `snapshots$` go on while the entity sleeps and moves', {
+test('monitors and `snapshots$` continue while the entity sleeps and moves', {
   tags: 'slow',
 }, async () => {
   /** The nodes that have started the machine, in their order: each start has another `self`. */
@@ -74,7 +74,7 @@ test('monitors and `snapshots$` go on while the entity sleeps and moves', {
   expect(ends).toEqual([{ ref: other, reason: 'stopped' }]);
 });
 
-test('a reference names no node and no actor there, and cannot stop the entity', () => {
+test('a reference exposes no node or actor id, and cannot stop the entity', () => {
   const ref = entities<typeof counter>(createTestCluster(), { name: 'counters' }).get('a');
   const names = ['nodeId', 'uid', 'number', 'stop'];
   expect(names.filter((name) => name in ref)).toEqual([]);
@@ -89,7 +89,7 @@ interface Keep {
   readonly to: EntityRef;
 }
 
-/** Keeps a reference, and passes numbers on to it. */
+/** Keeps a reference, and forwards numbers to it. */
 const passer = setup({
   types: {} as {
     context: { readonly to: EntityRef | null };
@@ -108,7 +108,7 @@ const passer = setup({
   },
 });
 
-test('a reference in a message or a context still leads to the entity, also a stored one', async () => {
+test('a reference in a message or a context still reaches the entity, also once stored', async () => {
   const service = await Service.start({
     nodes: ['n1'],
     kinds: ({ cluster }) => {

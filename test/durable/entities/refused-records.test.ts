@@ -1,4 +1,4 @@
-/** A deploy brings a machine that cannot go on from what is stored. */
+/** A deploy brings a machine that cannot resume from the stored record. */
 import { firstValueFrom } from 'rxjs';
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
@@ -42,7 +42,7 @@ test.each<[string, refusing: Partial<EntityOptions>, next: Partial<EntityOptions
       { value: 'late', context: { euros: 4.2 } },
     ],
   ],
-)('a record %s stays as it is, which is told once', async (_, refusing, next, reason, then) => {
+)('a record %s is left unchanged, and reported once', async (_, refusing, next, reason, then) => {
   const lines: string[] = [];
   const log = (level: string) => (event: object, text: string) => {
     if (Reflect.get(event, 'type') === 'entity.halted') lines.push(`${level}: ${text}`);

@@ -1,9 +1,9 @@
-/** Dead letters as a program lists them, sends them again and discards them. */
+/** Listing, resending and discarding dead letters from a program. */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { Site, sender, upTo } from './site.ts';
 
-/** Takes `add` only while it is open. */
+/** Accepts `add` only while it is open. */
 const gate = createMachine({
   context: { seen: [] as unknown[] },
   initial: 'shut',
@@ -49,7 +49,7 @@ async function start() {
 
 const adds = (...numbers: readonly number[]) => numbers.map((n) => ({ type: 'add', n }));
 
-test('a letter has its sender and reason, and no secret in its event or error', async () => {
+test('a dead letter has its sender and reason, and no secret in its event or error', async () => {
   const { site, gates, tell } = await start();
   await tell('a', [{ type: 'check', card: { number: 'four-two' }, cents: 5 }]);
   expect(await site.sim.settle(gates.deadLetters())).toEqual([
@@ -65,7 +65,7 @@ test('a letter has its sender and reason, and no secret in its event or error', 
   ]);
 });
 
-test('letters come in pages, the newest first, and by key', async () => {
+test('dead letters are listed in pages, newest first, and by key', async () => {
   const { site, gates, tell, numbers } = await start();
   await tell('a', adds(1, 2));
   await tell('b', adds(3));
@@ -76,7 +76,7 @@ test('letters come in pages, the newest first, and by key', async () => {
   expect(await numbers({ key: 'a' })).toEqual([4, 2, 1]);
 });
 
-test('resent letters run whole, once and in their order, although replies are lost', {
+test('resent dead letters run intact, once and in order, although replies are lost', {
   tags: 'slow',
 }, async () => {
   const { site, gates, tell, numbers, open } = await start();
@@ -91,7 +91,7 @@ test('resent letters run whole, once and in their order, although replies are lo
   expect(await numbers()).toEqual([]);
 });
 
-test('a letter that is refused again is sent once by each call', async () => {
+test('a dead letter that is refused again is resent only once per call', async () => {
   const { site, gates, tell, numbers } = await start();
   await tell('a', adds(1, 2));
   expect(await site.outcome(gates.resend({ all: true }))).toBe(2);
@@ -100,7 +100,7 @@ test('a letter that is refused again is sent once by each call', async () => {
   expect(site.letters).toHaveLength(4);
 });
 
-test('only the named letters are discarded, and a repetition finds none', async () => {
+test('only the named dead letters are discarded, and a second call finds none', async () => {
   const { site, gates, tell, numbers } = await start();
   await tell('a', adds(1, 2));
   await tell('b', adds(3));
@@ -134,7 +134,7 @@ const HOOK = { type: 'add', n: 1 };
 const DAYS_MS = 3 * 86_400_000;
 
 test.each(['post', 'ask'] as const)(
-  'a letter is removed when a repetition by %s has run its `once`',
+  'a dead letter is removed when a retry by %s with its `once` has run',
   async (call) => {
     const { site, gates, numbers, open } = await start();
     await site.outcome(gates.get('a').post(HOOK, { once: 'hook' }));
@@ -151,7 +151,7 @@ test.each(['post', 'ask'] as const)(
   },
 );
 
-test('a resent letter takes the other letters of its `once` with it', async () => {
+test('resending a dead letter also removes the others with the same `once`', async () => {
   const { site, gates, numbers, open } = await start();
   for (const _ of upTo(2)) await site.outcome(gates.get('a').post(HOOK, { once: 'hook' }));
   await site.sim.advance(1_000);
@@ -163,7 +163,7 @@ test('a resent letter takes the other letters of its `once` with it', async () =
   expect([await site.context('gates', 'a'), await numbers()]).toEqual([{ seen: [HOOK] }, []]);
 });
 
-test('within one write, a refused copy leaves no letter, and a conflict does', async () => {
+test('within one write, a refused duplicate leaves no dead letter, but a conflict does', async () => {
   const { site, gates, numbers } = await start();
   const posts = [HOOK, { type: 'open' }, HOOK, { type: 'add', n: 2 }].map((event) =>
     gates.get('a').post(event, event.type === 'add' ? { once: 'hook' } : {}),

@@ -79,7 +79,7 @@ async function start({ nodes = 1, ...options }: Options = {}) {
   return { sim, tabs, settle, reads, served };
 }
 
-/** `now` has the output, or the reason of the rejection. */
+/** `now` holds the output, or the reason of the rejection. */
 function track(result: Promise<unknown>): { now: unknown } {
   const outcome: { now: unknown } = { now: 'waits' };
   result
@@ -146,7 +146,7 @@ test('the wait neither loads the entity nor keeps it loaded', async () => {
   expect(outcome.now).toEqual({ total: 2 });
 });
 
-test('a halt ends the wait, and later ones', async () => {
+test('a halt ends the current wait and later ones', async () => {
   const { tabs, settle } = await start();
   const tab = await settle(tabs.create('a', {}));
   const waiting = tab.result().catch((error) => error);
@@ -250,13 +250,13 @@ test('a creation in a transaction that is still in the inbox is not `not_found`'
   expect(outcomes).toEqual([{ now: { total: 0 } }, { now: 'not_found' }]);
 });
 
-test('an entity whose first event is still on its way is not `not_found`', async () => {
+test('an entity whose first event is still in flight is not `not_found`', async () => {
   const { tabs, settle } = await start({ input: () => ({}) });
   tabs.get('a').send({ type: 'close' });
   expect(await settle(tabs.get('a').result())).toEqual({ total: 0 });
 });
 
-test('a short `forgetAfterMs` robs no caller, wherever its requests are', {
+test('no caller loses its result to a short `forgetAfterMs`, whatever the timing', {
   tags: 'slow',
 }, async () => {
   const { sim, tabs, settle } = await start({ forgetAfterMs: 1 });

@@ -14,7 +14,7 @@ const PATIENCE = { timeoutMs: 30_000 };
 
 type OrderEvent = { readonly type: 'add' } | { readonly type: 'pay' };
 
-/** Counts events, and charges for a while when it is told to pay. */
+/** Counts events, and runs a slow charge when it is asked to pay. */
 function orderMachine(charge: (key: string | undefined) => Promise<void>) {
   return setup({
     types: {} as { context: { readonly count: number }; events: OrderEvent },

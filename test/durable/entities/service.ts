@@ -21,7 +21,7 @@ export interface ServiceOptions {
   readonly nodes?: readonly string[];
   /** The kinds that a new process of the node serves, with `store` unless they have their own. */
   readonly kinds: (node: SimulatedNode) => readonly EntityOptions[];
-  /** What the store does with each statement; default: an answer within 2 ms. */
+  /** How the store treats each statement; default: a reply within 2 ms. */
   readonly fate?: (statement: string) => StatementFate | null;
   readonly logger?: Logger;
 }
@@ -54,7 +54,7 @@ export class Service {
     return service;
   }
 
-  /** The entities of a kind, as a program on that node has them. */
+  /** The entities of a kind, as a program on that node sees them. */
   of<TMachine extends AnyActorLogic>(kind: string, node = ASKER): Entities<TMachine> {
     return entities<TMachine>(this.simulation.node(node).cluster, { name: kind });
   }

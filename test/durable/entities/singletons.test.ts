@@ -1,10 +1,10 @@
-/** Entities of `keepAwake`, which no event begins. */
+/** Entities of `keepAwake`, which start without an event. */
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import type { EntityOptions } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 
-test('a singleton that is forgotten begins anew by itself', { tags: 'slow' }, async () => {
+test('a forgotten singleton is recreated automatically', { tags: 'slow' }, async () => {
   let starts = 0;
   const machine = createMachine({ context: () => ({ start: ++starts }) });
   const service = await Service.start({
@@ -59,7 +59,7 @@ test.each<[string, (begin: Begin) => Partial<EntityOptions>, Begin]>([
   expect(halts).toEqual(['clerks/only']);
 });
 
-test('a singleton that an event has begun at last is reported again when it halts', async () => {
+test('a singleton that an event has finally started is reported again when it halts', async () => {
   let input = throwing;
   const halts: unknown[] = [];
   const machine = createMachine({ on: { slam: { actions: throwing } } });

@@ -1,4 +1,4 @@
-/** Simulated nodes on the simulation's own store, and all that they tell. */
+/** Simulated nodes on the simulation's own store, and everything that they report. */
 import { onTestFinished } from 'vitest';
 import { type AnyActorLogic, assign, createMachine, enqueueActions } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
@@ -119,7 +119,7 @@ export const list = createMachine({
   },
 });
 
-/** While set, the own work of a `list` throws. */
+/** While set, the background work of a `list` throws. */
 export const bug = { isThere: false };
 
 function breaks(): boolean {
@@ -149,7 +149,7 @@ export function sender({ to }: Life, kind: string): AnyActorLogic {
 export const adds = (...numbers: readonly number[]) => numbers.map((n) => ({ type: 'add', n }));
 export const upTo = (count: number) => Array.from({ length: count }, (_, n) => n);
 
-/** For `onDone` and `onError`. A snapshot would have an error without its further fields. */
+/** For `onDone` and `onError`. In a snapshot, an error would lose its extra fields. */
 export const keepOutput = assign({ result: ({ event }) => event.output });
 export const keepError = assign({
   result: ({ event: { error } }) => ({ ...error, message: error.message }),

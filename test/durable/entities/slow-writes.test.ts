@@ -1,10 +1,10 @@
-/** The machine of an entity loads again while its last record is still on its way to the store. */
+/** An entity is reloaded while its last write is still in flight. */
 import { expect, test } from 'vitest';
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
 import { counter } from './machines.ts';
 import { Service } from './service.ts';
 
-test('no event is lost that has got its answer', async () => {
+test('no acknowledged event is lost', async () => {
   const fates: Record<string, StatementFate[]> = { read: [], write: [] };
   const service = await Service.start({
     nodes: ['n1'],
@@ -20,8 +20,8 @@ test('no event is lost that has got its answer', async () => {
   fates.write?.push({ delayMs: 100, replyMs: 1 });
   const slow = add(2);
   await simulation.advance(20);
-  // The look-up of an earlier answer fails, which ends the execution. The next one loads the
-  // record, and looks for the answers while the write arrives.
+  // The look-up of a receipt fails, which ends the execution. The next execution loads the
+  // record, and looks up the receipts while the write arrives.
   fates.read?.push({ lost: 'refused' }, { delayMs: 1, replyMs: 1 }, { delayMs: 200, replyMs: 1 });
   const next = add(3);
   expect(await simulation.settle(Promise.all([slow, next]))).toEqual([2, 3]);

@@ -17,7 +17,7 @@ test.each([
   ['with its node', 0],
   ['later', 5_000],
 ])(
-  'of a kind that begins %s, `started` waits for all owners, which then answer at once',
+  'for a kind that starts %s, `started` waits for all owners, which then reply at once',
   { tags: 'slow' },
   async (_, afterMs) => {
     const service = new Service({

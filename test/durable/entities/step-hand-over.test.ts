@@ -19,7 +19,7 @@ describe('a stopping node', () => {
     expect([await sim.settle(jobs().count({ in: 'done' })), reports]).toEqual([8, []]);
   });
 
-  test('does not start an attempt whose write was under way', async () => {
+  test('does not start an attempt whose write was in flight', async () => {
     const { sim, attempts, jobs, redeploy } = await startJobs(({ takes }) => takes(MINUTE / 2));
     sim.store.degrade({ latencyMs: { min: 100, max: 100 } });
     const created = jobs().create('a', 'a');
@@ -31,7 +31,7 @@ describe('a stopping node', () => {
     expect(attempts.map(({ attempt }) => attempt)).toEqual([1]);
   });
 
-  test('reports the attempt that it cuts off, and names the option', async () => {
+  test('reports the attempt that it aborts, and names the option', async () => {
     const { attempts, reports, create, redeploy } = await startJobs(({ takes }) => takes(3_000));
     await create('a');
     await redeploy();
@@ -67,7 +67,7 @@ describe('a stopping node', () => {
   });
 });
 
-test('the stop of a kind starts no attempt of it', async () => {
+test('a stopping kind starts no attempt', async () => {
   const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(1_000), {
     concurrency: 1,
   });
@@ -167,7 +167,7 @@ describe('while writes fail', () => {
   });
 });
 
-test('a queued step is no suspect of a crash', async () => {
+test('a queued step is not suspected of causing a crash', async () => {
   const { sim, statements, create, crash, stateOf } = await startJobs(
     ({ takes }) => takes(50_000),
     { concurrency: 1 },
@@ -183,7 +183,7 @@ test('a queued step is no suspect of a crash', async () => {
   expect((await stateOf('b'))?.halted).toBeUndefined();
 });
 
-test('a cancellation, a forget and a timeout each name themselves in the signal', async () => {
+test('the signal gives the abort reason for a cancellation, a forget and a timeout', async () => {
   const { sim, attempts, create, jobs } = await startJobs(({ takes }) => takes(MINUTE), {
     timeoutMs: 5_000,
     retries: 0,

@@ -11,7 +11,7 @@ describe('progress', () => {
     }
   };
 
-  test('is stored at most once in reportMs, and shown in the snapshot', async () => {
+  test('is stored at most once per reportMs, and shown in the snapshot', async () => {
     const { sim, statements, create, stateOf } = await startJobs(importing(100), {
       reportMs: 2_050,
     });
@@ -43,7 +43,7 @@ describe('progress', () => {
     expect([attempts.length, (await stateOf('a'))?.value]).toEqual([13, 'done']);
   });
 
-  test('that stays the same does not', { tags: 'slow' }, async () => {
+  test('that stays the same does not let a step outlast crashes', { tags: 'slow' }, async () => {
     const { attempts, create, crash, stateOf } = await startJobs(
       ({ report, takes }) => {
         report({ page: 1 });
@@ -56,7 +56,7 @@ describe('progress', () => {
     expect([attempts.length, (await stateOf('a'))?.value]).toEqual([11, 'failed']);
   });
 
-  test('is kept when the attempt throws right after its report, which counts', async () => {
+  test('is kept when the attempt throws right after reporting it, and the attempt counts', async () => {
     const { sim, attempts, create, stateOf } = await startJobs(
       ({ report, attempt }) => {
         report({ page: attempt });

@@ -65,7 +65,7 @@ async function startJobs(
 
 const failing = ({ reject, attempt }: Call) => reject(new Error(`503 no. ${attempt}`));
 
-test('pauses double up to their limit, and onError gets the last error', {
+test('the backoff doubles up to its limit, and onError gets the last error', {
   tags: 'slow',
 }, async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 4, maxDelayMs: 4_000 }, failing);
@@ -107,7 +107,9 @@ test('an error that is not retryable ends the attempts', { tags: 'slow' }, async
   ]);
 });
 
-test('a pause is shown, and outlives the death of all nodes', { tags: 'slow' }, async () => {
+test('a backoff is shown in the snapshot, and survives a crash of all nodes', {
+  tags: 'slow',
+}, async () => {
   const hours = { minDelayMs: 3_600_000 };
   const { site, calls, tell, state } = await startJobs(hours, failing, { nodes: 3 });
   await tell('go', 'a');
@@ -128,7 +130,7 @@ test('a pause is shown, and outlives the death of all nodes', { tags: 'slow' }, 
   expect(site.told).toEqual([]);
 });
 
-test('in a pause the entity sleeps to make room, and is no suspect of deaths', {
+test('during a backoff the entity sleeps to make room, and is not suspected of crashes', {
   tags: 'slow',
 }, async () => {
   const hours = { minDelayMs: 3_600_000 };
@@ -141,7 +143,7 @@ test('in a pause the entity sleeps to make room, and is no suspect of deaths', {
   expect([inputs(), site.told]).toEqual(['a b', []]);
 });
 
-test('the time limit aborts an attempt, whose late result does not count', async () => {
+test('the timeout aborts an attempt, whose late result is ignored', async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 1, timeoutMs: 5_000 });
   await tell('go', 'a');
   await site.sim.advance(4_800);
@@ -153,7 +155,7 @@ test('the time limit aborts an attempt, whose late result does not count', async
   expect((await state()).context.result).toMatchObject({ reason: 'timeout', attempt: 2 });
 });
 
-test('leaving the state aborts the attempt, and ends a pause', async () => {
+test('leaving the state aborts the attempt, and cancels a backoff', async () => {
   const { site, calls, tell } = await startJobs({});
   await tell('go', 'a', 'b');
   calls[1]?.reject(new Error('503'));
@@ -164,7 +166,7 @@ test('leaving the state aborts the attempt, and ends a pause', async () => {
   expect(calls.length).toBe(2);
 });
 
-test('turns come in order; a pause holds none, and an aborted attempt one until it settles', async () => {
+test('permits are FIFO; a backoff holds none, an aborted attempt one until it settles', async () => {
   const options = { concurrency: 2, minDelayMs: 20_000 };
   const { site, calls, tell, state, inputs } = await startJobs(options);
   await tell('go', 'a', 'b', 'c', 'd', 'e', 'f');
@@ -186,13 +188,13 @@ test('turns come in order; a pause holds none, and an aborted attempt one until 
   expect(inputs()).toBe('a b d e f b');
 });
 
-test('each node has turns of its own', { tags: 'slow' }, async () => {
+test('each node has its own permits', { tags: 'slow' }, async () => {
   const { calls, tell } = await startJobs({ concurrency: 2 }, undefined, { nodes: 3 });
   await tell('go', ...upTo(40).map(String));
   expect(calls.length).toBe(6);
 });
 
-test('an outage of the store loses no turn', async () => {
+test('an outage of the store leaks no permit', async () => {
   const obeying = ({ signal, reject }: Call) => signal.addEventListener('abort', reject);
   const { site, calls, tell, inputs } = await startJobs({ concurrency: 1 }, obeying);
   await tell('go', 'a', 'b', 'c');
@@ -208,7 +210,7 @@ test('an outage of the store loses no turn', async () => {
   expect(inputs().split(' ').sort()).toEqual(['a', 'b', 'c']);
 });
 
-test('the step of a child that has failed gives its turn back, and tries no more', async () => {
+test('the step of a failed child releases its permit, and is not retried', async () => {
   const begun: unknown[] = [];
   const ends: (() => void)[] = [];
   const work = step(
@@ -232,7 +234,7 @@ test('the step of a child that has failed gives its turn back, and tries no more
   expect(begun).toEqual(['a', 'c']);
 });
 
-test('an attempt that ignores its signal and blocks others is told once', async () => {
+test('an attempt that ignores its signal and blocks others is reported once', async () => {
   const { site, tell, inputs } = await startJobs({ concurrency: 1, timeoutMs: 1_000 });
   await tell('go', 'a', 'b');
   await site.sim.advance(300_000);
@@ -240,7 +242,7 @@ test('an attempt that ignores its signal and blocks others is told once', async 
   expect(site.told).toEqual([expect.stringMatching(/^entity.troubled jobs\/a: .* holds a permit/)]);
 });
 
-test('a crash counts as an attempt, which is repeated also without retries', async () => {
+test('a crash counts as an attempt, which is repeated even without retries', async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 0 });
   await tell('go', 'a');
   await site.crash();
@@ -250,7 +252,7 @@ test('a crash counts as an attempt, which is repeated also without retries', asy
   ]);
 });
 
-test('an attempt that kills its process halts the entity; its neighbours go on', {
+test('an attempt that kills its process halts the entity; its neighbours keep running', {
   tags: 'slow',
 }, async () => {
   let isDying = false;
@@ -269,7 +271,7 @@ test('an attempt that kills its process halts the entity; its neighbours go on',
   expect((await state('good')).steps).toMatchObject([{ status: 'running' }]);
 });
 
-test('an attempt that kills its process too slowly for probation ends after ten', {
+test('a step that crashes too slowly for crash-loop isolation fails after ten attempts', {
   tags: 'slow',
 }, async () => {
   const { site, calls, tell, state } = await startJobs({ retries: 2 });
@@ -296,7 +298,7 @@ test('without onError the entity halts, and each retry makes one more attempt', 
   expect([calls.length, new Set(calls.map(({ key }) => key)).size]).toEqual([13, 1]);
 });
 
-test('a running promise goes on as a step under its key, and a paused step as a promise', async () => {
+test('a running promise resumes as a step under its key, and a paused step as a promise', async () => {
   const keys: unknown[] = [];
   const promise = fromPromise(({ self }) => new Promise(() => keys.push(invocationKey(self))));
   const stepped = step(
@@ -316,7 +318,7 @@ test('a running promise goes on as a step under its key, and a paused step as a 
   expect(await site.sim.settle(site.get('jobs', 'a').snapshot())).not.toHaveProperty('steps');
 });
 
-test('a migration renames a paused step and rewrites its input; key, attempt and pause stay', async () => {
+test('a migration renames a paused step and rewrites its input; key, attempt and backoff stay', async () => {
   const calls: unknown[][] = [];
   const work = step(
     async ({ input, attempt, key }) => {

@@ -1,4 +1,4 @@
-/** A node stops one kind of entity, and goes on with the others. */
+/** A node stops one kind of entity, and keeps serving the others. */
 import { expect, test } from 'vitest';
 import { assign, fromCallback, fromPromise, setup } from 'xstate';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
@@ -121,14 +121,14 @@ test.each([
   const stopped = tickers.stop();
   if (waits) await simulation.settle(stopped);
   entities(simulation.node('n1').cluster, { ...options, store: connect() });
-  // The entity goes on by itself, without a request that would look for it.
+  // The entity resumes by itself, without a request that would load it.
   await simulation.advance(10_000);
   expect(await ticks()).toBeGreaterThan(before + 6);
   const counters = service.of<typeof counter>('counters');
   expect(await simulation.settle(counters.get('a').ask({ type: 'add', number: 1 }))).toBe(1);
 });
 
-test('a kind that waits for its stop stays with the store that it gets meanwhile', async () => {
+test('a kind that is restarted with a new store while its stop is pending keeps that store', async () => {
   const service = await Service.start({
     nodes: ['n1'],
     kinds: () => ['tickers', 'counters', 'others'].map((name) => ({ name, machine: counter })),
@@ -147,7 +147,7 @@ test('a kind that waits for its stop stays with the store that it gets meanwhile
 test.each([
   ['starting', 0],
   ['running', 5_000],
-])('a kind that stops in the turn of its start is not served by a %s node', async (status, ms) => {
+])('a kind that stops in the tick of its start is not served by a %s node', async (status, ms) => {
   const service = new Service({ nodes: ['n1'], kinds: () => [] });
   const { simulation, store } = service;
   simulation.start();
@@ -162,7 +162,7 @@ test.each([
   expect(error).toMatchObject({ reason: 'not_served', delivered: 'no' });
 });
 
-test('a kind that stops and begins again in one turn waits for its new store alone', async () => {
+test('a kind that stops and restarts in one tick waits only for its new store', async () => {
   const service = await Service.start({ nodes: ['n1'], kinds: () => [] });
   const { simulation } = service;
   const { cluster } = simulation.node('n1');

@@ -1,4 +1,6 @@
-/** A store whose renewals work may still fail its writes, lose commits, or fall behind in cleaning. */
+/**
+ * A store whose renewals work may still fail its writes, lose commits, or fall behind on cleanup.
+ */
 import { afterEach, expect, test, vi } from 'vitest';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { StoreError } from '../../../src/errors/stores.ts';
@@ -10,7 +12,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-test('writes that keep failing are told, reach the ask, and make the node not ready', async () => {
+test('persistent write failures are reported, reach the ask, and make the node not ready', async () => {
   const site = await Site.start(lists);
   const { cluster } = site.sim.node('n1');
   const full = new StoreError('memory', 'full', 'undone', { cause: new Error('No space left') });
@@ -30,7 +32,7 @@ test('writes that keep failing are told, reach the ask, and make the node not re
   expect(await site.context('lists', 'a')).toEqual({ seen: [2] });
 });
 
-test('a write that fails for a moment is not told', async () => {
+test('a transient write failure is not reported', async () => {
   const site = await Site.start(lists);
   vi.spyOn(MemorySession.prototype, 'write').mockRejectedValueOnce(
     new StoreError('memory', 'timeout', 'undone'),
@@ -40,7 +42,7 @@ test('a write that fails for a moment is not told', async () => {
   expect(site.told).toEqual([]);
 });
 
-test('an entity whose writes keep failing among those that work is told once', {
+test('an entity whose writes keep failing while others succeed is reported once', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(lists);
@@ -67,7 +69,7 @@ test('an entity whose writes keep failing among those that work is told once', {
   expect(await site.context('lists', 'a')).toEqual({ seen: [1] });
 });
 
-test('a long failure of all writes is not told for each entity', { tags: 'slow' }, async () => {
+test('a long failure of all writes is not reported per entity', { tags: 'slow' }, async () => {
   const site = await Site.start(lists);
   const timeout = new StoreError('memory', 'timeout', 'undone');
   vi.spyOn(MemorySession.prototype, 'write').mockRejectedValue(timeout);
@@ -76,7 +78,7 @@ test('a long failure of all writes is not told for each entity', { tags: 'slow' 
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a store that has an earlier beat of the node is told once as rewound', async () => {
+test('a store that returns an earlier renewal count is reported once as rewound', async () => {
   const site = await Site.start(lists);
   const { renew } = MemorySession.prototype;
   await site.sim.advance(10_000);
@@ -92,7 +94,7 @@ test('a store that has an earlier beat of the node is told once as rewound', asy
   expect(await site.outcome(site.get('lists', 'a').ask({ type: 'look' }))).toEqual([]);
 });
 
-test('a cleaning goes on until a call leaves nothing behind', async () => {
+test('a cleanup continues until a call leaves no rows behind', async () => {
   const site = await Site.start(lists);
   const clean = vi.spyOn(MemorySession.prototype, 'clean');
   for (const rows of [1_000, 2_000, 1_000, 999]) clean.mockResolvedValueOnce(rows);

@@ -28,8 +28,8 @@ const counter = setup({
   states: { silent: { after: { wait: 'rung' } }, rung: {} },
 });
 
-describePostgres('while PostgreSQL is away', () => {
-  test('nodes say so, keep their entities, and go on by themselves', async () => {
+describePostgres('while PostgreSQL is unavailable', () => {
+  test('nodes report it, keep their entities, and recover by themselves', async () => {
     const server = await PostgresServer.start();
     const pool = new Pool(server.options);
     // Its idle connections end with the server.

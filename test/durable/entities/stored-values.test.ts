@@ -1,4 +1,4 @@
-/** A value is the same after a sleep as before it, or it is refused, or its loss is told. */
+/** A value is the same after a sleep as before it, or it is refused, or its loss is reported. */
 import { expect, test } from 'vitest';
 import {
   type AnyActorLogic,
@@ -21,7 +21,7 @@ class Money {
   readonly cents = 420;
 }
 
-/** Keeps a value at `go`, and notes at `look` what `read` finds in it. */
+/** Keeps a value at `go`, and records at `look` what `read` finds in it. */
 function keeping<T>(make: () => T, read: (kept: T) => unknown) {
   return createMachine({
     context: {} as MachineContext,
@@ -55,7 +55,7 @@ test('an error keeps its plain fields and its built-in class', async () => {
   expect(troubles).toEqual([]);
 });
 
-test('an error with a field that is no plain data is stored, and reading the field is told', async () => {
+test('an error with a field that is not plain data is stored, and reading it is reported', async () => {
   const make = () => Object.assign(new Error('bad'), { status: 503, price: new Money() });
   const machine = keeping(make, ({ status, price }) => [status, price]);
   const { entity, troubles } = await bothAfter(machine, [GO, { type: 'touch' }, LOOK]);
@@ -63,7 +63,7 @@ test('an error with a field that is no plain data is stored, and reading the fie
   expect(troubles).toEqual([expect.stringContaining("The field 'price' of a stored Error")]);
 });
 
-test('a text keeps half of a surrogate pair', async () => {
+test('a string keeps half of a surrogate pair', async () => {
   const machine = keeping(
     () => '\ud83d!',
     (text) => text.charCodeAt(0),
@@ -134,21 +134,24 @@ test.each([
 test.each([
   ['a child', ['touch', 'touch']],
   ['a removed child', ['touch', 'drop', 'touch']],
-])('the unstorable result of %s stops nothing, and is told when it is read', async (_, types) => {
-  const price = fromPromise(async () => new Money());
-  const machine = parentOf(price, (kid) => kid.getSnapshot().output);
-  const { ask, sleep, state, troubles } = await entityOf(machine);
-  for (const type of types) {
-    await ask({ type });
-    await sleep();
-  }
-  expect(troubles).toEqual([]);
-  await ask(LOOK);
-  expect((await state()).context?.seen).toEqual({ cents: 420 });
-  expect(troubles).toEqual([expect.stringMatching(/output of the ended child 'kid'.*Money/)]);
-});
+])(
+  'the unstorable result of %s stops nothing, and is reported when it is read',
+  async (_, types) => {
+    const price = fromPromise(async () => new Money());
+    const machine = parentOf(price, (kid) => kid.getSnapshot().output);
+    const { ask, sleep, state, troubles } = await entityOf(machine);
+    for (const type of types) {
+      await ask({ type });
+      await sleep();
+    }
+    expect(troubles).toEqual([]);
+    await ask(LOOK);
+    expect((await state()).context?.seen).toEqual({ cents: 420 });
+    expect(troubles).toEqual([expect.stringMatching(/output of the ended child 'kid'.*Money/)]);
+  },
+);
 
-test('an action gets an unstorable value whole, and its repetition without it is told', async () => {
+test('an action gets an unstorable value intact, and a rerun without it is reported', async () => {
   const seen: unknown[] = [];
   const note = (_: unknown, price: Money) => void seen.push(price instanceof Money);
   const machine = setup({ actions: { note } }).createMachine({

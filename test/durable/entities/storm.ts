@@ -1,4 +1,4 @@
-/** Random faults in a simulated service, and what must hold after them. */
+/** Random faults in a simulated service, and the invariants that must hold after them. */
 import { type EntityOptions, entities } from '../../../src/durable/index.ts';
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
 import { type SeededRandom, seededRandom } from '../../../src/testing/index.ts';
@@ -37,7 +37,7 @@ export async function storm(seed: number, faults: number): Promise<Told> {
   const counters = service.of<typeof counter>('counters');
   const count = async (key: string) => {
     for (let number = 1; !isOver; ) {
-      // Some together, so that order matters.
+      // Several at once, so that order matters.
       const numbers = Array.from({ length: 1 + below(random, 3) }, (_, at) => number + at);
       number += numbers.length;
       const answers = numbers.map((each) =>

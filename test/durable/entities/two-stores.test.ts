@@ -46,7 +46,7 @@ describe.each([
     return { ...service, statements, simulation: service.simulation, slowest };
   }
 
-  test('nodes at rest only renew their lives, and look into the inbox', async () => {
+  test('idle nodes only renew their leases and poll the inbox', async () => {
     const { simulation, statements } = await started();
     statements.length = 0;
     await simulation.advance(20_000);
@@ -54,7 +54,7 @@ describe.each([
     expect(statements.length).toBeLessThanOrEqual(96);
   });
 
-  test('a process that starts ends no life of its own', { tags: 'slow' }, async () => {
+  test('a starting process ends none of its own leases', { tags: 'slow' }, async () => {
     const { statements } = await started();
     expect(statements.filter((statement) => statement === 'end')).toEqual([]);
   });
@@ -81,7 +81,7 @@ describe.each([
   });
 });
 
-test('connected nodes that serve one kind from different stores both say so', async () => {
+test('connected nodes that serve one kind from different stores both report it', async () => {
   const kind = () => ({ name: 'lists', machine: list, store: memoryStore() });
   const site = await Site.start(({ name }) => (name === 'n1' ? [kind()] : []), 2);
   entities(site.sim.node('n2').cluster, kind());
@@ -90,7 +90,7 @@ test('connected nodes that serve one kind from different stores both say so', as
   expect(site.told.flatMap((line) => told.exec(line)?.[1] ?? []).sort()).toEqual(['n1', 'n2']);
 });
 
-test('a node says so when another one serves its kind from a copy of its store', async () => {
+test('a node reports a peer that serves its kind from a copy of its store', async () => {
   const kind = () => {
     const store = memoryStore({ createTables: () => new MemoryTables('copied-id') });
     return { name: 'lists', machine: list, store };
@@ -102,7 +102,7 @@ test('a node says so when another one serves its kind from a copy of its store',
   expect(site.told.flatMap((line) => told.exec(line)?.[1] ?? []).sort()).toEqual(['n1', 'n2']);
 });
 
-test('a node that cannot reach the store is not taken for one with a copy', {
+test('a node that cannot reach the store is not mistaken for one with a copy', {
   tags: 'slow',
 }, async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list }], 2);
@@ -115,7 +115,7 @@ test('a node that cannot reach the store is not taken for one with a copy', {
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a new node does not take one that cannot reach the store for one with a copy', async () => {
+test('a new node does not mistake one that cannot reach the store for one with a copy', async () => {
   const site = await Site.start(() => [{ name: 'lists', machine: list }], 2);
   site.sim.store.cut('n2');
   await site.sim.advance(20_000);
@@ -123,7 +123,7 @@ test('a new node does not take one that cannot reach the store for one with a co
   expect(site.told).toEqual(['store.failed']);
 });
 
-test('a batch that is left behind when its kind comes to the sending store is told', {
+test('a batch that is stranded when its kind moves to the sending store is reported', {
   tags: 'slow',
 }, async () => {
   let isRefusing = true;
@@ -149,7 +149,7 @@ test('a batch that is left behind when its kind comes to the sending store is to
   expect(await site.context('lists', 'a')).toEqual({ seen: [1] });
 });
 
-test('a node with a copy is told of when it reaches that copy again', async () => {
+test('a node with a copy of the store is reported once it reaches that copy again', async () => {
   let isAway = false;
   const copy = (isCut: () => boolean) =>
     memoryStore({
@@ -188,11 +188,11 @@ describe('a kind that has left the store of a posting node', () => {
     return { site, post, told };
   }
 
-  test('gets posts in their order, also those of a time without a node', {
+  test('gets posts in order, including those made while no node served it', {
     tags: 'slow',
   }, async () => {
     const { site, post, told } = await moved();
-    // The former store is slow to pass posts on.
+    // The former store is slow to relay posts.
     site.sim.kill('n1');
     const first = post(1);
     await site.sim.advance(1_000);
@@ -213,7 +213,7 @@ describe('a kind that has left the store of a posting node', () => {
     expect(await site.outcome(post(1))).toMatchObject({ reason: 'not_served', delivered: 'no' });
   });
 
-  test('is told of by a node that could not know, and has posted to the former store', {
+  test('triggers a warning on a node that has unknowingly posted to the former store', {
     tags: 'slow',
   }, async () => {
     const { site, post, told } = await moved();

@@ -1,4 +1,4 @@
-/** What people see of the way of an entity that sleeps, moves, fails and halts. */
+/** The recent transitions that are shown for an entity that sleeps, moves, fails and halts. */
 import { expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { InventoryReader } from '../../../src/api/inventory/reader.ts';
@@ -49,14 +49,14 @@ async function shop() {
     tell: async (...types: readonly OrderEvent['type'][]) => {
       for (const type of types) await simulation.settle(orders.get('a').ask({ type }));
     },
-    /** The way of the order, and whether it is whole. */
+    /** The transitions of the order, and whether the list is complete. */
     way: async () => {
       const view = await simulation.settle(reader.show({ machine: 'entity:orders', key: 'a' }));
       const { steps = [], hasAllSteps, isAwake, halted, node, state } = view ?? {};
       const way = steps.map(({ event, state: then }) => `${event}: ${then}`);
       return { way, hasAllSteps, isAwake, halted, node, state };
     },
-    /** For how long the machine inside the order has been in its state. */
+    /** How long the machine inside the order has been in its state. */
     boxAgeMs: async () => {
       const place = { machine: 'entity:orders/box', key: 'a/box' };
       const view = await simulation.settle(reader.show(place));
@@ -67,7 +67,7 @@ async function shop() {
 
 const ASLEEP_MS = 120_000;
 
-test('a way is whole until the entity sleeps; then its last steps say so', {
+test('the list of transitions is complete until the entity sleeps, then marked incomplete', {
   tags: 'slow',
 }, async () => {
   const { simulation, tell, way, boxAgeMs } = await shop();
@@ -79,11 +79,11 @@ test('a way is whole until the entity sleeps; then its last steps say so', {
   expect(await way()).toMatchObject(asleep);
   await tell('again');
   expect(await way()).toMatchObject({ way: [': declined', 'again: open'], hasAllSteps: false });
-  // The sleep belongs to its age.
+  // Its age includes the time asleep.
   expect(await boxAgeMs()).toBeGreaterThan(ASLEEP_MS / 2);
 });
 
-test('after a move, an error and a halt, earlier steps are unknown, too', {
+test('after a move, an error and a halt, earlier transitions are unknown, too', {
   tags: 'slow',
 }, async () => {
   const { simulation, orders, tell, way, addPaper } = await shop();

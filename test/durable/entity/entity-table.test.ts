@@ -76,8 +76,8 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
   });
 }
 
-/** A node whose life ends while a request arrives, and whose next life gets the same shard. */
-test('no entity is left of a shard that is lost in the same turn', async () => {
+/** A node whose lease ends while a request arrives, and whose next lease gets the same shard. */
+test('no entity remains of a shard that is lost in the same tick', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
   const owner = { leaseId: 1, isMine: () => true, serve: () => {} };

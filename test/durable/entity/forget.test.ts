@@ -38,7 +38,7 @@ test('it is forgotten in time, although it would sleep much later', async () => 
   expect(await simulation.settle(order.snapshot())).toBeUndefined();
 });
 
-test('a repeated event runs nothing after a forget, which has erased its answer', {
+test('a retried event runs nothing after a forget, which has erased its reply', {
   tags: 'slow',
 }, async () => {
   const service = await Service.start({ kinds: () => [{ name: 'counters', machine: counter }] });

@@ -1,4 +1,4 @@
-/** How long the search for messages rests. */
+/** The interval between polls of the inbox. */
 import { expect, test } from 'vitest';
 import { InboxPoll } from '../../../src/durable/entity/inbox-poll.ts';
 import { TestClock } from '../../../src/testing/index.ts';
@@ -6,7 +6,7 @@ import { TestClock } from '../../../src/testing/index.ts';
 test.each([
   [1_000, 5_000],
   [12_000, 15_000],
-])('after a look of %i ms the next one waits for %i ms', async (tookMs, restMs) => {
+])('after a poll that took %i ms, the next one waits for %i ms', async (tookMs, restMs) => {
   const clock = new TestClock();
   const looks: number[] = [];
   const waitingKinds = async () => {

@@ -17,7 +17,7 @@ function begin(givenUpAtById: Readonly<Record<string, number>>) {
   return { queue, outcomes };
 }
 
-test('tells truly whether a request may have run that its caller has given up', () => {
+test('reports correctly whether an abandoned request may have run', () => {
   const { queue, outcomes } = begin({ tried: 100, never: 100, patient: 101 });
   const away = new Error('away');
   queue.inFlight = 1;
@@ -35,7 +35,7 @@ test('tells truly whether a request may have run that its caller has given up', 
   ]);
 });
 
-test('a request in the write under way does not expire, and may have run when its entity moves', () => {
+test('a request in the in-flight write does not expire, and may have run if its entity moves', () => {
   const { queue, outcomes } = begin({ running: 100, patient: 101 });
   queue.inFlight = 1;
   queue.expire(100, undefined);

@@ -1,4 +1,4 @@
-/** What an entity answers, when, and how often it runs an event. */
+/** What an entity replies, when, and how often it runs an event. */
 import { expect, test } from 'vitest';
 import {
   assign,
@@ -22,7 +22,7 @@ const counter = createMachine({
   on: { ADD: { actions: [count('n'), reply(({ context }) => context.n)] }, SKIP: {} },
 });
 
-/** Keeps each question until the event `ANSWER`. */
+/** Holds each request until the event `ANSWER`. */
 const patient = createMachine({
   context: (): MachineContext => ({ asker: null }),
   on: {
@@ -40,7 +40,7 @@ const settled = (promise: Promise<unknown>) => {
   return seen;
 };
 
-test('an answer leaves when its state is stored', async () => {
+test('a reply is sent when its state is stored', async () => {
   let stored = () => {};
   const write = (run: () => boolean) =>
     new Promise<boolean>((resolve) => {
@@ -55,7 +55,7 @@ test('an answer leaves when its state is stored', async () => {
   expect(answer).toEqual([1]);
 });
 
-/** The event `ANSWER` comes while the record with the open question is on its way to the store. */
+/** The event `ANSWER` arrives while the write with the pending request is in flight. */
 async function answerDuringWrite(about: About) {
   const memory = new MemoryStore();
   const writes: (() => void)[] = [];
@@ -70,7 +70,7 @@ async function answerDuringWrite(about: About) {
   return { answer, memory, storeSecond: () => writes[1]?.() };
 }
 
-test('an answer that comes during a write waits for the next write', async () => {
+test('a reply that is produced during a write waits for the next write', async () => {
   const { answer, storeSecond } = await answerDuringWrite({});
   expect(answer).toEqual([]);
   storeSecond();
@@ -78,7 +78,7 @@ test('an answer that comes during a write waits for the next write', async () =>
   expect(answer).toEqual([{ type: 'LATE' }]);
 });
 
-test('an answer to an event with `once` goes to the store, if it comes during a write', async () => {
+test('a reply to an event with `once` is stored if it is produced during a write', async () => {
   const { memory, storeSecond } = await answerDuringWrite({ id: '=payment', hash: 'a' });
   storeSecond();
   expect(memory.answers).toEqual([
@@ -86,7 +86,7 @@ test('an answer to an event with `once` goes to the store, if it comes during a 
   ]);
 });
 
-test('a question runs once, however often and wherever it is repeated', async () => {
+test('a request runs once, however often and wherever it is retried', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
   const same = { id: 'same' };
@@ -96,7 +96,7 @@ test('a question runs once, however often and wherever it is repeated', async ()
   expect(await openShop(counter, memory).ask({ type: 'ADD' }, same)).toBe(1);
 });
 
-test('a known answer is given only while its record is the last one', async () => {
+test('a stored reply is returned only while its record is the latest one', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
@@ -104,7 +104,7 @@ test('a known answer is given only while its record is the last one', async () =
   await expect(ask({ type: 'ADD' }, { id: 'same' })).rejects.toThrow('moved');
 });
 
-test('a write without a reply cannot arrive after its asker has heard that nothing came of it', async () => {
+test('a timed-out write cannot be stored after the caller has got `delivered: no`', async () => {
   const memory = new MemoryStore();
   let late: (() => boolean) | undefined;
   const write = async (run: () => boolean) => {
@@ -121,7 +121,7 @@ test('a write without a reply cannot arrive after its asker has heard that nothi
   expect(memory.state).toMatchObject({ context: { n: 0 } });
 });
 
-test('an event that nothing answers resolves with undefined', async () => {
+test('an event without a reply resolves with undefined', async () => {
   expect(await openShop(counter).ask({ type: 'SKIP' })).toBeUndefined();
 });
 
@@ -154,14 +154,14 @@ test('an event resolves when its actions have run, without a further write', asy
   expect([seen, memory.writes]).toEqual([['ran'], 1]);
 });
 
-test('an action may answer', async () => {
+test('an action may reply', async () => {
   const machine = createMachine({
     on: { GO: { actions: ({ event }) => event.replyTo.send('by hand') } },
   });
   expect(await openShop(machine).ask({ type: 'GO' })).toBe('by hand');
 });
 
-test('a question that the context keeps is answered later, also by another process', async () => {
+test('a request that the context holds is answered later, even by another process', async () => {
   const memory = new MemoryStore();
   const first = openShop(patient, memory);
   const answer = settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
@@ -171,11 +171,11 @@ test('a question that the context keeps is answered later, also by another proce
   const again = settled(second.ask({ type: 'ASK' }, { id: 'kept' }));
   await second.ask({ type: 'ANSWER' });
   expect(again).toEqual([{ type: 'LATE' }]);
-  // The context still holds a question that is over.
+  // The context still holds a request that is already settled.
   await openShop(patient, memory).ask({ type: 'ANSWER' });
 });
 
-test('the input of a promise keeps a question', async () => {
+test('the input of a promise keeps a request pending', async () => {
   const work = fromPromise(async ({ input }: { input: ReplyTo }) => input.send('done'));
   const machine = setup({ actors: { work } }).createMachine({
     initial: 'idle',
@@ -187,7 +187,7 @@ test('the input of a promise keeps a question', async () => {
   expect(await openShop(machine).ask({ type: 'GO' })).toBe('done');
 });
 
-test('nobody waits for an answer after the time limit, and the entity may sleep', async () => {
+test('a pending request fails at its timeout, and the entity may then sleep', async () => {
   const shop = openShop(patient, new MemoryStore(), { sleeps: true });
   const answer = settled(shop.ask({ type: 'ASK' }, { givenUpAt: 11_000 }));
   await shop.clock.advance(9_000);
@@ -201,7 +201,7 @@ test('nobody waits for an answer after the time limit, and the entity may sleep'
   expect(shop.isGone).toBe(true);
 });
 
-test('nobody waits longer in a new process, which may have nothing to write', async () => {
+test('a pending request also times out in a new process, which may have nothing to write', async () => {
   const memory = new MemoryStore();
   const first = openShop(patient, memory);
   settled(first.ask({ type: 'ASK' }, { id: 'kept' }));
@@ -217,7 +217,7 @@ test('nobody waits longer in a new process, which may have nothing to write', as
   expect(answer).toMatchObject([{ reason: 'timeout', delivered: 'yes' }]);
 });
 
-test('an answer that cannot be sent fails its own question', async () => {
+test('a reply that cannot be sent fails only its own request', async () => {
   const machine = setup({
     actors: { kid: fromCallback(() => {}) },
     actions: { answer: reply(({ event }) => Reflect.get(event, 'value')) },
@@ -238,7 +238,7 @@ test('an answer that cannot be sent fails its own question', async () => {
   expect(await ask({ type: 'SELF' })).toEqual({ self: entity('1') });
 });
 
-test('another event with the id of one that runs once is refused', async () => {
+test('a different event with the same `once` id is refused', async () => {
   const { ask } = openShop(counter);
   const once = { id: '=payment', print: 'a' };
   const answers = [ask({ type: 'ADD' }, once), ask({ type: 'SKIP' }, { ...once, hash: 'b' })];
@@ -249,7 +249,7 @@ test('another event with the id of one that runs once is refused', async () => {
   expect(await answers[0]).toBe(1);
 });
 
-test('answers of events that run once go to the store, and leave the record', async () => {
+test('replies to events with `once` move from the record to the store', async () => {
   const memory = new MemoryStore();
   const { ask } = openShop(counter, memory);
   await ask({ type: 'ADD' }, { id: '=payment', hash: 'a' });
@@ -259,7 +259,7 @@ test('answers of events that run once go to the store, and leave the record', as
   expect(memory.record?.asks.map(({ id }) => id)).toEqual(['next']);
 });
 
-test('a record forgets answers that have arrived, or that nobody repeats any more', async () => {
+test('a record drops replies that are acknowledged, or too old to be retried', async () => {
   const memory = new MemoryStore();
   const { ask, clock } = openShop(counter, memory);
   const ids = () => memory.record?.asks.map(({ id }) => id);
@@ -272,7 +272,7 @@ test('a record forgets answers that have arrived, or that nobody repeats any mor
   expect(ids()).toEqual(['e']);
 });
 
-test('time in which no process ran does not count', async () => {
+test('downtime does not count towards the expiry of a reply', async () => {
   const memory = new MemoryStore();
   await openShop(counter, memory).ask({ type: 'ADD' }, { id: 'same' });
   const clock = new VirtualClock(86_400_000);
@@ -281,7 +281,7 @@ test('time in which no process ran does not count', async () => {
   expect(await ask({ type: 'ADD' }, { id: 'same' })).toBe(1);
 });
 
-test('a finished entity answers with its output, also what it has left open', async () => {
+test('a finished entity replies with its output, also to pending requests', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ asker: null }),
     initial: 'on',
@@ -334,14 +334,14 @@ test('a machine whose first transition throws stores nothing', async () => {
   expect(memory.writes).toBe(0);
 });
 
-test('an event whose action throws is stored, and its asker knows that', async () => {
+test('an event whose action throws is stored, and the caller gets `delivered: yes`', async () => {
   const machine = createMachine({ on: { GO: { actions: () => Object(null).a.b } } });
   const { ask, halts } = openShop(machine);
   await expect(ask({ type: 'GO' })).rejects.toMatchObject({ reason: 'halted', delivered: 'yes' });
   expect(halts).toEqual([expect.any(TypeError)]);
 });
 
-test('own work that leads to an unstorable state halts the entity as if it had thrown', async () => {
+test('background work that leads to an unstorable state halts the entity as if it threw', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ f: null }),
     on: {
@@ -355,7 +355,7 @@ test('own work that leads to an unstorable state halts the entity as if it had t
   expect(halts).toMatchObject([{ path: 'context.f' }]);
 });
 
-test('a question that a message holds stays open after an action that held it, too', async () => {
+test('a request that a message holds stays pending after an action that also held it', async () => {
   const machine = createMachine({
     on: {
       GO: {
@@ -372,7 +372,7 @@ test('a question that a message holds stays open after an action that held it, t
   expect(answer).toEqual([]);
 });
 
-test('a question that the context keeps stays open after an action that held it, too', async () => {
+test('a request that the context holds stays pending after an action that also held it', async () => {
   const machine = createMachine({
     context: (): MachineContext => ({ asker: null }),
     on: {
@@ -395,7 +395,7 @@ test.each([
     ({ asker }: MachineContext) => asker.send('by hand'),
   ],
   ['the output, if its last action is silent', 'output', () => {}],
-])('a question that a finished entity keeps gets %s', async (_, wanted, last) => {
+])('a request that a finished entity holds gets %s', async (_, wanted, last) => {
   const machine = createMachine({
     context: (): MachineContext => ({ asker: null }),
     initial: 'on',

@@ -1,4 +1,4 @@
-/** A process dies between any two steps, and another one goes on: nothing is lost. */
+/** A process dies between any two steps, and another one resumes: nothing is lost. */
 import { expect, test } from 'vitest';
 import { invocationKey } from '../../../src/durable/executor/logic/invoked-logic.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
@@ -15,8 +15,9 @@ const STEPS = IS_LONG ? 10 : 7;
 const RUNS = IS_LONG ? Number.POSITIVE_INFINITY : 10;
 
 /**
- * At the n-th write or effect. An `unsure` write is stored and a `lost` one is not, and neither gets
- * a reply. After a write that is `refused` or `lost`, the same process goes on from the record.
+ * At the n-th write or effect. An `unsure` write is stored and a `lost` one is not, and neither
+ * gets a reply. After a write that is `refused` or `lost`, the same process resumes from the
+ * record.
  */
 type Kind =
   | 'before write'
@@ -28,10 +29,10 @@ type Kind =
   | 'after effect';
 type Crash = readonly [kind: Kind, at: number];
 
-/** Of one run with up to three crashes. */
+/** Limit of process instances in one run with up to three crashes. */
 const MAX_LIVES = 10;
 
-/** Among the lines of a process: its machine begins anew. */
+/** Marks, among the lines of a process, that its machine restarts. */
 const RESTART = 'restart';
 
 const untimed = (line: string) => line.slice(0, line.lastIndexOf('@'));
@@ -49,7 +50,7 @@ class Life {
     world.watch = (line, key) => run.noticed(world, line, key);
     const { clock } = world;
     const { setTimeout } = clock;
-    // The pause after each failure takes no time, so that all runs have the same times.
+    // The backoff after each failure takes no time, so that all runs have the same times.
     let pauses = 0;
     Object.assign(clock, {
       setTimeout: (fire: () => void, delayMs: number) => {
@@ -59,7 +60,7 @@ class Life {
       },
     });
     const write = (store: () => boolean) => {
-      // No pause has followed a write that was stored after all.
+      // No backoff has followed a write that was stored after all.
       if (!this.shop.entity.isHeldUp) pauses = 0;
       return run.write(world, store).catch((error) => {
         pauses += 1;
@@ -115,7 +116,7 @@ class Run {
     if (this.#strikes('after effect', this.effects)) queueMicrotask(() => (world.isAlive = false));
   }
 
-  /** The present life, or the next one. */
+  /** The current process instance, or the next one. */
   async life(): Promise<Life> {
     for (;;) {
       const last = this.lives.at(-1);
@@ -134,7 +135,7 @@ class Run {
     await this.life();
   }
 
-  /** The asker repeats its question until it has an answer. */
+  /** The caller retries its request until it has a reply. */
   async #send(type: string): Promise<void> {
     this.#questions += 1;
     const id = `asked ${this.#questions}`;
@@ -168,7 +169,7 @@ class Run {
     }
   }
 
-  /** A promise whose end was not stored runs again, and ends in the same way. */
+  /** A promise whose result was not stored runs again, and settles in the same way. */
   async #settle(isGood: boolean): Promise<void> {
     const first = async () => {
       const { world } = await this.life();
@@ -207,8 +208,8 @@ async function run(entry: Entry, steps: readonly Step[], crashes: readonly Crash
 }
 
 /**
- * Each life goes on in the whole run where the life before has ended, or earlier. It may begin with
- * code that runs again. What is repeated may come later than the first time.
+ * Each process instance resumes the complete run where the previous one ended, or earlier. It may
+ * begin with code that runs again. A repeated line may have a later time than its original.
  */
 function isWhole(
   whole: readonly string[],

@@ -1,4 +1,4 @@
-/** Where an entity does not do what a plain actor does. */
+/** Where an entity behaves differently from a plain actor. */
 import { expect, test } from 'vitest';
 import {
   type AnyStateMachine,
@@ -20,7 +20,7 @@ muteWarnings();
 
 type See = (text: string) => void;
 
-/** What is seen of a plain actor and of an entity. */
+/** What is observed of a plain actor and of an entity. */
 async function both(make: (see: See) => AnyStateMachine, ...events: readonly string[]) {
   const seen: { plain: string[]; entity: string[] } = { plain: [], entity: [] };
   const clock = new VirtualClock();
@@ -64,7 +64,7 @@ test('when an action throws, messages to other actors have arrived', async () =>
   expect(await both(make, 'GO')).toEqual({ plain: [], entity: ['kid hears'] });
 });
 
-test('what a callback says while it starts comes after the machines of the same moment', async () => {
+test('an event that a starting callback sends arrives after those of sibling machines', async () => {
   const make = (see: See) =>
     setup({
       actors: {
@@ -80,7 +80,7 @@ test('what a callback says while it starts comes after the machines of the same 
   });
 });
 
-test('events that come together are computed before the first effect', async () => {
+test('events that arrive together are processed before the first effect', async () => {
   const make = (see: See) =>
     createMachine({
       context: (): MachineContext => ({ n: 0 }),
@@ -98,7 +98,7 @@ test('events that come together are computed before the first effect', async () 
   });
 });
 
-test('a promise that is over before its start was stored never starts', async () => {
+test('a promise that is cancelled before its start was stored never starts', async () => {
   const make = (see: See) =>
     createMachine({
       initial: 'a',

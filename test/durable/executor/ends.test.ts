@@ -4,7 +4,7 @@ import { assign, createMachine, fromCallback, fromPromise, sendTo, setup } from 
 import { MemoryStore, openShop } from './process.ts';
 import { tick, VirtualClock } from './world.ts';
 
-/** A machine with code that runs for ever, and says when it begins and ends. */
+/** A machine with code that runs forever, and logs when it starts and stops. */
 function running(seen: string[], began: (sendBack: (event: { type: string }) => void) => void) {
   const code = fromCallback(({ sendBack }) => {
     seen.push('begins');
@@ -23,7 +23,7 @@ function running(seen: string[], began: (sendBack: (event: { type: string }) => 
   });
 }
 
-test('an entity that leaves stores that the effects have run, and tells running code to stop', async () => {
+test('on leaving, an entity marks its effects as run, and stops running code', async () => {
   const seen: string[] = [];
   const memory = new MemoryStore();
   const machine = running(seen, () => {});
@@ -40,7 +40,7 @@ test('an entity that leaves stores that the effects have run, and tells running 
   expect(seen).toEqual(['begins', 'noted', 'ends', 'begins', 'ends']);
 });
 
-test('an entity leaves although its code never rests', async () => {
+test('an entity leaves although its code is never idle', async () => {
   let isOver = false;
   const machine = running([], (sendBack) => {
     const again = () => {
@@ -112,7 +112,7 @@ test.each([
       Object.assign(clock, { wallNow: () => clock.time + aheadMs });
     },
   ],
-])('a process that %s during a write asks the store before it acts', async (_, pause) => {
+])('a process that %s during a write checks the store before it runs effects', async (_, pause) => {
   const seen: string[] = [];
   const clock = new VirtualClock();
   const machine = createMachine({ on: { GO: { actions: () => void seen.push('went') } } });
@@ -120,7 +120,7 @@ test.each([
   let isTakenOver = false;
   const write = async (run: () => boolean) => {
     const isStored = run();
-    // The first write begins the entity.
+    // The first write creates the entity.
     if (memory.writes === 1) return isStored;
     pause(clock);
     if (isTakenOver) memory.giveAway();
@@ -135,7 +135,7 @@ test.each([
   expect(seen).toEqual(['went']);
 });
 
-test('an event that throws is not to blame when another process has changed the state', async () => {
+test('an event that throws is not blamed when another process has changed the state', async () => {
   const fail = assign(() => {
     throw new Error('a bad event');
   });
@@ -148,7 +148,7 @@ test('an event that throws is not to blame when another process has changed the 
   await expect(ask({ type: 'BAD' })).rejects.toThrow('moved');
 });
 
-test('an error in a callback is one of its machine', async () => {
+test('an error in a callback goes to the `onError` of its machine', async () => {
   const ear = fromCallback(({ receive }) => receive(() => Object(null).a.b));
   const machine = setup({ actors: { ear } }).createMachine({
     initial: 'on',

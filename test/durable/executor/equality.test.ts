@@ -8,7 +8,7 @@ import { MemoryStore, openShop } from './process.ts';
 import { play, type Step, script } from './script.ts';
 import { type Entry, muteWarnings, tick, World } from './world.ts';
 
-/** `CHARTMESH_SCRIPTS=100` plays so many scripts with each machine. */
+/** `CHARTMESH_SCRIPTS=100` sets the number of scripts for each machine. */
 const SCRIPTS = Number(process.env.CHARTMESH_SCRIPTS ?? 4);
 const STEPS = 20;
 
@@ -59,7 +59,7 @@ const durable = (entry: Entry) => (world: World) => {
   };
 };
 
-/** Without the ids of unnamed children, and with actors by their own states. */
+/** Omits the ids of unnamed children, and replaces actors with their states. */
 function comparable(snapshot: object): unknown {
   const { status, value, context, output, error, children = {} } = Object(snapshot);
   const inside = Object.values<{ getSnapshot(): object }>(children).map((child) =>

@@ -7,7 +7,7 @@ import { count, muteWarnings, tick } from './world.ts';
 
 muteWarnings();
 
-/** `CHARTMESH_EXCHANGES=1000` plays so many exchanges. */
+/** `CHARTMESH_EXCHANGES=1000` sets the number of exchanges. */
 const EXCHANGES = Number(process.env.CHARTMESH_EXCHANGES ?? 30);
 const MESSAGES = 12;
 
@@ -28,7 +28,7 @@ const receiver = createMachine({
   on: { GOT: { actions: assign({ list: ({ context, event }) => [...context.list, event.n] }) } },
 });
 
-/** Like a node, which repeats its open events in their order when their process has died. */
+/** Like a node, which retries its pending events in order when their process has died. */
 class Asker {
   readonly open = new Set<string>();
 
@@ -67,7 +67,7 @@ test('messages arrive once and in order, whatever dies in between', { tags: 'slo
       }
     }
     await tick();
-    // The poll of the inbox finds the rows whose sender has died before it could tell of them.
+    // The inbox poll finds the rows whose sender died before it could send a notification.
     to.entity.wakeForStoredWork(true);
     const list = Array.from({ length: MESSAGES }, (_, at) => at + 1);
     expect(await to.snapshot(), `seed ${seed}`).toMatchObject({ context: { list } });

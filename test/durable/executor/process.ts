@@ -40,10 +40,10 @@ import { tick, VirtualClock } from './world.ts';
 
 const ASKER = NodeId.create('asker', 'host', 1);
 const KIND = 'shop';
-/** All processes have this life, which owns every shard. */
+/** All processes share this lease, which owns every shard. */
 const LIFE = 1;
 
-/** An entity has stored by then that its effects have run. */
+/** By this time an entity has recorded that its effects have run. */
 export const SETTLED_MS = 50;
 
 export const never = new Promise<never>(() => {});
@@ -52,11 +52,11 @@ export function entity(key: string): EntityRef {
   return new EntityRef({ entities: null }, KIND, key);
 }
 
-/** An actor outside that is no entity. */
+/** An external actor that is not an entity. */
 class Outside extends ActorRefBase {
   readonly id = 'outside';
   readonly got: EventObject[] = [];
-  /** Writes the message for another node, as real references do at once. */
+  /** Encodes the message for another node, as real references do at once. */
   write: (event: EventObject) => void = () => {};
 
   send(event: EventObject): void {
@@ -111,7 +111,7 @@ export class MemoryStore {
     return this.tables.read({ ...name, was: null, inbox: 100 });
   }
 
-  /** Of the entity `1`. */
+  /** The record of the entity `1`. */
   get record(): EntityRecord | null {
     const { body } = this.read();
     return body && form.read(envelopes.read(body).record);
@@ -122,7 +122,7 @@ export class MemoryStore {
     return this.record && form.state(this.record.root);
   }
 
-  /** The answers that the last write has put into their table. */
+  /** The receipts that the last write has stored. */
   get answers(): readonly object[] {
     return (this.last?.once ?? []).map(({ id, print, answer }) => {
       return { id, print, answer: form.readReply(answer).answer };
@@ -148,7 +148,7 @@ export interface Opening {
   readonly migrations?: Migrations;
   /** The entity begins with its first event, and sleeps when idle. By default it is kept awake. */
   readonly sleeps?: boolean;
-  /** Stands between the entity and the tables, which `run` reaches. */
+  /** Intercepts each write of the entity; `run` applies it to the tables. */
   readonly write?: (run: () => boolean) => Promise<boolean>;
 }
 
@@ -283,7 +283,7 @@ export class Shop {
       store: this.#session,
       simulation: undefined,
       clock: this.clock,
-      // The life of each entity is `AAAAAAAA`, and each process has tags of its own.
+      // The generation of each entity is `AAAAAAAA`, and each process has tags of its own.
       random: { bytes: (size) => (size === 7 ? firstTag : new Uint8Array(size)), float: () => 0 },
       counters: { add: () => {}, get: () => 0 },
       form,
@@ -307,7 +307,7 @@ export class Shop {
     };
   }
 
-  /** Resolves with the answer. Rejects with an `EntityError`, or with the text `moved`. */
+  /** Resolves with the reply. Rejects with an `EntityError`, or with the string `moved`. */
   readonly ask = (event: EventObject, about: About = {}): Promise<unknown> => {
     questions += 1;
     const { id = `q${questions}`, givenUpAt = Number.POSITIVE_INFINITY, ...given } = about;
@@ -337,13 +337,13 @@ export class Shop {
     });
   };
 
-  /** Of the machine in memory, once it has done what it can. */
+  /** The snapshot of the machine in memory, once it is idle. */
   readonly snapshot = async (): Promise<Snapshot<unknown> | undefined> => {
     await tick();
     return this.entity.root?.getSnapshot();
   };
 
-  /** The process writes nothing any more, and hears nothing of the store. */
+  /** The process stops writing, and receives no more replies from the store. */
   die(): void {
     this.#session.isDead = true;
   }
@@ -354,7 +354,7 @@ export class Shop {
   }
 }
 
-/** The next process that serves the entity. The one before it dies. */
+/** The next process that serves the entity. The previous one dies. */
 export function openShop(
   machine: AnyActorLogic,
   memory: MemoryStore = new MemoryStore(),

@@ -1,5 +1,5 @@
 /**
- * An entity goes on from its record, in another process and with another version of its machine.
+ * An entity resumes from its record, in another process and with another version of its machine.
  */
 import { expect, test } from 'vitest';
 import {
@@ -48,13 +48,13 @@ test('keys of promises and actions stay the same when a crash repeats them', asy
   await tick();
   const [promise, action] = ['shop/1/AAAAAAAA#1', 'shop/1/AAAAAAAA#2'];
   const [nextPromise, nextAction] = ['shop/1/AAAAAAAA#3', 'shop/1/AAAAAAAA#4'];
-  // Each process begins with the promise that runs, and repeats what may not have run.
+  // Each process restarts the running promise, and repeats what may not have run.
   expect(new Set(seen)).toEqual(new Set([promise, action, nextPromise, nextAction]));
   expect(seen.filter((key) => key === promise)).toHaveLength(2);
   expect(seen.filter((key) => key === nextPromise)).toHaveLength(2);
 });
 
-test('an action that is repeated gets the context, the event and the parameters of its time', async () => {
+test('a repeated action gets its original context, event and parameters', async () => {
   const seen: unknown[] = [];
   const machine = setup({
     actions: {
@@ -111,7 +111,7 @@ test('an action of a child that has ended is repeated, though another child has 
   expect(seen).toEqual(['kid 1']);
 });
 
-test('after a pause, overdue events come at once and in order, the others when they are due', async () => {
+test('after downtime, overdue events fire at once and in order, the others when due', async () => {
   const seen: string[] = [];
   let clock = new VirtualClock(0);
   const part = (ms: number) => ({
@@ -136,7 +136,7 @@ test('after a pause, overdue events come at once and in order, the others when t
   expect(seen).toEqual(['50 at 500', '80 at 500', '100 at 500', '700 at 700']);
 });
 
-test('an overdue event that another one cancels does not come', async () => {
+test('an overdue event that another one cancels does not fire', async () => {
   const machine = createMachine({
     initial: 'a',
     states: { a: { after: { 10: 'b', 20: 'c' } }, b: {}, c: {} },
@@ -149,7 +149,7 @@ test('an overdue event that another one cancels does not come', async () => {
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('a corrected date moves no delay of a running entity', async () => {
+test('a wall-clock correction moves no delay of a running entity', async () => {
   const machine = createMachine({ initial: 'a', states: { a: { after: { 100: 'b' } }, b: {} } });
   const clock = new VirtualClock();
   const { snapshot } = openShop(machine, new MemoryStore(), {
@@ -161,7 +161,7 @@ test('a corrected date moves no delay of a running entity', async () => {
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('actors in a context survive, and one that has ended takes events as before', async () => {
+test('actors in a context survive, and one that has ended accepts events as before', async () => {
   const seen: string[] = [];
   const kid = createMachine({
     context: ({ input }) => Object(input),
@@ -200,7 +200,7 @@ test('actors in a context survive, and one that has ended takes events as before
   expect(seen.slice(-2)).toEqual(['hello', 'asked']);
 });
 
-test('children that are over stay so, and system.get finds the others', async () => {
+test('finished children stay finished, and system.get finds the others', async () => {
   const seen: string[] = [];
   const run = (name: string, result: () => Promise<string>) =>
     fromPromise(() => {
@@ -233,7 +233,7 @@ test('children that are over stay so, and system.get finds the others', async ()
   expect(await snapshot()).toMatchObject({ status: 'active' });
 });
 
-test('children without ids keep theirs, and new ones get others', async () => {
+test('children without explicit ids keep their ids, and new ones get different ids', async () => {
   const kid = fromTransition((n: number) => n + 1, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: { kids: [] },
@@ -263,7 +263,7 @@ test('a context may hold what a message may', async () => {
   expect(await openShop(machine, memory).snapshot()).toMatchObject({ context: values });
 });
 
-test('conditions of `always` are looked at with the next event, not by a restart', async () => {
+test('guards of `always` are evaluated at the next event, not at a restart', async () => {
   let isOpen = false;
   const machine = createMachine({
     initial: 'a',
@@ -279,7 +279,7 @@ test('conditions of `always` are looked at with the next event, not by a restart
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('what a new version adds to the present state begins with its next entry', async () => {
+test('what a new version adds to the current state takes effect when it is next entered', async () => {
   const on = { AGAIN: { target: 'a', reenter: true } };
   const memory = new MemoryStore();
   const first = createMachine({ initial: 'a', states: { a: { on }, b: {} } });
@@ -296,7 +296,7 @@ test('what a new version adds to the present state begins with its next entry', 
   expect(await snapshot()).toMatchObject({ value: 'b' });
 });
 
-test('others see the stored state, with an id for each actor and question', async () => {
+test('observers see the stored state, with an id for each actor and request', async () => {
   const kid = fromTransition((n: number) => n, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: ({ spawn }): MachineContext => ({ kid: spawn('kid', { id: 'kid' }), asker: null }),

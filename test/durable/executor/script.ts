@@ -31,7 +31,7 @@ export function script(entry: Entry, seed: number, length: number): readonly Ste
   });
 }
 
-/** Plays all but events. */
+/** Plays everything except events. */
 export async function play(step: Step, entry: Entry, world: World): Promise<void> {
   if (step.type === 'wait') await world.clock.advance(step.ms);
   if (step.type === 'job') world.settleJob(step.isGood);

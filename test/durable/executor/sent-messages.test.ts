@@ -65,7 +65,7 @@ test('a delayed message survives its process', async () => {
   expect(memory.inbox('other')).toEqual([{ type: 'HELLO' }]);
 });
 
-test('another entity answers a question that is passed on, also after a restart', async () => {
+test('another entity answers a forwarded request, also after a restart', async () => {
   const memory = new MemoryStore();
   void openShop(sender, memory).ask({ type: 'PASS' }, { id: 'passed' });
   await tick();
@@ -76,7 +76,7 @@ test('another entity answers a question that is passed on, also after a restart'
   expect(await answer).toBe('from the other');
 });
 
-test('a question fails when the entity that should answer refuses it', async () => {
+test('a request fails when the entity that should answer refuses it', async () => {
   const memory = new MemoryStore();
   openShop(createMachine({}), memory, { key: 'other' });
   await expect(openShop(sender, memory).ask({ type: 'PASS' })).rejects.toMatchObject({
@@ -85,7 +85,7 @@ test('a question fails when the entity that should answer refuses it', async () 
   });
 });
 
-test('an actor outside gets its message when the state is stored, also after a crash', async () => {
+test('an external actor gets its message when the state is stored, also after a crash', async () => {
   const machine = createMachine({ on: { TELL: { actions: sendTo(outside, { type: 'HELLO' }) } } });
   outside.got.length = 0;
   const memory = new MemoryStore();
@@ -99,7 +99,7 @@ test('an actor outside gets its message when the state is stored, also after a c
   expect(outside.got).toEqual([{ type: 'HELLO' }]);
 });
 
-test('an actor outside may answer a question that is passed on', async () => {
+test('an external actor may answer a forwarded request', async () => {
   const machine = createMachine({
     on: { PASS: { actions: sendTo(outside, ({ event }) => event) } },
   });
@@ -119,7 +119,7 @@ test('an actor outside may answer a question that is passed on', async () => {
   expect(isClosed).toBe(true);
 });
 
-test('a child has no address outside', async () => {
+test('a child has no external address', async () => {
   const kid = fromTransition((state: number) => state, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),
@@ -132,7 +132,7 @@ test('a child has no address outside', async () => {
   });
 });
 
-test('the refusal of a child names its place in the message', async () => {
+test('the error for a child in a message names its path', async () => {
   const kid = fromTransition((state: number) => state, 0);
   const machine = setup({ actors: { kid } }).createMachine({
     context: ({ spawn }): MachineContext => ({ kid: spawn('kid') }),

@@ -22,7 +22,7 @@ const STRANGE: readonly (readonly [string, unknown, stored: unknown])[] = [
   ['a map', new Map([['f', () => {}]]), new Map([['f', undefined]])],
 ];
 
-test.each(STRANGE)('%s is refused in a context, by its place', async (_, value) => {
+test.each(STRANGE)('%s is refused in a context, with its path', async (_, value) => {
   const machine = createMachine({
     context: (): MachineContext => ({ at: null }),
     on: { SET: { actions: assign({ at: ({ event }) => ({ list: [event.value] }) }) } },

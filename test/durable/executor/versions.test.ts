@@ -1,4 +1,4 @@
-/** Records that do not fit a machine. */
+/** Records that are incompatible with a machine. */
 import { expect, test } from 'vitest';
 import { assign, createMachine, fromPromise, type StateValue, setup } from 'xstate';
 import type { Migrations } from '../../../src/durable/executor/migration/migration.ts';
@@ -149,7 +149,7 @@ test('nested states keep their own delays when the machine gets another id', asy
   expect(await snapshot()).toMatchObject({ value: 'late' });
 });
 
-test('an invocation with an `id` goes on in a state with a new name, too', async () => {
+test('an invocation with an `id` also resumes in a renamed state', async () => {
   let finish = (_result: unknown) => {};
   const work = fromPromise(
     () =>
@@ -173,7 +173,7 @@ test('an invocation with an `id` goes on in a state with a new name, too', async
   expect(await snapshot()).toMatchObject({ value: 'over' });
 });
 
-test('logic that `spawn` gets in place is refused when it starts', async () => {
+test('inline logic passed to `spawn` is refused when it starts', async () => {
   const machine = createMachine({
     on: { GO: { actions: assign({ ref: ({ spawn }) => spawn(job, { id: 'kid' }) }) } },
   });
@@ -199,7 +199,7 @@ test('migrations change a stored state from version to version', () => {
   });
 });
 
-test('migrations lead back, too, when an older machine follows a newer one', () => {
+test('migrations also downgrade a state when an older machine follows a newer one', () => {
   const migrations: Migrations = {
     1: () => ({ value: 'never', context: {} }),
     3: ({ context }) => ({ value: 'b', context }),
@@ -214,7 +214,7 @@ test('migrations lead back, too, when an older machine follows a newer one', () 
   );
 });
 
-test('a migration that is missing, throws or returns nothing is named', () => {
+test('the error names a migration that is missing, throws or returns nothing', () => {
   const fails = (migrations: Migrations, message: string) =>
     expect(() => migrate(stored, migrations, 1, 2)).toThrow(message);
   fails({}, 'there is no migration from version 1 to 2');

@@ -1,4 +1,4 @@
-/** One process on a virtual clock, and all that can be noticed outside its machines. */
+/** One process on a virtual clock, and everything that is observable outside its machines. */
 import { afterAll, beforeAll, vi } from 'vitest';
 import type {
   ActionArgs,
@@ -39,7 +39,7 @@ export class VirtualClock implements Clock {
   readonly endOfTurn = (run: () => void): void => queueMicrotask(run);
   readonly afterPoll = (run: () => void): void => void setImmediate(run);
 
-  /** From one timer to the next; `settle` waits for all that follows from it. */
+  /** Advances from one timer to the next; `settle` waits for everything that a timer triggers. */
   async advance(ms: number, settle: () => Promise<void> = tick): Promise<void> {
     const end = this.time + ms;
     await settle();
@@ -67,7 +67,7 @@ export function muteWarnings(): void {
   afterAll(() => void vi.restoreAllMocks());
 }
 
-/** Until all promises have settled that wait for no timer. */
+/** Waits until all promises have settled that need no timer. */
 export function tick(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));
 }
@@ -95,10 +95,10 @@ export class World {
   jobs: Job[] = [];
   #sources: Source[] = [];
   showsKeys = false;
-  /** A dead process is not noticed any more. */
+  /** The effects of a dead process are not logged. */
   isAlive = true;
   keyOf: (actor: AnyActorRef) => string | undefined = () => undefined;
-  /** Sees each effect before it is noticed. */
+  /** Sees each effect before it is logged. */
   watch: (line: string, key: string | undefined) => void = () => {};
 
   constructor(now?: number) {
@@ -148,7 +148,7 @@ export class World {
     },
   });
 
-  /** The oldest source gives a value, or an event of the type. */
+  /** The oldest source emits a value, or an event of the type. */
   speak(type: string | undefined): void {
     const [source] = this.#sources;
     if (source === undefined) return;
@@ -165,7 +165,7 @@ export interface Entry {
   readonly hasJobs?: boolean;
   /** The machine has sources: of values, or of events of this type. */
   readonly sources?: 'values' | string;
-  /** Its code begins anew after a crash, so that other values come. */
+  /** Its code restarts after a crash, and so emits different values. */
   readonly beginsAnew?: boolean;
 }
 
@@ -179,7 +179,7 @@ export function say(world: World, label: string) {
   };
 }
 
-/** Actors in a context by their place in it. */
+/** Replaces each actor in a context with a placeholder. */
 function plain(context: MachineContext): unknown {
   const isActor = (value: unknown) =>
     typeof value === 'object' && value !== null && 'send' in value;

@@ -27,7 +27,7 @@ import { VirtualClock } from './world.ts';
 
 const GO = { type: 'go' };
 
-/** A started root whose host refuses what it may, and notes all other calls. */
+/** A started root whose host refuses every event that it may, and records all other calls. */
 function hosted(machine: AnyActorLogic, watchesContext = false) {
   const calls: string[] = [];
   const effects: Effect[] = [];
@@ -97,7 +97,7 @@ describe('a root that throws', () => {
       },
     });
 
-  test('leaves nothing of a refused event, and its promise runs on', () => {
+  test('leaves no trace of a refused event, and its promise keeps running', () => {
     const actions = [() => {}, emit(GO), raise(GO, { delay: 5 }), sendTo('kid', GO)];
     const { root, calls, effects } = hosted(throwingAfter(actions));
     const before = root.getSnapshot();
@@ -120,7 +120,7 @@ describe('a root that throws', () => {
     expect(calls).not.toContain('refuses');
   });
 
-  test('fails for an event that follows from another one', () => {
+  test('fails for an event that another event has caused', () => {
     const { root, calls } = hosted(
       createMachine({
         on: { first: { actions: sendTo('#_internal', GO) }, go: { actions: fail } },
@@ -131,7 +131,7 @@ describe('a root that throws', () => {
     expect(calls).not.toContain('refuses');
   });
 
-  test('is also refused when it is a function', () => {
+  test('also has its event refused when its logic is a transition function', () => {
     const { root, calls, effects } = hosted(
       fromTransition((_state, _event, scope) => {
         scope.emit(GO);
@@ -143,28 +143,31 @@ describe('a root that throws', () => {
   });
 });
 
-test.each([true, false])('with watchesContext %s, changes in place are told once', (isWatched) => {
-  const machine = setup({
-    types: { context: {} as { readonly lines: number[] } },
-    actions: { push: ({ context }) => void context.lines.push(1), read: () => {} },
-  }).createMachine({
-    context: () => ({ lines: [] }),
-    on: {
-      go: { actions: ['read', 'push'] },
-      clean: { actions: assign({ lines: ({ context }) => [...context.lines, 1] }) },
-      dirty: {
-        actions: assign({ lines: ({ context }) => context.lines.fill(context.lines.push(2)) }),
+test.each([true, false])(
+  'with watchesContext %s, in-place mutations are reported once',
+  (isWatched) => {
+    const machine = setup({
+      types: { context: {} as { readonly lines: number[] } },
+      actions: { push: ({ context }) => void context.lines.push(1), read: () => {} },
+    }).createMachine({
+      context: () => ({ lines: [] }),
+      on: {
+        go: { actions: ['read', 'push'] },
+        clean: { actions: assign({ lines: ({ context }) => [...context.lines, 1] }) },
+        dirty: {
+          actions: assign({ lines: ({ context }) => context.lines.fill(context.lines.push(2)) }),
+        },
       },
-    },
-  });
-  const { root, effects, warnings } = hosted(machine, isWatched);
-  for (const type of ['go', 'go', 'clean', 'dirty', 'dirty']) root.send({ type });
-  for (const effect of effects) effect.run();
-  const told = ["A step of 'shop' for 'dirty' changes", "The action 'shop:push' changes"];
-  expect(warnings).toEqual(isWatched ? told.map((text) => expect.stringContaining(text)) : []);
-});
+    });
+    const { root, effects, warnings } = hosted(machine, isWatched);
+    for (const type of ['go', 'go', 'clean', 'dirty', 'dirty']) root.send({ type });
+    for (const effect of effects) effect.run();
+    const told = ["A step of 'shop' for 'dirty' changes", "The action 'shop:push' changes"];
+    expect(warnings).toEqual(isWatched ? told.map((text) => expect.stringContaining(text)) : []);
+  },
+);
 
-test('a stored action is found by each way to its machine', () => {
+test('a stored action is found by each path to its machine', () => {
   const ran: string[] = [];
   const kid = setup({ actions: { mail: () => void ran.push('mail') } }).createMachine({});
   const machine = setup({ actors: { one: kid, two: kid } }).createMachine({

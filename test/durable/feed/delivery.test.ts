@@ -5,7 +5,7 @@ import { writeEntry, writeFacts } from '../../../src/durable/record/step-entry.t
 import type { FeedTransaction } from '../../../src/durable/store/feed-session.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 
-test('a failed transaction ends the delivery, so that no step overtakes an earlier one', async () => {
+test('a failed transaction ends the delivery, so no transition overtakes an earlier one', async () => {
   const steps = ['a', 'b', 'b'].map((key, id) => ({ key, id, note: null }));
   const facts = writeFacts({ event: { type: 'sell' }, emitted: [] }, 99);
   const entry = { at: 0, by: null, version: 1, from: 'open', to: 'open', facts, context: null };

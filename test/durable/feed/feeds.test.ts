@@ -70,7 +70,7 @@ async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./ } = {
   };
 }
 
-test('a feed gets each step within moments, with its context and nothing hidden', async () => {
+test('a feed gets each transition promptly, with its context and nothing redacted', async () => {
   const entries: unknown[] = [];
   const { sim, tills, lag } = await shop((entry) => entries.push(entry));
   const event = { ...sell(7), password: 'open sesame' };
@@ -86,7 +86,7 @@ test('a feed gets each step within moments, with its context and nothing hidden'
   expect(await lag()).toEqual([]);
 });
 
-test('one node consumes the steps of all nodes', { tags: 'slow' }, async () => {
+test('one node consumes the transitions of all nodes', { tags: 'slow' }, async () => {
   const { sim, sell, written } = await shop(record, { nodes: 3, on: /n2/ });
   await sell('abcdefghij');
   await sim.advance(600);
@@ -94,7 +94,7 @@ test('one node consumes the steps of all nodes', { tags: 'slow' }, async () => {
 });
 
 test.each([1, 2])(
-  'rivals write each step once and in order, with faults %i',
+  'competing consumers write each transition once and in order, with faults %i',
   { tags: 'slow' },
   async (seed) => {
     const site = await shop(
@@ -124,8 +124,8 @@ test.each([1, 2])(
   },
 );
 
-describe('a step that throws', () => {
-  test('holds up only its entity, is told, and goes on once the cause is gone', async () => {
+describe('a transition whose handler throws', () => {
+  test('blocks only its entity, is reported, and is delivered once the cause is gone', async () => {
     const attempts: number[] = [];
     const { sim, program, sell, of, told, error, lag } = await shop(async (entry, tx, node) => {
       await record(entry, tx, node);
@@ -154,7 +154,7 @@ describe('a step that throws', () => {
     expect(await lag()).toEqual([]);
   });
 
-  test('for all entities is told ten times a minute, and counted for each', {
+  test('for all entities is reported ten times a minute, and counted for each', {
     tags: 'slow',
   }, async () => {
     const { sim, sell, told, lag } = await shop(() => Promise.reject(new Error('no table')));
@@ -165,7 +165,7 @@ describe('a step that throws', () => {
   });
 });
 
-test('a handler that hangs is given up, and its retries delay no other entity', async () => {
+test('a handler that hangs times out, and its retries delay no other entity', async () => {
   const { sim, sell, of, told } = await shop(async (entry, tx, node) => {
     await record(entry, tx, node);
     if (entry.key === 'a') await never();
@@ -178,7 +178,7 @@ test('a handler that hangs is given up, and its retries delay no other entity', 
   expect([of('a'), of('b')]).toEqual([[], ['b1', 'b2']]);
 });
 
-test('an entity with many slow steps lets the others have their turn', {
+test('an entity with many slow transitions does not starve the others', {
   tags: 'slow',
 }, async () => {
   const { sim, sell, of } = await shop(async (entry, tx, node) => {
@@ -192,7 +192,7 @@ test('an entity with many slow steps lets the others have their turn', {
   expect(of('a').length).toBeLessThan(10);
 });
 
-test('steps of a later release hold up their entity, and are told', async () => {
+test('transitions written by a later release block their entity, and are reported', async () => {
   const { sim, session, told, lag } = await shop(record);
   const rows = [{ shard: 0, key: 'x', once: 'not a note', body: Buffer.of(0x91, 9), event: null }];
   await sim.settle(session.unpack('tills/sales', 'elsewhere', { number: 1, rows }));
@@ -202,7 +202,7 @@ test('steps of a later release hold up their entity, and are told', async () => 
 });
 
 describe('tx', () => {
-  test('that is used after the handler has ended runs nothing, and is told', async () => {
+  test('that is used after the handler has ended runs nothing, and is reported', async () => {
     let kept: Transaction | undefined;
     const { sim, sell, written, told } = await shop((_, tx) => {
       kept ??= tx;
@@ -223,7 +223,7 @@ describe('tx', () => {
     expect(written).toEqual(['1.1', '1.2', '2.1', '2.2']);
   });
 
-  test('says that the memory store runs no SQL, unless somebody listens', async () => {
+  test('throws that the memory store runs no SQL, unless `onCommit` has a listener', async () => {
     const { sim, sell, unwatch, error } = await shop(record);
     unwatch();
     await sell('a');
@@ -233,7 +233,7 @@ describe('tx', () => {
 });
 
 describe('a consumer', () => {
-  test('stops after its running handler, and another one goes on from there', async () => {
+  test('stops after its running handler, and another one resumes from there', async () => {
     const site = await shop(async (entry, tx, node) => {
       await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 1_000));
       await record(entry, tx, node);
@@ -262,7 +262,7 @@ describe('a consumer', () => {
     expect(of('a')).toEqual(['a1', 'a2']);
   });
 
-  test('tells once of a store that stays away, and goes on afterwards', {
+  test('reports a lasting store outage once, and resumes afterwards', {
     tags: 'slow',
   }, async () => {
     const { sim, sell, of, told } = await shop(record, { nodes: 2, on: /n2/ });
@@ -290,7 +290,7 @@ describe('a consumer', () => {
 });
 
 describe('a feed', () => {
-  test('that nobody consumes is told once', async () => {
+  test('that nobody consumes is reported once', async () => {
     const { sim, sell, told } = await shop(null);
     await sell('a');
     await sim.advance(55_000);
@@ -299,7 +299,7 @@ describe('a feed', () => {
     expect(told()).toEqual(['tills unconsumed']);
   });
 
-  test('that is no longer declared is told, and stays away once it is dropped', {
+  test('that is no longer declared is reported, and gets no entries once it is dropped', {
     tags: 'slow',
   }, async () => {
     const { sim, program, restart, tills, sell, told, lag } = await shop(null);

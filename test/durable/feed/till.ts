@@ -1,4 +1,4 @@
-/** A kind whose steps the tests of feeds consume. */
+/** A kind whose transitions the tests of feeds consume. */
 import { assign, emit, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 

@@ -75,7 +75,7 @@ async function startReport() {
   return { site, skipTo, nights };
 }
 
-test('an entity goes by the date of the simulation, and a missed time fires once', async () => {
+test('an entity follows the date of the simulation, and a missed time fires once', async () => {
   const { site, skipTo, nights } = await startReport();
   expect(await nights()).toBe(0);
   await site.sim.advance(4_000);
@@ -99,7 +99,7 @@ test.each([
   ['while the delay runs', 0, jump],
   ['after the delay', 2_500, jump],
   ['for the next process', 2_500, restart],
-])('a date that is set back %s repeats no time', async (_, afterMs, setBack) => {
+])('a wall clock that is set back %s fires no time twice', async (_, afterMs, setBack) => {
   const { site, nights } = await startReport();
   await site.sim.advance(afterMs);
   setBack(site);
@@ -109,7 +109,7 @@ test.each([
   expect(await nights()).toBe(2);
 });
 
-test('after a move to a slower clock, a later entry of the state repeats no time', async () => {
+test('after a move to a clock that is behind, re-entering the state fires no time twice', async () => {
   const machine = setup({ delays: { night: cron('0 3 * * *', PRAGUE) } }).createMachine({
     initial: 'waiting',
     states: { waiting: { after: { night: 'sent' } }, sent: { on: { again: 'waiting' } } },
@@ -124,7 +124,7 @@ test('after a move to a slower clock, a later entry of the state repeats no time
   expect(state).toMatchObject({ value: 'waiting' });
 });
 
-test('a date that was ahead by a month does not silence the schedule', async () => {
+test('a wall clock that was a month ahead does not stall the schedule', async () => {
   const { site, nights } = await startReport();
   site.sim.jumpWall('n1', -30.5 * DAY_MS);
   await site.sim.advance(5_000);

@@ -50,7 +50,7 @@ test('at most 100 events wait', () => {
   expect(logAfter(withDeferred(machine), ...notes, { type: 'go' })).toHaveLength(100);
 });
 
-test('defineKind asks for the bare machine', () => {
+test('defineKind requires the unwrapped machine', () => {
   expect(() => defineKind({ name: 'k', machine: withDeferred(machine) })).toThrow(
     'pass the machine itself',
   );

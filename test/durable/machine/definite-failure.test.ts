@@ -14,6 +14,6 @@ test.each([
   ['a receiver that is away', new EntityError('a/b', 'not_served', 'no'), false],
   ['progress that cannot be stored', new NotStorableError('the value', 'is a function'), false],
   ['a thrown undefined', undefined, false],
-])('judges %s', (_, error, isDefinite) => {
+])('classifies %s', (_, error, isDefinite) => {
   expect(isDefiniteFailure({ event: { error } })).toBe(isDefinite);
 });

@@ -54,7 +54,7 @@ test('a group at `perGroup` lets the others pass', async () => {
   expect(begun).toEqual(['a1', 'b1', 'a2']);
 });
 
-test('the queue gives the oldest first, whatever was removed from it', () => {
+test('the queue returns the oldest first, whatever was removed from it', () => {
   const items = Array.from({ length: 101 }, (_, n) => {
     return { group: '', queuedAt: (n * 37) % 101, arrival: 0, index: -1 };
   });

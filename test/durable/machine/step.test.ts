@@ -40,7 +40,7 @@ test('a step retries under one key, by the clock of its actor', async () => {
   expect(actor.getSnapshot().error).toEqual(new Error('no. 4'));
 });
 
-test('a retry gets the last report and the own key, after retryAfterMs', async () => {
+test('a retry gets the last progress and the custom key, after retryAfterMs', async () => {
   const clock = new SimulatedClock();
   const calls: unknown[] = [];
   const run = ({ key, attempt, progress, report }: StepArgs<string>) => {
@@ -59,7 +59,7 @@ test('a retry gets the last report and the own key, after retryAfterMs', async (
   ]);
 });
 
-test('a key that is no function is refused when the step is defined', () => {
+test('a key that is not a function is refused when the step is defined', () => {
   expect(() => step(async () => {}, { key: 'pay' as never })).toThrow(
     /key must be a function of the input/,
   );
@@ -75,7 +75,7 @@ test('a restored step keeps its key, and another one has its own', () => {
   expect(keys.map((key) => key === keys[0])).toEqual([true, true, false]);
 });
 
-test('actors share the turns of a step, and one that stops starts nothing more', async () => {
+test('actors share the permits of a step, and one that stops starts nothing more', async () => {
   const clock = new SimulatedClock();
   const begun: unknown[] = [];
   const logic = step(

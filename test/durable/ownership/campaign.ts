@@ -6,12 +6,12 @@ import { World, type WorldOptions } from './world.ts';
 const KEYS = 6;
 const NODES = ['a', 'b', 'c', 'd'];
 
-/** The acknowledged writes of all callers, and every broken promise. */
+/** The acknowledged writes of all callers, and every violated invariant. */
 export class Ledger {
   readonly broken: string[] = [];
   acknowledged = 0;
   reads = 0;
-  /** The longest time from a request to its answer, with all repetitions. */
+  /** The longest time from a request to its reply, including all retries. */
   slowestMs = 0;
   readonly #lists = new Map<string, Set<number>>();
 
@@ -25,9 +25,7 @@ export class Ledger {
     this.#lists.set(key, list.add(added));
   }
 
-  /**
-   * An answer contains each number acknowledged before its question, once, and in order of epochs.
-   */
+  /** A reply contains each number acknowledged before its request, once, and in order of epochs. */
   check(key: string, list: readonly Added[], promised: ReadonlySet<number>, when: string): void {
     const found = new Set(list.map(([number]) => number));
     const missing = [...promised].filter((number) => !found.has(number));
@@ -143,7 +141,7 @@ export interface Outcome {
   readonly shares: readonly number[];
 }
 
-/** A cluster under faults for a while; then they end, and it must come to rest. */
+/** Runs a cluster under faults for a while; then they end, and it must converge. */
 export async function campaign(options: WorldOptions, forMs = 30_000): Promise<Outcome> {
   const world = new World({ messageLoss: 0.02, ...options });
   const random = world.random.fork('faults');

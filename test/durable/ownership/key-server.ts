@@ -8,7 +8,7 @@ import {
 import { StoreError } from '../../../src/errors/stores.ts';
 import type { Clock, Random } from '../../../src/ports.ts';
 
-/** Planted mistakes of a node that serves keys. */
+/** Bugs that can be injected into a node that serves keys. */
 export type KeyMistake =
   | 'answers reads from memory'
   | 'answers reads under a lease by the date'
@@ -62,24 +62,24 @@ const COLUMNS = {
   revision: null,
   attempts: 0,
 };
-/** The same time as the window for silent lives. */
+/** Equal to the window after which a silent lease expires. */
 const LEASE_MS = 4_000;
 
 /**
- * Serves one kind in the way of the entities: one statement at a time for each key, judged by tags.
+ * Serves one kind as entities do: one statement at a time per key, with compare-and-swap on tags.
  */
 export class KeyServer implements ShardHost {
   ownership: KeyServerOwnership | null = null;
   /** The ms for which promises run in each shard that is about to go. */
   promiseMs = 0;
   readonly told: string[] = [];
-  /** Of the shards that are served here. */
+  /** The epochs of the shards that are served here. */
   readonly epochs = new Map<number, number>();
   reach: StoreReach = { state: 'reachable' };
-  /** The last reply to a renewal, by the date and by the clock. */
+  /** When the last reply to a renewal arrived, by the wall clock and by the monotonic clock. */
   leaseWallMs = 0;
   leaseMs = 0;
-  /** The time at which this renewal left, and the total time of all pauses. */
+  /** When this renewal was sent, and the total time of all pauses. */
   leaseSentMs = 0;
   pausedMs = 0;
   readonly #kind: string;
@@ -88,7 +88,7 @@ export class KeyServer implements ShardHost {
   readonly #random: Random;
   readonly #mistake: KeyMistake | null;
   readonly #activations = new Map<string, Activation>();
-  /** By kind and shard: the first question whether promises run there. */
+  /** By kind and shard: when it was first asked whether promises run there. */
   readonly #askedAtMs = new Map<string, number>();
 
   constructor(

@@ -29,7 +29,7 @@ function reach(events: readonly LeaseEvent[]) {
   return { snapshot, names };
 }
 
-describe('the standing of a node', () => {
+describe('the lease state of a node', () => {
   const moves = eventTable(`
               joining  serving  handing  ending
     joined    serving  .        .        .
@@ -56,13 +56,13 @@ describe('the standing of a node', () => {
     ['leaves', [joined, leave], ['handOver'], 7],
     ['has no shard left', [joined, leave, { type: 'emptied' }], ['drop', 'endLife'], 7],
     ['is ended while it leaves', [joined, leave, { type: 'ended' }], ['drop', 'rest'], null],
-  ] as const)('does its part when it %s', (_, events, names, life) => {
+  ] as const)('runs the expected actions when it %s', (_, events, names, life) => {
     const reached = reach(events);
     expect(reached.names).toEqual(names);
     expect(reached.snapshot.context.life).toBe(life);
   });
 
-  it('takes no longer to leave than it may', () => {
+  it('leaves within its timeout', () => {
     const clock = new TestClock();
     const done: string[] = [];
     const note = (name: string) => () => done.push(`${clock.now()} ${name}`);

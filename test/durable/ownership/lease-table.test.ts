@@ -10,7 +10,7 @@ function row(life: LeaseId, beat: number, version = 1) {
   return { life, name: `n${life}`, beat, serves: [{ kind: 'orders', version }] };
 }
 
-/** Renewals at these times; the other life's counter moves in those marked so. */
+/** Renewals at these times; the renewal count of the other lease grows where `isMoved` is set. */
 function watched(...renewals: readonly (readonly [atMs: number, isMoved: boolean])[]) {
   const table = new LeaseTable(OWNERSHIP_TIMING);
   table.own = OWN;
@@ -22,32 +22,32 @@ function watched(...renewals: readonly (readonly [atMs: number, isMoved: boolean
   return table;
 }
 
-describe('the lives that others renew', () => {
-  it('are silent when the counter stood still for 4 s', () => {
+describe('the leases of other nodes', () => {
+  it('expire when the renewal count is unchanged for 4 s', () => {
     const table = watched([0, true], [1_000, false], [2_000, false], [3_000, false]);
     expect(table.nextExpiryAtMs).toBe(4_000);
     expect(table.expired(3_999)).toEqual([]);
     expect(table.expired(4_000)).toEqual([row(OTHER, 6)]);
   });
 
-  it('are not silent while the counter moves', () => {
+  it('do not expire while the renewal count grows', () => {
     const table = watched([0, true], [1_000, false], [2_000, true], [3_000, false], [4_000, false]);
     expect(table.expired(4_000)).toEqual([]);
     expect(table.nextExpiryAtMs).toBe(6_000);
   });
 
-  it('get a new window when this node was away itself', () => {
+  it('get a new window after a gap in the renewals of this node', () => {
     const table = watched([0, true], [1_000, false], [2_000, false], [3_600, false]);
     expect(table.expired(4_000)).toEqual([]);
     expect(table.nextExpiryAtMs).toBe(7_600);
   });
 
-  it('are not judged while this node is away', () => {
+  it('do not expire while this node is not renewing', () => {
     const table = watched([0, true], [1_000, false], [2_000, false]);
     expect(table.expired(5_000)).toEqual([]);
   });
 
-  it('never include the own one', () => {
+  it('never include the lease of this node', () => {
     const table = new LeaseTable(OWNERSHIP_TIMING);
     table.own = OWN;
     for (const atMs of [0, 1_000, 2_000, 3_000, 4_000]) table.read([row(OWN, 1)], atMs);
@@ -55,7 +55,7 @@ describe('the lives that others renew', () => {
     expect(table.nextExpiryAtMs).toBe(Number.POSITIVE_INFINITY);
   });
 
-  it('stay ended, although a renewal under way still names them', () => {
+  it('stay ended, although an in-flight renewal still lists them', () => {
     const table = watched([0, true]);
     expect(table.end(OTHER)).toBe(true);
     expect(table.end(OTHER)).toBe(false);
@@ -71,7 +71,7 @@ describe('the lives that others renew', () => {
     expect(table.rows).toHaveLength(2);
   });
 
-  it('are news when one comes, goes, or serves something else', () => {
+  it('count as changed when one appears, disappears, or serves something else', () => {
     const table = new LeaseTable(OWNERSHIP_TIMING);
     expect(table.read([row(OWN, 1)], 0)).toBe(true);
     expect(table.read([row(OWN, 2)], 1_000)).toBe(false);

@@ -1,4 +1,4 @@
-/** Ways to own shards that look right. Each is planted, and has to be found. */
+/** Plausible but wrong ways to own shards. Each bug is injected, and has to be detected. */
 import { afterEach, describe, expect, it, test, vi } from 'vitest';
 import { OWNERSHIP_TIMING } from '../../../src/durable/ownership/timing.ts';
 import type { EntityName, LeaseId } from '../../../src/durable/store/entity-store.ts';
@@ -48,7 +48,7 @@ test('a new owner does not answer from before the last write of the old one', as
   expect(await overtaken({ clock, mistake })).toBe('an answer from old state');
 });
 
-describe('no life ends that goes on', () => {
+describe('no live lease is ended', () => {
   const WRONG = 'a life was ended that goes on';
 
   it('after an outage of the store', async () => {
@@ -57,7 +57,7 @@ describe('no life ends that goes on', () => {
     expect(await disturbed(outage, { timing })).toBe(WRONG);
   });
 
-  it('when the date jumps', async () => {
+  it('when the wall clock jumps', async () => {
     expect(await disturbed(jumpingDate, {})).toBeNull();
     const clock = new TestClock();
     endLivesByDate(clock);
@@ -65,7 +65,7 @@ describe('no life ends that goes on', () => {
   });
 });
 
-/** The rarest mistake shows in one of twenty seeds. */
+/** The rarest bug shows in one of twenty seeds. */
 const SEEDS = 100;
 
 describe('the campaign finds', () => {
@@ -129,7 +129,7 @@ function ignoreCounters(): WorldOptions {
   return {};
 }
 
-/** The store itself ends lives whose last renewal is too old by its date. */
+/** The store itself ends leases whose last renewal is too old by its wall clock. */
 function endLivesByDate(clock: TestClock): void {
   const { renew } = MemoryTables.prototype;
   const renewedAt = new Map<LeaseId, number>();

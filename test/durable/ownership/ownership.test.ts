@@ -3,7 +3,7 @@ import { inGate } from '../../support/gate.ts';
 import { call, campaign, Ledger } from './campaign.ts';
 import { KIND, World, type WorldNode, type WorldOptions } from './world.ts';
 
-/** Nodes with one letter each, at rest. */
+/** Nodes named by one letter each, in a steady state. */
 async function started(names: string, options: WorldOptions = {}): Promise<World> {
   const world = new World(options);
   for (const name of names) await world.add(name);
@@ -27,7 +27,7 @@ function servedIn({ shards, nodes }: World): number {
 
 const SEEDS = inGate([1, 2, 3, 4, 5, 6, 7, 8], [1, 2]);
 
-describe('a cluster at rest', () => {
+describe('a cluster in a steady state', () => {
   it('has each shard on one node, evenly', async () => {
     const world = await started('abc', { shards: 25 });
     expect(world.shares()).toEqual([9, 8, 8]);
@@ -88,7 +88,7 @@ describe('joining and leaving', () => {
     expect(come).toHaveLength(6);
   });
 
-  // Each node decides by what it knows, and the others give shards away at the same time.
+  // Each node decides from its own view, and the others give shards away at the same time.
   it.each([3, 12, 25])(
     'ends evenly when the nodes finish one after the other (%i)',
     async (seed) => {
@@ -105,7 +105,7 @@ describe('joining and leaving', () => {
     },
   );
 
-  it('gives a newcomer one shard of each node, and the others when it is warm', async () => {
+  it('gives a newcomer one shard from each node, and more after a warm-up', async () => {
     const world = await started('abc');
     const d = await world.add('d');
     await world.run(100);
@@ -141,7 +141,7 @@ describe('joining and leaving', () => {
     expect(fewest).toBe(20);
   });
 
-  it('lets nobody look for signs of life after a node has left', async () => {
+  it('causes no extra liveness checks after a node has left', async () => {
     const world = await started('abc');
     const b = nodeOf(world, 'b');
     void world.leave(b);
@@ -188,7 +188,7 @@ describe('joining and leaving', () => {
     expect(world.isEven()).toBe(true);
   });
 
-  it('waits for promises, but not for ever', async () => {
+  it('waits for promises, but not forever', async () => {
     const world = await started('ab');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
     a.keys.promiseMs = 700;
@@ -211,7 +211,7 @@ describe('joining and leaving', () => {
     expect(await world.run(100, () => b.hasLeft)).toBe(true);
   });
 
-  it('ends in time although the store is away', async () => {
+  it('ends in time although the store is unavailable', async () => {
     const world = await started('ab');
     const a = nodeOf(world, 'a');
     a.fate = () => ({ lost: 'request' });
@@ -252,14 +252,14 @@ describe('kinds and versions', () => {
     const d = await world.add('d', { version: 2 });
     expect(await world.run(1_000, () => d.mine().length === 12)).toBe(true);
     expect(c.mine()).toHaveLength(12);
-    // A deploy that is taken back.
+    // A deploy that is rolled back.
     for (const node of [c, d]) world.kill(node);
     expect(await world.run(1_000, () => world.isEven())).toBe(true);
   });
 });
 
 describe('without the store', () => {
-  it('keeps everything, says so, and goes on by itself', async () => {
+  it('keeps everything, reports the outage, and recovers by itself', async () => {
     const world = await started('abc');
     const [a] = world.running;
     const told = world.running.map(({ keys }) => keys.told.length);
@@ -283,7 +283,7 @@ describe('without the store', () => {
     expect(world.isEven()).toBe(true);
   });
 
-  it('starts when it comes', async () => {
+  it('starts when the store becomes available', async () => {
     const world = new World();
     const node = await world.add('a', { fate: () => ({ lost: 'refused' }) });
     await world.run(5_000);
@@ -305,7 +305,7 @@ describe('without the store', () => {
   });
 });
 
-describe('nodes that are parted but reach the store', () => {
+describe('nodes that are partitioned but reach the store', () => {
   it('keep their shards', async () => {
     const world = await started('abc');
     const told = world.running.map(({ keys }) => keys.told.length);
@@ -318,7 +318,7 @@ describe('nodes that are parted but reach the store', () => {
   });
 });
 
-describe('what other nodes say', () => {
+describe('a message from another node', () => {
   it.each([
     ['nothing', undefined],
     ['a text', 'hello'],
@@ -354,7 +354,7 @@ describe('what other nodes say', () => {
 });
 
 describe('a session that only one side has lost', () => {
-  it('costs no life, since others pass the doubt on', async () => {
+  it('ends no lease, since other nodes forward the suspicion', async () => {
     const world = await started('abc');
     const [a, b] = [nodeOf(world, 'a'), nodeOf(world, 'b')];
     const { leaseId: life } = b.ownership;
@@ -381,7 +381,7 @@ it('a node that has left does nothing more', async () => {
 });
 
 describe('under all faults at once', () => {
-  it.each(SEEDS.slice(0, 5))('keeps every promise (%i)', { tags: 'slow' }, async (seed) => {
+  it.each(SEEDS.slice(0, 5))('keeps every invariant (%i)', { tags: 'slow' }, async (seed) => {
     const { broken, acknowledged } = await campaign({ seed });
     expect(broken).toEqual([]);
     expect(acknowledged).toBeGreaterThan(200);

@@ -42,12 +42,12 @@ const lives = fc.uniqueArray(fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }
   maxLength: 9,
 });
 
-describe('the heir of a free shard', () => {
-  it('is nobody without lives', () => {
+describe('the successor for a free shard', () => {
+  it('is nobody when there are no leases', () => {
     expect(preferredSuccessor(KIND, 1, [])).toBeNull();
   });
 
-  it('is the same on every node, whatever the order of the lives', () => {
+  it('is the same on every node, whatever the order of the leases', () => {
     fc.assert(
       fc.property(lives, fc.nat(255), (some, shard) => {
         const heir = preferredSuccessor(KIND, shard, some);
@@ -57,7 +57,7 @@ describe('the heir of a free shard', () => {
     );
   });
 
-  it('stays when another life ends', () => {
+  it('stays the same when another lease ends', () => {
     fc.assert(
       fc.property(lives, fc.nat(255), (some, shard) => {
         const heir = preferredSuccessor(KIND, shard, some);
@@ -74,7 +74,7 @@ describe('the heir of a free shard', () => {
     );
   });
 
-  it('is each life about as often', () => {
+  it('is each lease about equally often', () => {
     const counts = new Map<LeaseId | null, number>();
     const some = [11, 2 ** 40 + 3, 2 ** 52 + 9, 77];
     for (let shard = 0; shard < 1_000; shard += 1) {
@@ -85,7 +85,7 @@ describe('the heir of a free shard', () => {
   });
 });
 
-describe('evening out', () => {
+describe('rebalancing', () => {
   it.each<[string, readonly (LeaseId | null)[], readonly LeaseId[], readonly LeaseId[]]>([
     ['leaves even shares alone', [1, 2, 1, 2], [1, 2], [1, 2, 1, 2]],
     ['leaves the odd shard where it is', [1, 2, 2], [1, 2], [1, 2, 2]],
@@ -104,7 +104,7 @@ describe('evening out', () => {
 
   const owners = fc.array(fc.nat(12), { maxLength: 64 });
 
-  it('ends even to within one, moves no more than it must, and then rests', () => {
+  it('balances to within one shard, moves no more than it must, and is then stable', () => {
     fc.assert(
       fc.property(lives, owners, (some, indexes) => {
         const before = indexes.map((index) => some[index] ?? null);

@@ -1,4 +1,4 @@
-/** The same on a real store, in real time. */
+/** Shard ownership on a real store, in real time. */
 import { Pool } from 'pg';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Ownership } from '../../../src/durable/ownership/ownership.ts';
@@ -65,7 +65,7 @@ describePostgres('ownership on PostgreSQL', () => {
       shards: SHARDS,
     });
     ownership.serve(KIND, 1);
-    // Before the start: what the others say meanwhile must not be lost.
+    // Before the start: messages that the others send meanwhile must not be lost.
     members.set(node, { ownership, store });
     await ownership.start();
     for (const [name, member] of members) {
@@ -94,7 +94,7 @@ describePostgres('ownership on PostgreSQL', () => {
     members.delete('b');
     await vi.waitFor(() => expect(shares()?.toSorted()).toEqual([21, 21, 22]), 60_000);
 
-    // Without its store a node renews no more; the others believe that its process has gone.
+    // Without its store a node stops renewing; the others assume that its process has died.
     const dead = members.get('c');
     members.delete('c');
     await dead?.store.close();

@@ -1,10 +1,10 @@
-/** Scenarios for one planted mistake each. They return the broken promise, or null. */
+/** Scenarios for one injected bug each. They return the violated invariant, or null. */
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
 import { KIND, World, type WorldNode, type WorldOptions } from './world.ts';
 
 const AWAY: StatementFate = { lost: 'request' };
 const KEY = 'k';
-/** Less than the time limit of a statement. */
+/** Less than the timeout of a statement. */
 export const LATE_WRITE_MS = 900;
 
 async function threeNodes(options: WorldOptions): Promise<World> {
@@ -25,7 +25,7 @@ export const alone: Parting = async (world, owner) => {
   world.cut(owner);
 };
 
-/** The same, and its date goes back. */
+/** The same, and its wall clock goes back. */
 export const aloneInThePast: Parting = async (world, owner) => {
   await alone(world, owner);
   owner.clock.jumpWall(-10_000);
@@ -97,7 +97,7 @@ export async function overtaken(options: WorldOptions): Promise<string | null> {
   };
   void write(1);
   await world.run(100);
-  // Its renewals get lost, and each write takes most of its time limit.
+  // Its renewals get lost, and each write takes most of its timeout.
   owner.fate = (statement) => (statement === 'write' ? { delayMs: LATE_WRITE_MS } : AWAY);
   world.cut(owner);
   const isTaken = () => ![null, owner.name].includes(other.ownership.ownerOf(KIND, shard).node);
@@ -117,7 +117,7 @@ export async function overtaken(options: WorldOptions): Promise<string | null> {
   return promised.every((number) => read?.includes(number)) ? null : 'an answer from old state';
 }
 
-/** A disturbance of the store must not end a life that goes on. */
+/** A disturbance of the store must not end a live lease. */
 export async function disturbed(
   disturb: (world: World) => Promise<void>,
   options: WorldOptions,

@@ -17,7 +17,7 @@ const moves = eventTable(`
   keep         .         .         .          owned      owned
 `);
 
-/** What the host is told, for each pair of states. */
+/** The notification that the host gets, for each pair of states. */
 const EFFECTS: Record<string, readonly string[]> = {
   'remote owned': ['gain'],
   'claiming owned': ['gain'],

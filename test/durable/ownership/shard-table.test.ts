@@ -51,7 +51,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual([]);
   });
 
-  it('is not undone by a map that was asked for earlier', () => {
+  it('is not undone by a map that was requested earlier', () => {
     const { told, shards, read, learn } = table();
     const askedAt = shards.nextSequence();
     learn(OWN, 5);
@@ -62,7 +62,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual(['gained 3 at 5', 'lost 3']);
   });
 
-  it('starts anew when the store has lost writes, and then needs a new epoch', () => {
+  it('is reset when the store has lost writes, and then needs a new epoch', () => {
     const { told, read, learn } = table();
     read(OWN, 4);
     learn(OTHER, 5);
@@ -72,7 +72,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual(['gained 3 at 4', 'lost 3', 'gained 3 at 5']);
   });
 
-  it('tells of a new tenure although the owner is the same', () => {
+  it('reports a loss and a gain when the epoch changes under the same owner', () => {
     const { told, read } = table();
     read(OWN, 4);
     read(OWN, 6);
@@ -90,7 +90,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual(['gained 3 at 4', 'lost 3', 'gained 3 at 4']);
   });
 
-  it('goes with the life', () => {
+  it('is dropped when the lease ends', () => {
     const { told, shards, read } = table();
     read(OWN, 4);
     shards.setOwnLease(null);
@@ -98,7 +98,7 @@ describe('what a node knows of a shard', () => {
     expect(told).toEqual(['gained 3 at 4', 'lost 3']);
   });
 
-  it('remembers since when a shard is free', () => {
+  it('includes since when a shard is free', () => {
     const { shards, read, known } = table();
     read(OTHER, 4, shards.nextSequence(), true);
     expect(known()).toMatchObject({ leaseId: null, freeSinceMs: 50 });
@@ -107,7 +107,7 @@ describe('what a node knows of a shard', () => {
   });
 });
 
-it('requests wait while a shard is claimed, whatever comes of it', async () => {
+it('requests wait while a shard is being claimed, whatever the outcome', async () => {
   const { shards, learn } = table();
   await shards.settled(KIND, 3);
   shards.send(KIND, 3, 'claim');

@@ -20,7 +20,7 @@ export interface WorldOptions {
   readonly shards?: number;
   readonly timing?: Partial<OwnershipTiming>;
   readonly mistake?: KeyMistake;
-  /** Of each message between nodes, although the session lasts. */
+  /** Probability that a message between nodes is lost, although the session lasts. */
   readonly messageLoss?: number;
 }
 
@@ -38,14 +38,14 @@ export class WorldNode {
   readonly clock: NodeClock;
   readonly ownership: Ownership;
   readonly keys: KeyServer;
-  /** Of statements of this node; null: as usual. */
+  /** Overrides the outcome of this node's statements; null: as usual. */
   fate: Fate | null;
-  /** Parted from all others, whose calls its address refuses. */
+  /** Partitioned from all others; its address refuses their connections. */
   isCut = false;
   hasLeft = false;
   /** When the store last confirmed a renewal. */
   renewedAtMs = Number.NEGATIVE_INFINITY;
-  /** When the node was last frozen, or its way to the store was bad. */
+  /** When the node was last frozen, or its connection to the store was degraded. */
   disturbedAtMs = Number.NEGATIVE_INFINITY;
   frozenAtMs = 0;
 
@@ -91,7 +91,7 @@ export class World {
   readonly statements: { readonly atMs: number; readonly node: string; readonly name: string }[] =
     [];
   /**
-   * Lives ended soon after a renewal, and shards given away by a node that did not own the shard.
+   * Leases ended soon after a renewal, and shards given away by a node that did not own the shard.
    */
   readonly wrongs: string[] = [];
   readonly store;
@@ -137,7 +137,7 @@ export class World {
     for (const other of this.nodes.values()) this.part(node, other, 1);
   }
 
-  /** The machine stands still; others give their sessions up after a while. */
+  /** Pauses the machine; the others drop their sessions with it after a while. */
   freeze(node: WorldNode): void {
     if (node.clock.frozen) return;
     node.clock.freeze();
@@ -168,11 +168,11 @@ export class World {
   async leave(node: WorldNode, limitMs = 5_000): Promise<void> {
     await node.ownership.leave(limitMs);
     node.hasLeft = true;
-    // During its goodbye the node still answers "moved".
+    // While it leaves, the node still answers "moved".
     this.clock.setTimeout(() => this.kill(node), 20);
   }
 
-  /** Sessions between all that can reach each other. */
+  /** Opens sessions between all nodes that can reach each other. */
   connect(): void {
     for (const a of this.nodes.values()) {
       for (const b of this.nodes.values()) {
@@ -221,7 +221,7 @@ export class World {
     const node = name === null ? undefined : this.nodes.get(name);
     if (!node || (node !== from && !this.#sessions.has(idOf(from, node)))) return null;
     return new Promise((resolve) => {
-      // The asker gives up when its owner is gone.
+      // The caller gives up when the owner is gone.
       this.clock.setTimeout(() => resolve(null), 2_500);
       node.clock.deliver(async () => {
         node.ownership.outdated(KIND, request.shard, epoch);
@@ -245,7 +245,7 @@ export class World {
       try {
         return await reply;
       } finally {
-        // What a dead or frozen process is told, it does not hear yet.
+        // A dead or frozen process does not receive the reply yet.
         await new Promise<void>((resolve) => node.clock.deliver(resolve));
       }
     };
@@ -369,7 +369,7 @@ function canMeet(a: WorldNode, b: WorldNode): boolean {
   return a.isRunning && b.isRunning && !a.isCut && !b.isCut;
 }
 
-/** All promises have settled that can without time passing. */
+/** Waits until all promises have settled that need no time to pass. */
 function drained(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);

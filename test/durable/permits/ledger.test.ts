@@ -19,13 +19,13 @@ function ledgerWith(rules: Rules) {
   };
 }
 
-test('a silent node loses its permits after its grace', () => {
+test('a silent node loses its permits after its grace period', () => {
   const write = ledgerWith({ concurrency: 2, graceMs: 3_000 });
   expect(write(1, 0)).toBe(2);
   expect([1_000, 2_000, 2_999, 3_000].map((at) => write(2, at))).toEqual([0, 0, 0, 2]);
 });
 
-test('the time in which no node could write is not silence', () => {
+test('time in which no node could write does not count as silence', () => {
   const write = ledgerWith({ concurrency: 2, graceMs: 3_000 });
   expect(write(1, 0)).toBe(2);
   expect([60_000, 61_000, 62_000].map((at) => write(2, at))).toEqual([0, 0, 2]);

@@ -9,7 +9,9 @@ const limited = (options: LimitOptions) => () => ({
 });
 const RATE = { count: 20, perMs: 1_000 };
 
-test('three nodes together keep the concurrency, and use all of it', { tags: 'slow' }, async () => {
+test('three nodes together respect the concurrency limit, and use all of it', {
+  tags: 'slow',
+}, async () => {
   const jobs = await startProvider(limited({ concurrency: 4 }), { nodes: 3 });
   await jobs.send('go', keysOf('a', 60));
   await jobs.untilCalled(60, 1_800);
@@ -17,7 +19,9 @@ test('three nodes together keep the concurrency, and use all of it', { tags: 'sl
   expect(new Set(jobs.calls.map(({ node }) => node)).size).toBe(3);
 });
 
-test('three nodes together keep the rate, and reach 90 % of it', { tags: 'slow' }, async () => {
+test('three nodes together respect the rate limit, and reach 90 % of it', {
+  tags: 'slow',
+}, async () => {
   const jobs = await startProvider(limited({ rate: RATE }), { nodes: 3 });
   await jobs.send('go', keysOf('a', 120));
   await jobs.untilCalled(120, 5_550);
@@ -40,14 +44,14 @@ test('a busy node does not starve one that is further from the store', {
   expect(Math.max(...waits)).toBeLessThan(200);
 });
 
-test('groups are served in turn', async () => {
+test('groups are served round-robin', async () => {
   const jobs = await startProvider(limited({ concurrency: 1 }), { callMs: 1_000 });
   await jobs.enqueue([...keysOf('a', 4), ...keysOf('b', 2), 'c-0']);
   await jobs.untilCalled(7);
   expect(jobs.keys()).toEqual(['a-0', 'a-1', 'b-0', 'c-0', 'a-2', 'b-1', 'a-3']);
 });
 
-test('a group at `perGroup` holds up no other, however many there are', {
+test('a group at `perGroup` blocks no other, however many there are', {
   tags: 'slow',
 }, async () => {
   const jobs = await startProvider(limited({ perGroup: 1 }), { nodes: 2, callMs: 5_000 });

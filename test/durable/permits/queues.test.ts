@@ -14,7 +14,7 @@ describe.each<[string, StepOptions<string>]>([
   ['concurrency', { concurrency: 1, group: tenantOf }],
   ['a limit', { limit: limit('mail', { concurrency: 1 }), group: tenantOf }],
 ])('with %s', (_, options) => {
-  test('queued entities sleep, and keep their place when an event wakes them', async () => {
+  test('queued entities sleep, and keep their position when an event wakes them', async () => {
     const jobs = await startProvider(() => options, { callMs: 2_000 });
     await jobs.enqueue([...keysOf('a', 4), 'b-0']);
     await jobs.sim.advance(200);
@@ -78,7 +78,7 @@ describe.each<[string, StepOptions<string>]>([
     expect(jobs.calls.slice(-20).map(({ node }) => node)).toContain('n2');
   });
 
-  test('they stay loaded under maxAwake, and all get their turn', async () => {
+  test('they stay loaded under maxAwake, and all get a permit', async () => {
     const jobs = await startProvider(() => options, { callMs: 500, kind: { maxAwake: 2 } });
     const sent = keysOf('a', 4).map((key) => jobs.site.get('jobs', key).ask({ type: 'go' }));
     await jobs.sim.advance(300);

@@ -26,7 +26,7 @@ async function start() {
   return { sim, all, serve };
 }
 
-test('a state is new after a return to it, also when both steps share a write', async () => {
+test('the age of a state is reset by a return to it, even within one write', async () => {
   const { sim, all } = await start();
   await sim.settle(Promise.all(['pay', 'cancel'].map((type) => all.get('a').ask({ type }))));
   await sim.settle(all.get('b').ask({ type: 'look' }));

@@ -1,4 +1,4 @@
-/** Lists on real databases that a release of format 1 has begun, from a node and from a guest. */
+/** Lists on real databases that a release of format 1 has created, from a node and from a guest. */
 import { readFileSync } from 'node:fs';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';

@@ -24,7 +24,7 @@ function spyOnWrites() {
   return spy;
 }
 
-test('filters go by state, field and status, also from a node that only asks', {
+test('lists filter by state, field and status, also from a node that only asks', {
   tags: 'slow',
 }, async () => {
   const shop = await filled();
@@ -93,7 +93,7 @@ test('a list right after an answer has the new state and the new values', {
   }
 });
 
-test('a list wakes nobody', async () => {
+test('a list wakes no entity', async () => {
   const shop = await Shop.start(kind);
   await shop.add('a', { customer: 'ann' });
   await shop.sim.advance(5_000);
@@ -107,7 +107,7 @@ test('a list wakes nobody', async () => {
   expect([writes.mock.calls.length, restores.mock.calls.length]).toEqual([1, 1]);
 });
 
-test('a forgotten entity leaves, with its values', async () => {
+test('a forgotten entity is removed, with its index values', async () => {
   const shop = await filled();
   const writes = spyOnWrites();
   await shop.sim.settle(shop.orders().forget('a'));
@@ -135,7 +135,7 @@ test('only changed values are written, and none for a kind without an index', as
   expect(writes.mock.calls).toMatchObject([[{ notesShape: true }], [{ notesShape: false }]]);
 });
 
-test('a function of the index that fails is told once, and costs only its value', {
+test('an index function that fails is reported once, and only its value is missing', {
   tags: 'slow',
 }, async () => {
   const mail = (value: unknown) => {
@@ -182,14 +182,14 @@ describe('pages', () => {
     expect([first.length, [...first, ...second].map(({ key }) => key)]).toEqual([100, keys]);
   });
 
-  test('are whole when they need several messages', { tags: 'slow' }, async () => {
+  test('are complete when they need several messages', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abcdefg') await shop.add(key, { text: 'x'.repeat(200_000) });
     const page = await shop.sim.settle(shop.orders('n2').list({ limit: 6 }));
     expect(page.map(({ key }) => key).join('')).toBe('abcdef');
   });
 
-  test('are whole when a migration makes small records large', { tags: 'slow' }, async () => {
+  test('are complete when a migration makes small records large', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abcde') await shop.add(key, {});
     const context = () => ({ text: 'x'.repeat(300_000) });
@@ -197,7 +197,7 @@ describe('pages', () => {
     expect(await shop.keys({}, 'n2')).toBe('a b c d e');
   });
 
-  test('name an entity that fits into no message', { tags: 'slow' }, async () => {
+  test('name an entity that is too large for any message', { tags: 'slow' }, async () => {
     const shop = await Shop.start(kind, null);
     for (const key of 'abc') await shop.add(key, { one: 'x'.repeat(600_000) });
     await shop.ask('b', { type: 'set', values: { two: 'y'.repeat(600_000) } });
@@ -208,7 +208,7 @@ describe('pages', () => {
     expect(await shop.sim.settle(shop.orders('n2').list({ after: 'b' }))).toHaveLength(1);
   });
 
-  test('leave out what has changed since the search, and are filled up', async () => {
+  test('omit entities that have changed since the search, and are refilled', async () => {
     const shop = await Shop.start(kind);
     for (const key of 'abc') await shop.add(key, {});
     await shop.ask('a', { type: 'pay' });
@@ -250,7 +250,7 @@ test('logic without states has an index of its whole state', async () => {
   });
 });
 
-test('a bad query is refused at once, with its fault', async () => {
+test('a bad query is refused at once, with the reason', async () => {
   const shop = await Shop.start(kind, null);
   const cases: readonly (readonly [unknown, string])[] = [
     [{ in: 'opem' }, 'unknown state "opem"; did you mean "open"?'],

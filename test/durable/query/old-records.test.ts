@@ -1,4 +1,4 @@
-/** Lists never miss, in silence, records that another version or release has written. */
+/** Lists never silently miss records that another version or release has written. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
@@ -37,7 +37,7 @@ function countScans(): () => number {
   return () => spy.mock.calls.splice(0).length;
 }
 
-/** Changes a row as a writer would that leaves no note. */
+/** Changes a row as a writer would that does not flag the change. */
 async function rewrite(shop: Shop, key: string, change: (old: WriteRequest) => WriteRequest) {
   const { sim } = shop;
   const session = await sim.store.open('default', sim.clock);
@@ -76,7 +76,7 @@ test('a further index leaves the others usable', async () => {
   expect(await shop.keys(OF_ANN)).toBe('a c');
 });
 
-test('records are scanned once for a verdict, and not again after a restart', async () => {
+test('records are scanned once to check an index, and not again after a restart', async () => {
   const shop = await filled(plain);
   await shop.deploy(indexed);
   const scans = countScans();
@@ -125,7 +125,7 @@ test('`in` follows the states of migrations, and items are migrated', async () =
   ]);
 });
 
-test('a name that means another state in each version is told apart', async () => {
+test('a name that means a different state in each version is distinguished', async () => {
   const flat = (initial: string) => createMachine({ initial, states: { x: {}, y: {} } });
   const shop = await Shop.start(kindWith([], { machine: flat('x') }));
   await shop.add('old', {});
@@ -135,7 +135,7 @@ test('a name that means another state in each version is told apart', async () =
   expect([await shop.keys({ in: 'x' }), await shop.keys({ in: 'y' })]).toEqual(['new', 'old']);
 });
 
-test('a state that has got inner states is in the initial one', async () => {
+test('an entity whose state has gained child states is listed in the initial one', async () => {
   const machine = createMachine({ initial: 'open', states: { open: {} } });
   const shop = await Shop.start(kindWith([], { machine }));
   await shop.add('a', {});
@@ -206,7 +206,7 @@ test('an old node is refused if a function migrates its state names', async () =
   await expectOutdated(shop, { in: 'open' }, 'has version 2, and no migration leads');
 });
 
-test('after a deploy was taken back, `in` needs the way down', async () => {
+test('after a rollback, `in` needs a downgrade migration', async () => {
   const shop = await filled(plain);
   expect(await shop.keys({ in: 'open' })).toBe('a b');
   const migrate = { 1: { states: { open: 'unpaid' } } };

@@ -109,7 +109,7 @@ test('a sort that is new, or within another index, is outdated until migrateAll'
   expect(await keys(shop, { sort: 'own', where: { customer: 1 } })).toBe('c d a');
 });
 
-test('a value that is no number is reported once, and costs only the place in the list', async () => {
+test('a non-numeric value is reported once, and only drops its entity from the sorted list', async () => {
   const kind = kindWith([], { sort: { total: { by } } });
   const shop = await filled(kind);
   await set(shop, 'e', { total: '7' });

@@ -1,4 +1,4 @@
-/** An entity that the first release of stored format 1 wrote goes on in this release. */
+/** An entity that the first release of stored format 1 wrote resumes in this release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -62,7 +62,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   pay('money');
   await expect.poll(placedIn).toMatchObject({ money: 'paid' });
 
-  // The question is repeated, not asked again: the machine has kept its `replyTo`.
+  // The request is a retry, not a new one: the machine has kept its `replyTo`.
   const answer = order.ask({ type: 'wait' }, { once: 'question 1' });
   await order.ask({ type: 'call' });
   expect(await answer).toEqual({ type: 'ready' });

@@ -1,4 +1,4 @@
-/** The rows that the first release of stored format 2 wrote go on in this release. */
+/** The rows that the first release of stored format 2 wrote still work in this release. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -71,7 +71,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   });
   expect(clerk.equals((await state())?.context.clerk)).toBe(true);
 
-  // These questions are repeated, not asked again. `placed` has no transition for `place`.
+  // These requests are retries, not new ones. `placed` has no transition for `place`.
   expect(await order.ask({ type: 'place', clerk }, { once: 'place 1' })).toBe('placed');
   expect(await order.ask({ type: 'price' }, { once: 'price 1' })).toBe('12 EUR');
   expect(await clerk.ask({ type: 'weigh', order }, { once: 'weight 1' })).toBe('2 kg');
@@ -110,7 +110,7 @@ async function expectToGoOn(store: EntityStore): Promise<void> {
   expect(event).toEqual({ type: 'noise', level: 9 });
 }
 
-test('the inbox of the sample has an answer, an event, questions and a row of plain SQL', () => {
+test('the inbox of the sample has a reply, an event, requests and a row of plain SQL', () => {
   const messages = tables.chartmesh_inbox?.map(({ body }) =>
     body instanceof Buffer ? readMessage(body) : null,
   );
@@ -123,7 +123,7 @@ test('the inbox of the sample has an answer, an event, questions and a row of pl
   ]);
 });
 
-test('a record may end with the open questions that have come inside messages', () => {
+test('a record may end with the pending requests that arrived inside messages', () => {
   const sample = 'gqRyb290gaZzdGF0dXOmYWN0aXZlpmRlbGF5c5CQl6FsAQAAkACRkqFxp2Rlc2tzL2E=';
   const record = new RecordForm(NOTHING_FOREIGN).read(Buffer.from(sample, 'base64'));
   expect(record).toMatchObject({ life: 'l', firedAt: 0, nested: [['q', 'desks/a']] });

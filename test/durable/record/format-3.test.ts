@@ -30,7 +30,7 @@ async function expectToContinue(store: EntityStore): Promise<void> {
   const { cluster } = await LocalNode.start({ nodeName: 'later', store });
   const desks = entities(cluster, deskKind);
   const desk = desks.get('waiting');
-  // Both are repetitions of events that wait.
+  // Both are retries of deferred events.
   await desk.post({ type: 'note', text: 'posted' }, { once: 'post 1' });
   const answer = desk.ask({ type: 'note', text: 'asked' }, { once: 'ask 1' });
   await desk.ask({ type: 'open' });

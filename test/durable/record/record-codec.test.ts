@@ -9,7 +9,7 @@ const LIMITS = { maxValues: 1_000, maxBytes: 10_000 };
 
 const numbers = (length: number) => Array.from({ length }, (_, n) => n);
 
-test('a stored value of any size opens, while a message keeps its limit', () => {
+test('a stored value of any size is decoded, while a message keeps its limit', () => {
   const bytes = codec.write({ ids: new Set(numbers(100_000)) });
   expect(codec.read(bytes)).toHaveProperty('ids.size', 100_000);
   const reader = new Reader(NO_REFERENCES, () => 0);
@@ -25,7 +25,7 @@ test('a value may fill its limits, and no more', () => {
   expect(() => codec.write('x'.repeat(9_998), LIMITS)).toThrow('bytes, and the limit is 10,000');
 });
 
-test('the refusal names the largest place, for the limit that is exceeded', () => {
+test('the error names the path of the largest value for the exceeded limit', () => {
   const root = (lines: number, chars: number) => ({
     root: { context: { lines: numbers(lines), note: 'x'.repeat(chars) } },
   });
@@ -45,13 +45,13 @@ test('an object that is shared 2 ** 50 times is refused', () => {
   expect(codec.faultOf({ error }, LIMITS)).toBeNull();
 });
 
-test('a fault behind more values than a message holds is named', () => {
+test('an unstorable value is named even after more values than a message holds', () => {
   expect(() => codec.write({ list: numbers(70_000), last: () => {} })).toThrow(
     'last is a function',
   );
 });
 
-test('parts are made in their order, with limits of their own, and may use the codec', () => {
+test('parts are computed in order, with their own limits, and may use the codec', () => {
   const written: string[] = [];
   const noting = new RecordCodec({
     toParts: () => (written.push('reference') > 0 ? [] : null),
@@ -69,7 +69,7 @@ test('parts are made in their order, with limits of their own, and may use the c
   ]);
 });
 
-test('the print of an event leaves out the fields of its errors, as a message does', () => {
+test('the hash of an event leaves out the fields of its errors, as a message does', () => {
   const print = (error: Error) => eventHash({ type: 'failed', error }, codec);
   const sent = Object.assign(new Error('bad'), { name: 'TypeError' });
   expect(print(Object.assign(new TypeError('bad'), { status: 503 }))).toBe(print(sent));

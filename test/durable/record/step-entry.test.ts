@@ -1,4 +1,4 @@
-/** Stored bytes of steps. Later releases have to read them, so these samples never change. */
+/** Stored bytes of transitions. Later releases have to read them, so these samples never change. */
 import { expect, test } from 'vitest';
 import { UnreadableRecordError } from '../../../src/durable/index.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
@@ -16,7 +16,7 @@ const STEP = {
   to: { paying: 'card' },
 };
 
-test('a row of a history opens', () => {
+test('a row of a history is decoded', () => {
   const row = bytes(
     'mQEHy0J6KzzrxAAAo2FkYQKkb3BlboGmcGF5aW5npGNhcmTEQZOBpHR5cGWjcGF5kYKkdHlwZaRzb2xkomF0xwz/AExLQAAAAAAAAAAAt3RoZSBmaWVsZHMgb2YgdGhlIGV2ZW50wA==',
   );
@@ -27,7 +27,7 @@ test('a row of a history opens', () => {
   });
 });
 
-test('a row of a feed opens', () => {
+test('a row of a feed is decoded', () => {
   const row = bytes(
     'mQEHy0J6KzzrxAAAo2FkYQKkb3BlboGmcGF5aW5npGNhcmTEDJKBpHR5cGWjcGF5kMQggaRzaG93yQAAABQFqXNob3dzL3MtMaVzaG93c6NzLTE=',
   );
@@ -38,13 +38,13 @@ test('a row of a feed opens', () => {
   });
 });
 
-test('an envelope with its last step opens', () => {
+test('an envelope with its last transition is decoded', () => {
   const { lastStep, record } = new EnvelopeCodec().read(
     bytes('mgICwMKkb3BlbgXAxAEBB8tCeis868QAAA=='),
   );
   expect([lastStep, ...record]).toEqual([{ seq: 7, at: 1_798_313_000_000 }, 1]);
 });
 
-test.each(['', 'wA==', 'kQE=', 'kQI='])('the bytes %j are no entry', (base64) => {
+test.each(['', 'wA==', 'kQE=', 'kQI='])('the bytes %j are not an entry', (base64) => {
   expect(() => readEntry('o-17', bytes(base64))).toThrow(UnreadableRecordError);
 });

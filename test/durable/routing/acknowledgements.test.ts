@@ -13,7 +13,7 @@ test('an id is sent once, to its own entity', () => {
   expect(known.take('orders/a')).toEqual([]);
 });
 
-test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is forgotten', () => {
+test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is evicted', () => {
   const known = new Acknowledgements();
   known.add('orders/a', 'oldest');
   for (let id = 0; id < 100_000; id += 1) known.add('orders/b', String(id));
@@ -22,7 +22,7 @@ test('an event carries 1,000 ids, and beyond 100,000 the oldest entity is forgot
   expect(known.take('orders/b')[0]).toBe('1000');
 });
 
-test('a full table forgets 1,000 ids at a time, because finding the oldest is slow', () => {
+test('a full table evicts 1,000 ids at a time, because finding the oldest is slow', () => {
   const known = new Acknowledgements();
   for (let key = 0; key <= 100_000; key += 1) known.add(`orders/${key}`, 'id');
   expect(known.take('orders/1000')).toEqual([]);

@@ -49,7 +49,7 @@ const ANSWER = { type: 'answer', value: 7 } as const;
 test.each([
   ['sends it back', MOVED],
   ['is gone', null],
-])('a request leaves once for the next owner, although the former one %s later', (_, late) => {
+])('a request is sent once to the next owner, although the former one %s later', (_, late) => {
   const { clock, sent, answers, move, nodes } = begin();
   move('b');
   expect(nodes()).toEqual(['a', 'b']);
@@ -60,7 +60,7 @@ test.each([
   expect(answers).toEqual([[ANSWER, true]]);
 });
 
-test('a late answer of the former owner counts', () => {
+test('a late reply of the former owner is accepted', () => {
   const { sent, answers, move } = begin();
   move('b');
   sent[0]?.done(ANSWER);
@@ -68,14 +68,14 @@ test('a late answer of the former owner counts', () => {
   expect(answers).toEqual([[ANSWER, true]]);
 });
 
-test('a request that the former owner may have run is not told as undelivered', () => {
+test('a request that the former owner may have run is not reported as undelivered', () => {
   const { sent, move, giveUp } = begin();
   move('b');
   sent[0]?.done({ ...MOVED, mayHaveRun: true });
   expect(giveUp()).toBe('maybe');
 });
 
-test('an event that the last node may have stored is not told as undelivered', () => {
+test('an event that the last node may have stored is not reported as undelivered', () => {
   const { answers, lose } = begin();
   lose('no store here');
   expect(answers).toEqual([['no store here', 'maybe']]);
@@ -87,7 +87,7 @@ test.each([
   ['store', 'maybe'],
   ['timeout', 'maybe'],
   ['not_served', 'maybe'],
-  // The node has looked into the record.
+  // The node has read the record.
   ['threw', 'no'],
 ])('after a silent owner the next one fails with %s, delivered: %s', (reason, delivered) => {
   const { sent, answers, move } = begin();
@@ -97,7 +97,7 @@ test.each([
   expect(answers).toEqual([[{ ...failure, delivered }, true]]);
 });
 
-test('the only owner knows that it has not run the event', () => {
+test('the only owner of a request is trusted when it reports it as undelivered', () => {
   const { sent, answers } = begin();
   const failure = { type: 'failed', reason: 'halted', delivered: 'no', error: 'why' } as const;
   sent[0]?.done(failure);

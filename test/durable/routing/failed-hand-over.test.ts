@@ -11,7 +11,7 @@ const kind = defineKind({
   }),
 });
 
-test('watchers hear of a write without a reply that outlasts a failed hand-over', {
+test('watchers are notified of a write whose reply is lost across a failed hand-over', {
   tags: 'slow',
 }, async () => {
   const sim = createSimulation({
@@ -38,7 +38,7 @@ test('watchers hear of a write without a reply that outlasts a failed hand-over'
   sim.store.degrade({}, 'n1');
   sim.start('n2');
   await sim.advance(800);
-  // The shards are on their way to n2, and stay where they are.
+  // The shards are being handed over to n2, but end up staying where they are.
   sim.store.restart({ downMs: 3_000 });
   sim.kill('n2');
   await sim.settle(Promise.all(asks));

@@ -10,7 +10,7 @@ const shown = (version: number): ShownState => ({
   version,
 });
 
-test('a watcher that comes during the check for one that has left gets its first state', async () => {
+test('a watcher that joins during the check for a departed one gets its first state', async () => {
   let present = shown(1);
   const followers = new Followers(systemClock, (_kind, _key, request, { signal }) =>
     request.type === 'next' && request.tag === present.tag
@@ -26,7 +26,7 @@ test('a watcher that comes during the check for one that has left gets its first
   const settled = () => new Promise(setImmediate);
   const endFirst = watch('first');
   await settled();
-  // After a deploy the same record is another state, and the open request stays open.
+  // After a deploy the same record is another state, and the pending request stays pending.
   present = shown(2);
   watch('second')();
   const endThird = watch('third');

@@ -29,7 +29,7 @@ function newQueue(width = 1, bytes = 0, earlyBatch?: number) {
   return { clock, batches, queue };
 }
 
-/** Runs the callbacks of promises, and then one turn of the event loop. */
+/** Runs the callbacks of promises, and then one tick of the event loop. */
 async function nextTurn(clock: TestClock) {
   await new Promise((resolve) => setImmediate(resolve));
   clock.advance(0);
@@ -41,7 +41,7 @@ const outcome = (reason: string, kind = 'undone') => ({
 });
 
 describe('a batch queue', () => {
-  test('sends what one turn asks for together, and what comes later with the next statement', async () => {
+  test('batches the items of one tick, and sends later ones with the next statement', async () => {
     const { clock, batches, queue } = newQueue();
     const first = Promise.all([queue.add('a'), queue.add('b')]);
     clock.settle();
@@ -55,7 +55,7 @@ describe('a batch queue', () => {
     expect(await later).toBe('c');
   });
 
-  test('has as many statements under way as its width', async () => {
+  test('has as many statements in flight as its width', async () => {
     const { clock, batches, queue } = newQueue(2);
     for (const item of ['a', 'b', 'c']) {
       void queue.add(item);
@@ -64,7 +64,7 @@ describe('a batch queue', () => {
     expect(batches.map(({ items }) => items)).toEqual([['a'], ['b']]);
   });
 
-  test('sends at once while idle, and otherwise gathers a turn of the event loop', () => {
+  test('sends at once while idle, and otherwise collects items for one tick', () => {
     const { clock, batches, queue } = newQueue(2);
     for (const item of ['a', 'b', 'c']) {
       void queue.add(item);
@@ -75,7 +75,7 @@ describe('a batch queue', () => {
     expect(batches.map(({ items }) => items)).toEqual([['a'], ['b', 'c']]);
   });
 
-  test('sends many items before the end of their turn while a statement may start', async () => {
+  test('sends many items before the end of their tick while a statement may start', async () => {
     const { clock, batches, queue } = newQueue(2, 0, 3);
     const sizes = () => batches.map(({ items }) => items.length);
     for (let index = 0; index < 8; index += 1) void queue.add(`${index}`);
@@ -118,7 +118,7 @@ describe('a batch queue', () => {
     expect(batches.map(({ items }) => items)).toEqual([['large 1'], ['a', 'b'], ['c']]);
   });
 
-  test('lets large and small items take turns on one connection', async () => {
+  test('alternates large and small items on one connection', async () => {
     const { clock, batches, queue } = newQueue();
     for (const item of ['large 1', 'large 2', 'a']) void queue.add(item);
     clock.settle();
@@ -135,7 +135,7 @@ describe('a batch queue', () => {
     ]);
   });
 
-  test('fails no small item when large items fill their room or time out', async () => {
+  test('fails no small item when large items exceed their capacity or time out', async () => {
     const { clock, batches, queue } = newQueue(1, 1_000_000);
     const large = Promise.allSettled([1, 2, 3, 4].map((n) => queue.add(`large ${n}`)));
     const small = Promise.all([...'abcdefgh'].map((item) => queue.add(item)));
@@ -152,7 +152,7 @@ describe('a batch queue', () => {
     expect((await small).join('')).toBe('abcdefgh');
   });
 
-  test('keeps what has waited for long behind an item that is refused', async () => {
+  test('keeps an item that has waited long behind a refused one', async () => {
     const { clock, batches, queue } = newQueue();
     const bad = Promise.allSettled([queue.add('X')]);
     clock.settle();
@@ -176,7 +176,7 @@ describe('a batch queue', () => {
   });
 
   test.each(['timeout', 'unreachable'] as const)(
-    'gives up on what has waited for a second behind a failure (%s)',
+    'times out items that have waited for a second behind a failure (%s)',
     async (reason) => {
       const { clock, batches, queue } = newQueue();
       const answers = Promise.allSettled(['a'].map((item) => queue.add(item)));
@@ -195,7 +195,7 @@ describe('a batch queue', () => {
     },
   );
 
-  test('sends what has waited for long because this process was busy', async () => {
+  test('sends an item that has waited long because this process was busy', async () => {
     const { clock, batches, queue } = newQueue();
     void queue.add('a');
     clock.settle();
@@ -254,7 +254,7 @@ describe('a batch queue', () => {
     expect(sent).toEqual(['abcdXfgh', 'abcd', 'Xfgh', 'Xf', 'X', 'f', 'gh']);
   });
 
-  test('repeats nothing that fails for another reason', async () => {
+  test('retries nothing that fails for another reason', async () => {
     const { clock, batches, queue } = newQueue();
     const answers = Promise.allSettled([queue.add('a'), queue.add('b')]);
     clock.settle();

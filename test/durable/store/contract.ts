@@ -54,7 +54,7 @@ function newColumns(changes: Partial<RecordColumns> = {}): RecordColumns {
   };
 }
 
-/** A message whose body is the text. */
+/** A message whose body is the given string. */
 export function newMessage(key: string, body: string, changes: Partial<SentRow> = {}): SentRow {
   return { kind: KIND, shard: SHARD, key, once: null, body: text(body), ...changes };
 }
@@ -135,7 +135,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       });
     });
 
-    test('takes a lost entry back with its rank, and puts new ones behind it', async () => {
+    test('restores a lost entry with its rank, and puts new ones behind it', async () => {
       const on = await session();
       await on.enlist({ ...entry, uid: 'a', since: 2 ** 50, founded: 7 });
       await on.enlist({ ...entry, uid: 'b' });
@@ -155,14 +155,14 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     return life;
   }
 
-  /** A life that owns all shards. */
+  /** A lease that owns all shards. */
   async function owner(on: StoreSession): Promise<LeaseId> {
     const life = await join(on);
     expect(await on.claim(life, await on.shards())).toHaveLength(SHARDS);
     return life;
   }
 
-  /** An owner of all shards, with short ways to write as it and to read as it. */
+  /** An owner of all shards, with shortcuts to write and read under its lease. */
   async function post() {
     const on = await session();
     const life = await owner(on);
@@ -191,7 +191,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       return all;
     }
 
-    test('come in the order of their keys, without forgotten ones and those of others', async () => {
+    test('come in key order, without forgotten ones and those of others', async () => {
       await (await post()).write('of another cluster');
       const { write } = await post();
       for (const key of ['😀', 'b', '\uffee', 'B', 'gone']) await write(key, { body: text(key) });
@@ -222,7 +222,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
-  describe('lives', () => {
+  describe('leases', () => {
     test.each([0.5, 1_000_000.25, 2 ** 52 + 1, -3])(
       'the served version %d comes back exactly',
       async (version) => {
@@ -232,7 +232,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       },
     );
 
-    test('a life goes on while it renews, and others see its beat', async () => {
+    test('a lease lasts while it is renewed, and others see its renewal count', async () => {
       const on = await session();
       const a = await join(on, 'a');
       const b = await join(on, 'b');
@@ -249,7 +249,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(lives).toHaveLength(2);
     });
 
-    test('a life ends only with the beat that was seen last', async () => {
+    test('a lease is ended only with its latest renewal count', async () => {
       const on = await session();
       const a = await join(on);
       await on.renew(a);
@@ -271,7 +271,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       }
     });
 
-    test('a life that joins again may serve more, and does not come back once it was ended', async () => {
+    test('a lease that joins again may serve more kinds, but cannot rejoin once ended', async () => {
       const on = await session();
       const a = await owner(on);
       await on.renew(a);
@@ -293,7 +293,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('shards', () => {
-    test('a new kind has free shards, which its first life claims', async () => {
+    test('a new kind has free shards, which its first lease claims', async () => {
       const on = await session();
       const a = await join(on);
       const free = await on.shards();
@@ -315,7 +315,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       ]);
     });
 
-    test('two lives claim the same shards: each shard has one owner', async () => {
+    test('two leases claim the same shards: each shard has one owner', async () => {
       const on = await session();
       const other = await opened(cluster);
       const [a, b] = [await join(on, 'a'), await join(other, 'b')];
@@ -327,7 +327,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(rows.filter(({ life }) => life === b)).toHaveLength(ofB.length);
     });
 
-    test('claim against renew: a shard of a life that renews is not taken', async () => {
+    test('claim against renew: a shard whose lease is renewed is not taken', async () => {
       const on = await session();
       const a = await owner(on);
       const b = await join(on, 'b');
@@ -339,7 +339,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.claim(b, rows)).toHaveLength(SHARDS);
     });
 
-    test('an ended life claims nothing and is given nothing', async () => {
+    test('an ended lease claims nothing and is given nothing', async () => {
       const on = await session();
       const a = await owner(on);
       const b = await join(on, 'b');
@@ -349,7 +349,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.claim(b, await on.shards())).toEqual([]);
     });
 
-    test('an owner gives a shard away once, with its present epoch', async () => {
+    test('an owner gives a shard away once, with its current epoch', async () => {
       const on = await session();
       await owner(on);
       const b = await join(on, 'b');
@@ -424,7 +424,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       }
     });
 
-    test('a former owner writes nothing, and is told so when it reads', async () => {
+    test('a former owner writes nothing, and its reads report the lost ownership', async () => {
       const on = await session();
       const a = await owner(on);
       const b = await join(on, 'b');
@@ -456,7 +456,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.read(load(life, 'a'))).tag).toBeNull();
     });
 
-    test('a forgotten entity begins anew with the tag of its row, and is then not cleaned', async () => {
+    test('a forgotten entity is recreated with the tag of its row, and then not cleaned up', async () => {
       const on = await session();
       const life = await owner(on);
       const forget = newRecord(life, 'a', { body: null });
@@ -466,7 +466,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(plain((await on.read(load(life, 'a'))).body)).toBe('first');
     });
 
-    test('answers of `once` are stored with their record or not at all', async () => {
+    test('receipts of `once` are stored with their record or not at all', async () => {
       const on = await session();
       const life = await owner(on);
       const answer = (id: string, value: string) => ({
@@ -517,7 +517,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await one.clean(9 * HOUR_MS)).toBe(0);
     });
 
-    test('a thousand requests of one turn are all answered, each with its own', async () => {
+    test('a thousand requests in one tick each get their own reply', async () => {
       const on = await session();
       const life = await owner(on);
       const keys = Array.from({ length: 1_200 }, (_, index) => `key ${index}`);
@@ -617,7 +617,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(plain(small.body)).toBe('first');
     });
 
-    test('requests beyond those that may wait are refused at once', {
+    test('requests beyond the queue limit are refused at once', {
       timeout: 60_000,
     }, async () => {
       const { on, life } = await post();
@@ -731,7 +731,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect([await bodies('a'), await on.deadLetters(KIND, 9)]).toEqual([['early'], []]);
     });
 
-    test('a read brings as many messages as were asked for, and a MiB at most', async () => {
+    test('a read returns as many messages as were requested, and a MiB at most', async () => {
       const { read, write, send } = await post();
       const sizes = [MIB / 2, MIB / 2, 1, 2 * MIB, 1];
       await send(sizes.map((size) => newMessage('a', '', { body: new Uint8Array(size) })));
@@ -786,27 +786,30 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('the poll', () => {
-    test.each([1, 2, 99])('finds each key of the own shards, %d steps a page', async (limit) => {
-      const { on, send } = await post();
-      const places = [
-        [3, '😀'],
-        [3, '\uffff'],
-        [1, 'z'],
-        [2, 'far'],
-        [2, 'farther'],
-        [-1, 'any'],
-        [3, '😀'],
-        [7, 'far'],
-      ] as const;
-      await send(places.map(([shard, key]) => newMessage(key, 'm', { shard })));
-      await send([newMessage('a', 'm', { kind: 'others' })]);
-      expect(await waitingKeys(on, { shards: [3, 1], limit })).toEqual([
-        { shard: -1, key: 'any', status: null },
-        { shard: 1, key: 'z', status: null },
-        { shard: 3, key: '\uffff', status: null },
-        { shard: 3, key: '😀', status: null },
-      ]);
-    });
+    test.each([1, 2, 99])(
+      'finds each key in the shards of this node, %d steps a page',
+      async (limit) => {
+        const { on, send } = await post();
+        const places = [
+          [3, '😀'],
+          [3, '\uffff'],
+          [1, 'z'],
+          [2, 'far'],
+          [2, 'farther'],
+          [-1, 'any'],
+          [3, '😀'],
+          [7, 'far'],
+        ] as const;
+        await send(places.map(([shard, key]) => newMessage(key, 'm', { shard })));
+        await send([newMessage('a', 'm', { kind: 'others' })]);
+        expect(await waitingKeys(on, { shards: [3, 1], limit })).toEqual([
+          { shard: -1, key: 'any', status: null },
+          { shard: 1, key: 'z', status: null },
+          { shard: 3, key: '\uffff', status: null },
+          { shard: 3, key: '😀', status: null },
+        ]);
+      },
+    );
 
     test('takes one step for a key, and one for a shard of another node', async () => {
       const { on, send } = await post();
@@ -824,7 +827,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(next).not.toBeNull();
     });
 
-    test('tells the status of each receiver', async () => {
+    test('reports the status of each receiver', async () => {
       const { on, write, send } = await post();
       for (const status of ['active', 'done', 'halted', 'unreadable'] as const) {
         await write(status, { columns: newColumns({ status }) });
@@ -876,7 +879,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('dead letters', () => {
-    test('a refused message leaves the inbox, and is kept whole for two weeks', async () => {
+    test('a refused message leaves the inbox, and is kept intact for two weeks', async () => {
       const { on, read, write, send, bodies, refuse } = await post();
       await send([newMessage('a', 'early'), newMessage('b', 'late'), newMessage('b', 'stays')]);
       await refuse('a', 1_000);
@@ -907,7 +910,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await letters(9)).toEqual([late]);
     });
 
-    test('letters come in pages, also those of one key', async () => {
+    test('are listed in pages, also those of one key', async () => {
       const { on, send, refuse } = await post();
       await send([newMessage('a', '1'), newMessage('b', '2'), newMessage('a', '3')]);
       await refuse('a', 1_000);
@@ -921,7 +924,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await page(9, { key: 'a', after })).toEqual(['1']);
     });
 
-    test('letters go back whole, once and in their order, with the once of a user', async () => {
+    test('are resent intact, once and in order, with the `once` of a user', async () => {
       const { on, read, send, refuse } = await post();
       await send([newMessage('a', '1', { once: '=x' }), newMessage('a', '2', { once: 'old/1' })]);
       const row = { shard: -1, key: 'a', once: 'y', body: null, event: '{"type":"pay"}' };
@@ -943,7 +946,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.takeDead({ ...all, lastId })).keys).toEqual([]);
     });
 
-    test('a stored write removes the letters of its key whose once has run', async () => {
+    test('a stored write removes the dead letters of its key whose `once` has run', async () => {
       const { on, life, read, write, send, refuse } = await post();
       await send([
         newMessage('a', '1', { once: '=x' }),
@@ -971,7 +974,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await left()).toEqual(['3', '4', '5', '6', '=x']);
     });
 
-    test('letters are discarded by their places or by their key', async () => {
+    test('are discarded by their cursors or by their key', async () => {
       const { on, send, bodies, refuse } = await post();
       await send([newMessage('a', '1'), newMessage('b', '2'), newMessage('b', '3')]);
       await refuse('a');
@@ -986,7 +989,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect([await left(), await bodies('a'), await bodies('b')]).toEqual([['2'], [], []]);
     });
 
-    test('a page of large letters ends early', async () => {
+    test('a page of large dead letters ends early', async () => {
       const { on, send, refuse } = await post();
       const large = 'x'.repeat(DURABLE.maxInboxBytes / 2 + 1);
       for (const key of ['a', 'b']) {
@@ -999,7 +1002,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       ]);
     });
 
-    test('a posted row is inserted once for each call, also after it has left', async () => {
+    test('a posted row is inserted once per call, even after it has left the inbox', async () => {
       const { on, bodies, refuse } = await post();
       const row = { ...newMessage('a', 'm'), callId: 'call 1', until: HOUR_MS };
       await Promise.all([on.post(row), on.post(row)]);
@@ -1010,7 +1013,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await bodies('a')).toEqual([]);
     });
 
-    test('a long error is cut, and a message that has gone gives no letter', async () => {
+    test('a long error is truncated, and a removed message gives no dead letter', async () => {
       const { on, read, write, send } = await post();
       await send([newMessage('a', 'm')]);
       const refused = (await read('a')).inbox.map(({ id }) => ({
@@ -1038,7 +1041,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('erasing', () => {
-    test('empties the answers and removes the dead letters of all lives of one key', async () => {
+    test('empties the receipts and removes the dead letters of all generations of a key', async () => {
       const { on, read, write, send, refuse } = await post();
       const answer = (id: string) => [{ id, print: 'p', answer: text('secret'), until: 9 }];
       await write('a', { once: answer('format 1'), columns: newColumns(FORMAT_1) });
@@ -1061,7 +1064,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual(['neighbour']);
     });
 
-    test('leaves answers beyond 1,000 to `clean`, which spares the next entity', {
+    test('leaves receipts beyond 1,000 to `clean`, which spares the next generation', {
       timeout: 60_000,
     }, async () => {
       const { on, read, write, send, refuse } = await post();
@@ -1097,7 +1100,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     const numbers = async (on: StoreSession, changes = {}) =>
       (await on.history({ ...PAGE, ...changes })).map(({ seq }) => seq);
 
-    test('has the steps of stored writes only, in pages', async () => {
+    test('has the transitions of stored writes only, in pages', async () => {
       const { on, life, write } = await post();
       await write('o', { history: steps(1, 3) });
       await write('other', { history: steps(1, 9) });
@@ -1121,7 +1124,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on, { key: 'none' })).toEqual([]);
     });
 
-    test('shows only the present life of a key, and erases the earlier one', async () => {
+    test('shows only the current generation of a key, and erases the earlier one', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });
       await write('o', { body: null, erases: BORN });
@@ -1134,7 +1137,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on)).toEqual([]);
     });
 
-    test('erases all letters of a key at once, and spares later ones', async () => {
+    test('erases all dead letters of a key at once, and spares later ones', async () => {
       const { on, write, refuse } = await post();
       const send = (count: number) =>
         write('s', { sent: Array.from({ length: count }, () => newMessage('o', 'm')) });
@@ -1150,7 +1153,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.deadLetters(KIND, 100)).map(({ at }) => at)).toEqual([6_000, 6_000]);
     });
 
-    test('erases the steps of entities that had expired, and spares the present one', async () => {
+    test('erases the transitions of expired entities, and spares the current one', async () => {
       const { on, write } = await post();
       for (const born of [6, 8])
         await write('o', { columns: newColumns({ born }), history: steps(1, 1_005) });
@@ -1179,7 +1182,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on)).toEqual([]);
     });
 
-    test('removes old steps by the latest time of their kind, in portions', async () => {
+    test('removes old transitions by the latest retention of their kind, in batches', async () => {
       const { on, write } = await post();
       await write('o', { history: steps(1, 1_005) });
       await on.keepHistory('another kind', 1);
@@ -1284,7 +1287,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(keys.slice(0, 3)).toContain('m');
     });
 
-    test('two nodes that pack and unpack at once double nothing', async () => {
+    test('two nodes that pack and unpack at once duplicate nothing', async () => {
       const { on, send, bodies } = await post();
       const other = await opened(cluster);
       for (let round = 1; round <= 10; round += 1) {
@@ -1327,8 +1330,8 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
-  describe('texts', () => {
-    test('unusual texts come back as they were', async () => {
+  describe('strings', () => {
+    test('unusual strings come back unchanged', async () => {
       const on = await session();
       const life = await owner(on);
       const keys = ['', ' ', 'NULL', '{a,"b"}', "it's", '\\x00', 'ü', '中', '😀', 'a\nb', '%_'];
@@ -1369,20 +1372,20 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.list({ kind: KIND, limit: 9 })).toHaveLength(2);
     });
 
-    test('the longest texts fit together', async () => {
+    test('the longest strings fit together', async () => {
       const on = await opened(noise(255));
       const life = newId();
       const kind = noise(255);
       await on.join(life, 'a', [{ kind, version: 1 }], 1);
       await on.claim(life, await on.shards());
       const once = [{ ...answer, id: noise(1_024) }];
-      // Lists have the beginning of a longer state.
+      // Lists have only a prefix of a longer state.
       for (const state of [noise(2_000), noise(9_000)]) {
         const columns = newColumns({ state, halted: noise(9_000) });
         const request = newRecord(life, noise(1_024), { kind, shard: 0, once, columns });
         expect(await on.write(request)).toBe(true);
       }
-      // Askers put a sign before the id that the user gives.
+      // Callers put a one-character prefix before the id that the user gives.
       const message = newMessage(noise(1_024), 'm', { kind, shard: 0, once: noise(1_025) });
       expect(await on.write(newRecord(life, 'a', { kind, shard: 0, sent: [message] }))).toBe(true);
       const name = { kind, shard: 0 };
@@ -1392,7 +1395,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.write(newRecord(life, message.key, { ...name, refused }))).toBe(true);
     });
 
-    test('no method sends a text that no store can hold', async () => {
+    test('no method sends a string that no store can hold', async () => {
       const on = await session();
       const bad = 'a\0b';
       const place = { shard: 0, key: bad };
@@ -1422,7 +1425,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 
   describe('lists', () => {
-    test('what is due comes in order, of the shards asked for', async () => {
+    test('due entities come in order, from the requested shards', async () => {
       const on = await session();
       const life = await owner(on);
       const add = (key: string, due: number | null, shard = SHARD) =>
@@ -1537,7 +1540,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(keysIn(await on.list({ ...all, except: ['open', 'other'] }))).toBe('be');
     });
 
-    test('lists are for an age, a part of the key, or those that have halted', async () => {
+    test('lists filter by age, by a part of the key, or by halted status', async () => {
       const on = await session();
       await fill(on);
       for (const states of [{}, { states: ['open', 'paid', 'sent'] }, { except: [] }]) {
@@ -1572,7 +1575,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
-  describe('the survey of a kind', () => {
+  describe('the statistics of a kind', () => {
     const asked = {
       kind: KIND,
       dueBefore: 100,
@@ -1600,7 +1603,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       return on;
     };
 
-    test('counts what stands still, is late or was refused', async () => {
+    test('counts what is halted, unreadable, late or refused', async () => {
       const on = await fill();
       expect(await on.trouble(asked)).toEqual({
         halted: 2,
@@ -1617,7 +1620,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await on.trouble({ ...asked, kind: 'others' })).toEqual({ ...none, groups: [] });
     });
 
-    test('counts each key with a late message once, unless its entity stands still', async () => {
+    test('counts each key with a late message once, unless its entity is halted', async () => {
       const { on, read, write, send } = await post();
       await write('halted', { columns: newColumns({ halted: '503', status: 'halted' }) });
       await write('retried');
@@ -1642,14 +1645,14 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(lateSince).toBeLessThan(sentBefore);
     });
 
-    test('ends at its limits', async () => {
+    test('stops at its limits', async () => {
       const on = await fill();
       const oldest = { halted: 2, groups: [{ count: 1, key: 'h2' }], late: 1 };
       expect(await on.trouble({ ...asked, maxRows: 1 })).toMatchObject(oldest);
       expect((await on.trouble({ ...asked, maxGroups: 1 })).groups).toMatchObject([{ count: 2 }]);
     });
 
-    test('counts long stays, with or without the planned ones', async () => {
+    test('counts stuck entities, with or without those whose wait is planned', async () => {
       const on = await fill();
       const query = { kind: KIND, states: ['open', 'x'], before: 2_000, maxRows: 99 };
       expect(await on.stays({ ...query, plannedAfter: null })).toEqual({ count: 4, isCut: false });
@@ -1667,7 +1670,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
   });
 
-  test('a session that is closed finishes its statements, and refuses others', async () => {
+  test('a closed session finishes its statements, and refuses new ones', async () => {
     const on = await session();
     const life = await owner(on);
     const written = on.write(newRecord(life, 'a'));
@@ -1679,7 +1682,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
   });
 }
 
-/** Such texts do not get shorter when a database packs them. */
+/** A database cannot compress such strings. */
 function noise(length: number): string {
   return Buffer.from(systemRandom.bytes(length)).toString('base64url').slice(0, length);
 }

@@ -21,7 +21,7 @@ export function feedContract(
   storeOf: () => EntityStore,
   newRecord: (life: number, key: string, changes: Partial<WriteRequest>) => WriteRequest,
 ): void {
-  /** A new cluster, with a table of the program. Each step is given as `key:text`. */
+  /** A new cluster, with a table of the program. Each transition is given as `key:text`. */
   async function withSteps(...given: readonly string[]) {
     const store = storeOf();
     const cluster = `${randomId(systemRandom)}`;
@@ -64,7 +64,7 @@ export function feedContract(
     return { session, open, add, begin, written, steps };
   }
 
-  describe('the steps of a feed', () => {
+  describe('the transitions of a feed', () => {
     test('are listed in the order of the given keys, a few of each', async () => {
       const { session, add } = await withSteps('a:1', "b'\\é:2", 'a:3', 'a:4', 'c:5');
       await add('orders/other', ['a:6']);
@@ -81,7 +81,7 @@ export function feedContract(
       expect(bodies).toEqual(['2', '1', '3']);
     });
 
-    test('leave together with the writes of their handler, or not at all', async () => {
+    test('are removed together with the writes of their handler, or not at all', async () => {
       const { begin, steps, written } = await withSteps('a:1');
       const [step = NO_STEP] = await steps('a');
       const undone = await begin();
@@ -96,7 +96,7 @@ export function feedContract(
       expect([await steps('a'), await written()]).toEqual([[], ['done']]);
     });
 
-    test('are put back with a note, without undoing their neighbours', async () => {
+    test('are put back with a note, without rolling back their neighbours', async () => {
       const { session, begin, steps, written } = await withSteps('a:1', 'b:2', 'c:3');
       const waiting = await steps('a', 'b', 'c');
       const tx = await begin();
@@ -111,7 +111,7 @@ export function feedContract(
       expect(await session.waitingKinds()).toEqual([{ kind: QUEUE, isParked: true }]);
     });
 
-    test('leave also without a write, and stay if they were only announced or put back', async () => {
+    test('are also removed without a write, and stay if only announced or put back', async () => {
       const { begin, steps, written } = await withSteps('a:1', 'b:2', 'c:3', 'd:4', 'e:5');
       const waiting = await steps(...'abcde');
       const tx = await begin();
@@ -128,7 +128,7 @@ export function feedContract(
       ]);
     });
 
-    test('go to one of two rivals', async () => {
+    test('go to only one of two competing consumers', async () => {
       const { open, begin, steps, written } = await withSteps('a:1');
       const [step = NO_STEP] = await steps('a');
       const consume = async (session: StoreSession) => {
@@ -149,7 +149,7 @@ export function feedContract(
       expect(await steps('a')).toEqual([step]);
     });
 
-    test('are counted by feed, with the entities that are held up', async () => {
+    test('are counted by feed, with the entities that are blocked', async () => {
       const { session, add, begin, steps } = await withSteps('a:1', 'a:2', 'b:3');
       await add('orders/old', ['a:4']);
       await add('orders', ['a:a message']);

@@ -18,7 +18,7 @@ export function limitContract(session: () => Promise<StoreSession>, newRecord: N
       body: Buffer.of(0, tag),
     });
 
-    test('is replaced only from its present tag, and comes with the time of the store', async () => {
+    test('is replaced only with its current tag, and comes with the time of the store', async () => {
       const on = await session();
       const empty = await on.readLimit('mail');
       expect(empty).toEqual({ tag: null, body: null, now: expect.any(Number) });
@@ -33,7 +33,7 @@ export function limitContract(session: () => Promise<StoreSession>, newRecord: N
       expect(await (await session()).readLimit('mail')).toMatchObject({ tag: null });
     });
 
-    test('has one winner among swaps at the same moment, whom all of them see', async () => {
+    test('has one winner among concurrent swaps, which all of them see', async () => {
       const on = await session();
       const rows = await Promise.all([1, 2, 3, 4].map((tag) => on.swapLimit(swap(null, tag))));
       expect(new Set(rows.map(({ tag }) => tag)).size).toBe(1);

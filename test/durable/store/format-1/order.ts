@@ -1,4 +1,4 @@
-/** The machine of the stored entity. Later releases must go on from its record: do not change. */
+/** The machine of the stored entity. Later releases must resume from its record: do not change. */
 import { assign, fromPromise, sendTo, setup } from 'xstate';
 import type { ReplyTo } from '../../../../src/actors/association/reply-to.ts';
 import type { EntityRef } from '../../../../src/actors/refs/entity-ref.ts';
@@ -13,7 +13,7 @@ interface Order {
   readonly asker: ReplyTo<{ readonly type: 'ready' }> | null;
 }
 
-/** `charge` gets the key of the invocation, and resolves when the money is there. */
+/** `charge` gets the key of the invocation, and resolves when the payment has arrived. */
 export const orderMachine = (charge: (key: string | undefined) => Promise<unknown>) =>
   setup({
     types: {

@@ -1,4 +1,4 @@
-/** The machines of the stored rows. Later releases must go on from these rows: do not change. */
+/** The machines of the stored rows. Later releases must resume from these rows: do not change. */
 import {
   type AnyEventObject,
   assign,
@@ -17,7 +17,7 @@ export const PLACED = new Date('2026-01-02T03:04:05.678Z');
 
 const types = { context: {} as MachineContext, events: {} as AnyEventObject };
 
-/** `charge` gets the key of the invocation, and resolves when the money is there. */
+/** `charge` gets the key of the invocation, and resolves when the payment has arrived. */
 export const orderMachine = (charge: (key: string | undefined) => Promise<unknown>) =>
   setup({
     types,
@@ -94,7 +94,7 @@ export const clerkMachine = createMachine({
   },
 });
 
-/** Has a step, a question to a garage, and a delay that fires without leaving its state. */
+/** Has a step, a request to a garage, and a delay that fires without leaving its state. */
 export const rentalKind = (charge: (args: StepArgs<unknown>) => Promise<unknown>) => {
   const machine = setup({
     types,

@@ -13,7 +13,7 @@ describe('the store in memory', () => {
 });
 
 /**
- * A session on a virtual clock whose life owns the shard. The fate applies to writes from then on.
+ * A session on a virtual clock whose lease owns the shard. The fate applies to writes from then on.
  */
 async function ownedSession(fate: StatementFate | null) {
   const world = new TestClock();
@@ -41,7 +41,7 @@ async function storedTag(world: TestClock, session: StoreSession): Promise<numbe
 const unknown = { code: 'STORE_FAILED', reason: 'timeout', outcome: 'unknown' };
 
 describe('on a virtual clock the store in memory', () => {
-  test('answers within the turn', async () => {
+  test('replies without any delay', async () => {
     const { world, session } = await ownedSession(null);
     expect(await run(world, session.write(newRecord(LIFE, 'a')))).toBe(true);
     expect(world.now()).toBe(0);
@@ -61,7 +61,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(answer).toBe(true);
   });
 
-  test('may be away', async () => {
+  test('may be unavailable', async () => {
     const { session } = await ownedSession({ lost: 'refused' });
     const refused = { reason: 'unreachable', outcome: 'undone' };
     await expect(session.write(newRecord(LIFE, 'a'))).rejects.toMatchObject(refused);
@@ -90,7 +90,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(await large).toBe(true);
   });
 
-  test('refuses writes beyond the bytes that may wait, but no small write for large ones', async () => {
+  test('refuses writes beyond the queued-bytes limit, but no small write because of large ones', async () => {
     const { world, session } = await ownedSession(null);
     const body = new Uint8Array(33 * 1_048_576);
     const records = [
@@ -120,7 +120,7 @@ describe('on a virtual clock the store in memory', () => {
     const { world, node, store, session } = await ownedSession({ delayMs: 5_000 });
     const record = newRecord(LIFE, 'a');
     void session.write(record);
-    // The statement leaves at the end of the storing call.
+    // The statement is sent at the end of the storing call.
     await Promise.resolve();
     node.stop();
     world.advance(5_000);
@@ -128,7 +128,7 @@ describe('on a virtual clock the store in memory', () => {
     expect(await storedTag(world, other)).toBe(record.tag);
   });
 
-  test('may restart: what is under way ends without a reply', async () => {
+  test('may restart: in-flight statements end without a reply', async () => {
     const { world, store, session } = await ownedSession({ delayMs: 100 });
     const written = session.write(newRecord(LIFE, 'a'));
     store.restart();

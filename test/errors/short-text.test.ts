@@ -2,14 +2,14 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { isError, shortened, textOf, thrownText } from '../../src/errors/short-text.ts';
 
-test('a text is cut at its limit, and half a character at the cut is replaced', () => {
+test('a string is truncated at its limit, and a split surrogate pair is replaced', () => {
   expect(shortened('a short one')).toBe('a short one');
   expect(shortened('12345', 4)).toBe('1234...');
   expect(shortened('123😀', 4)).toBe('123\ufffd...');
   expect(shortened('x'.repeat(5_000))).toHaveLength(1_003);
 });
 
-test('whatever was thrown has a text', () => {
+test('any thrown value can be described as a string', () => {
   expect([textOf(new TypeError('no')), thrownText(new TypeError('no'))]).toEqual([
     'TypeError: no',
     'no',

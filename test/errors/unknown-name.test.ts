@@ -3,7 +3,7 @@ import { adviceFor, unknownName } from '../../src/errors/unknown-name.ts';
 
 const KNOWN = ['timeoutMs', 'signal', 'on'];
 
-test('only unknown names are a fault, and the first of them is named', () => {
+test('only unknown names are reported, and only the first of them', () => {
   expect(unknownName(['signal', 'on'], KNOWN)).toBe(null);
   expect(unknownName(['on', 'timeout', 'x'], KNOWN)).toBe(
     'unknown option "timeout"; did you mean "timeoutMs"?',

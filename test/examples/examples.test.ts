@@ -10,7 +10,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 /** Node.js 22 warns of its SQLite. */
 const QUIET = ['--disable-warning=ExperimentalWarning'];
 
-/** What each example must print, in this order; other lines may stand between. */
+/** What each example must print, in this order; other lines may come in between. */
 const EXPECTED = {
   chat: [
     'eve hears ada: hello, all',

@@ -1,7 +1,8 @@
 // @module-tag full
 /**
- * The commands of docs/kubernetes.md, as written. The API server has no machines, so it starts no
- * pod: this test starts the image, and test/networks/kubernetes.test.ts plays a rolling update.
+ * The commands of docs/kubernetes.md, as written. The API server has no worker nodes, so it starts
+ * no pod: this test starts the image, and test/networks/kubernetes.test.ts simulates a rolling
+ * update.
  */
 import { chmodSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -42,7 +43,7 @@ describeUnless(kubernetesProblem(release) ?? namespaceProblem(), 'docs/kubernete
       'service/shop created',
       'deployment.apps/shop created',
     ]);
-    // The pods meet the strictest standard of security, and use nothing deprecated.
+    // The pods meet the strictest Pod Security Standard, and use nothing deprecated.
     expect(typed.stderr).not.toMatch(/^Warning/m);
 
     const json = async (command: string) => JSON.parse((await terminal.run(command)).stdout);

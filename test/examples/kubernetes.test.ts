@@ -49,7 +49,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
   test('have no field that Kubernetes does not know', () => {
     const [deployment = ''] = rendered().split('---\n').slice(-1);
     const [given] = asJson(deployment, 'label', 'seen=yes');
-    // This command reads the types of Kubernetes, and drops all else.
+    // This command parses into the types of Kubernetes, and drops unknown fields.
     const [known] = asJson(deployment, 'set', 'env', 'SEEN=yes');
     expect(known.spec).toMatchObject({
       ...given.spec,
@@ -75,7 +75,7 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     expect(taken).toEqual(keys);
   });
 
-  test('give a pod the time that it needs to leave, and no rights', () => {
+  test('give a pod enough time to leave, and no service account token', () => {
     const deployment = asJson(rendered(), 'label', 'seen=yes').at(-1);
     const { spec } = deployment.spec.template;
     const drainMs = Number(/DRAIN_MS = ([\d_]+)/.exec(PROGRAM)?.[1]?.replace('_', ''));

@@ -78,7 +78,7 @@ describeBrowser('the page of the shop', () => {
     await allShow(['Cancelled', 'Refunded'], '96 free, 0 held, 0 sold');
     expect(await texts(ben, '.ticket')).toEqual([]);
 
-    // Open pages do not keep the shop from stopping, and say that it is gone.
+    // Open pages do not keep the shop from stopping, and show that it is offline.
     shop.child.kill('SIGTERM');
     expect(await shop.exit(), shop.log).toBe(0);
     await expect.poll(() => texts(first, '.link')).toEqual(['offline']);

@@ -34,7 +34,7 @@ function newFolder(): string {
   return folder;
 }
 
-/** Repeats the request until some process answers it for good. */
+/** Retries the request until some process answers with a status other than 503. */
 async function call<T>(
   urls: readonly string[],
   user: string,
@@ -82,7 +82,7 @@ test('the shop starts on SQLite, sells seats as its README says, and stops', asy
     const [, method, path, user = '', body] = form.exec(curl) ?? [];
     const send = () =>
       call([SHOP], user, `${method ?? (body ? 'POST' : 'GET')} ${path}`, body && JSON.parse(body));
-    // An order takes `pay` once it holds its seats.
+    // An order accepts `pay` once it holds its seats.
     await expect.poll(() => send().then(() => true)).toBe(true);
   }
   expect(curls).toHaveLength(6);
@@ -105,7 +105,7 @@ describePostgres('the shop on two processes', () => {
   const isRefunded = (order: string) => order.endsWith('-refunded');
   const isDeclined = (order: string) => order.endsWith('-declined');
 
-  test('keeps charges, invoices, seats and history in agreement through kills and a deploy', {
+  test('keeps charges, invoices, seats and history consistent through kills and a deploy', {
     timeout: 300_000,
   }, async () => {
     const server = await PostgresServer.start();

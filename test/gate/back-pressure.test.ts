@@ -11,7 +11,7 @@ import { measure } from '../support/timing.ts';
 
 const MIB = 1_048_576;
 const BEAT_MS = 1_000;
-/** Nobody is doubted in the few seconds of a test, but beats that are late are seen. */
+/** No node is suspected in the few seconds of a test, but late heartbeats are seen. */
 const SETTINGS = { heartbeatIntervalMs: BEAT_MS, heartbeatMissThreshold: 30 };
 
 interface Probed {
@@ -30,7 +30,7 @@ function longestSilenceMs(journal: Journal, nodeId: string, from: number): numbe
   return Math.max(...beats.slice(1).map((at, i) => at - (beats[i] ?? at)));
 }
 
-test('a node that reads 1 KiB per second costs its sender no more than the limit, and nobody else anything', async () => {
+test('a node that reads 1 KiB/s costs its sender bounded memory, and affects no other node', async () => {
   const port = await freePort();
   const proxy = await PacedProxy.open(port);
   const slow = await ChildNode.start({
@@ -56,10 +56,10 @@ test('a node that reads 1 KiB per second costs its sender no more than the limit
   measure('slow receiver: time per ask of another node', 4_000 / probed.answered);
   measure('slow receiver: the slowest ask of another node', probed.longestMs);
   const peak = await here.stress<Memory>('peakMemory');
-  // What one collection finds, the next one counts.
+  // Memory that one garbage collection frees is counted only by the next.
   await here.memory();
   const held = await here.memory();
-  // The queue itself, what the link was given ahead, and what the collector has not looked at yet.
+  // The queue itself, the data already handed to the link, and uncollected garbage.
   expect(held.heapBytes - before.heapBytes).toBeLessThan(1.5 * LIMITS.maxDataQueueBytes);
   expect(peak.rssBytes - before.rssBytes).toBeLessThan(6 * LIMITS.maxDataQueueBytes);
   measure(
@@ -78,7 +78,8 @@ test('a node that reads 1 KiB per second costs its sender no more than the limit
   proxy.bytesPerSecond = Number.POSITIVE_INFINITY;
   await here.stress('untilCalm', slow.id);
   expect(await changes()).toMatchObject([{ busy: true }, { nodeId: slow.id, busy: false }]);
-  // A beat that is late makes the sender look for a better link; what the old one had is told of.
+  // A late heartbeat makes the sender look for a better link. Messages lost on the old one are
+  // reported.
   const taken = await here.stress<number>('taken', slow.id);
   const letters = await slow.stress<readonly DeadLetter[]>('deadLetters');
   const lost = letters.reduce((sum, { count }) => sum + count, 0);
@@ -117,7 +118,7 @@ test('a message of 64 MiB is refused, and one just below the limit holds up neit
   );
   await beats();
   const gaps = await Promise.all(ends.map(({ node }) => node.stress<number>('longestGapMs')));
-  // Other processes may have had the processor: that is bounded by nothing here.
+  // Other processes may have used the CPU, for a time that this test cannot bound.
   const starvedMs = gaps.reduce((sum, gapMs) => sum + gapMs, 0);
   for (const [index, { node, other, mark }] of ends.entries()) {
     expect(during[index]?.failures).toEqual([]);
@@ -130,7 +131,7 @@ test('a message of 64 MiB is refused, and one just below the limit holds up neit
   }
 });
 
-test('asks are answered while one node after the other is restarted, if whoever asks tries again', async () => {
+test('asks are answered during a rolling restart, if the caller retries', async () => {
   const caller = await ChildNode.start({ nodeName: 'caller' });
   const start = (nodeName: string, port = 0) =>
     ChildNode.start({ nodeName, port, seeds: [caller.id] });

@@ -60,8 +60,8 @@ describe('disconnect', () => {
     expect(both.map(({ journal }) => journal.downs().length)).toEqual([1, 1]);
   });
 
-  test('holds while a third node tells both of each other', async () => {
-    // News comes often, and silence ends no session.
+  test('lasts although a third node gossips about each to the other', async () => {
+    // Gossip is frequent, and silence ends no session.
     const often = { heartbeatIntervalMs: 100, heartbeatMissThreshold: 100, ...QUICK };
     const hub = await ChildNode.start({ nodeName: 'hub', ...often });
     const config = { seeds: [hub.id], ...often };
@@ -76,7 +76,7 @@ describe('disconnect', () => {
   });
 });
 
-describe('connect, ping and roundTrip tell what they met:', () => {
+describe('connect, ping and roundTrip report why they fail:', () => {
   const silent = () => listening(createServer(keepQuiet));
   const http = () => listening(createHttpServer((_, response) => response.end('hello')));
   const nobody = async () => `127.0.0.1:${await freePort()}`;
@@ -93,7 +93,7 @@ describe('connect, ping and roundTrip tell what they met:', () => {
 
   const SECRET = { clusterSecret: 'a secret that nobody shares' };
 
-  /** Knows no name, and asks no name server. */
+  /** Resolves no host name, and queries no name server. */
   const resolver: Resolver = {
     resolve: (host, done) =>
       systemResolver.resolve(isIP(host) ? host : '127.0.0.1', (result) =>
@@ -112,7 +112,7 @@ describe('connect, ping and roundTrip tell what they met:', () => {
   ])('%s for %s', async (reason, _, listen) => {
     const target = await listen();
     const node = await LocalNode.start({ nodeName: 'caller' }, { resolver });
-    // Only the silent listener is waited for until the end.
+    // Only the silent listener makes the caller wait for the whole timeout.
     const options = { timeoutMs: reason === 'timeout' ? 300 : 20_000 };
     const failure = { name: 'ConnectError', code: 'CONNECT_FAILED', reason, target };
     await expect(node.cluster.connect(target, options)).rejects.toMatchObject(failure);
@@ -177,7 +177,7 @@ describe('connect, ping and roundTrip tell what they met:', () => {
     expect(await pinged).toBe(false);
   });
 
-  test('what is no address is refused as such', async () => {
+  test('an invalid address is refused as such', async () => {
     const { cluster } = await LocalNode.start({ nodeName: 'caller' });
     await expect(cluster.connect('nonsense')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
     await expect(cluster.roundTrip('a@b:c')).rejects.toMatchObject({ code: 'INVALID_NODE_ID' });
@@ -199,7 +199,7 @@ test('a ping leaves no connection behind, on either side', async () => {
   }
 });
 
-test('health tells a frozen node from one that answers', async () => {
+test('health distinguishes a frozen node from one that answers', async () => {
   const first = await ChildNode.start({ nodeName: 'first' });
   const frozen = await ChildNode.start({ nodeName: 'frozen', seeds: [first.id] });
   const second = await ChildNode.start({ nodeName: 'second', seeds: [first.id] });
@@ -215,7 +215,7 @@ test('health tells a frozen node from one that answers', async () => {
   expect(await second.ping(frozen.id, { timeoutMs: 300 })).toBe(false);
 });
 
-test('calls of a node that does not run settle', async () => {
+test('calls settle on a node that is not running', async () => {
   const cluster = createCluster();
   await expect(cluster.connect('a@127.0.0.1:4369')).rejects.toMatchObject({
     code: 'CLUSTER_NOT_STARTED',

@@ -8,7 +8,7 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const programs: Program[] = [];
 
 function run(args: readonly string[], extraEnv: NodeJS.ProcessEnv = {}): Program {
-  // As in a pipe of somebody's shell, whatever the machine of the test has set.
+  // As in a shell pipe, whatever colour settings the test machine has.
   const { NO_COLOR, FORCE_COLOR, ...env } = process.env;
   const program = new Program(args, { cwd: root, env: { ...env, ...extraEnv } });
   programs.push(program);
@@ -101,7 +101,7 @@ test('with --stay a fourth node joins by the command line that is printed', asyn
   expect(d.stdout).toMatch(/ d +cluster +stopping\.closing +-> stopped\n$/);
 });
 
-test('a demo that cannot start a node says so, ends the others and exits with 1', async () => {
+test('a demo that cannot start a node reports it, stops the others and exits with 1', async () => {
   const code = "if(process.argv.includes('b'))process.exit(3)";
   const env = { NODE_OPTIONS: `--import=data:text/javascript,${code}` };
   const demo = run(['scripts/demo.mjs', '--transitions'], env);
@@ -110,7 +110,7 @@ test('a demo that cannot start a node says so, ends the others and exits with 1'
   expect(demo.stdout).toMatch(/ a +cluster +stopping\.closing +-> stopped\n$/);
 });
 
-test('a node started by hand names a wrong option and exits with 1', async () => {
+test('a node started by hand reports an invalid option and exits with 1', async () => {
   const d = run(['scripts/demo/node.mjs', '--name', 'not a name']);
   expect(await d.exit(), d.log).toBe(1);
   expect(d.stderr).toMatch(/^Invalid cluster configuration: nodeName /);

@@ -39,7 +39,7 @@ describe.each([
       expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
       measure(`freeze: silence before nodeDown, T of ${T} ms`, silenceMs ?? Number.NaN);
     }
-    // To three times T: nobody reports it twice.
+    // Until three times T: no observer reports it twice.
     await Promise.all(observers.map(({ journal }) => journal.never(down, 'second down', 2 * T)));
 
     const marks = observers.map(({ journal }) => journal.mark);
@@ -55,7 +55,7 @@ describe.each([
     expect(reasons).not.toContain('heartbeat_timeout');
   });
 
-  test('a pause of half of it takes nobody down', async () => {
+  test('a freeze of half that time takes no node down', async () => {
     const { observers, frozen } = await meshOfThree(options);
     const all = [...observers, frozen];
     frozen.freeze();

@@ -1,7 +1,5 @@
 // @module-tag full
-/**
- * The hostile campaigns that time something, in short. `npm run campaign` runs them in full.
- */
+/** Short forms of the hostile campaigns that measure time. `npm run campaign` runs them in full. */
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 

@@ -1,5 +1,8 @@
 // @module-tag full
-/** A member that knows the secret and says too much: bounded time, bounded memory, no victims. */
+/**
+ * A member that knows the secret and floods a node: time and memory stay bounded, and no node goes
+ * down.
+ */
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { encode } from '../../src/wire/codec.ts';
 import { FRAME } from '../../src/wire/framing/frame.ts';
@@ -35,7 +38,7 @@ function filled<T>(length: number, make: (index: number) => T): T[] {
   return Array.from({ length }, (_, index) => make(index));
 }
 
-/** The victim has read everything before: its answer comes after all others. */
+/** Waits until the victim has read everything sent so far: its pong comes after all others. */
 async function untilRead(insider: Insider): Promise<void> {
   const nonce = 0xfeed;
   insider.tell({ type: 'ping', nonce });
@@ -54,7 +57,7 @@ function view(entries: readonly WireEntry[], pull = false): Uint8Array {
   return encodeControl([{ type: 'view', after: '', upTo: null, pull, entries }]);
 }
 
-/** The peers of the victim feel no stall, and nobody goes down, before and after. */
+/** The peers of the victim see no stall, and no node goes down, before or after. */
 async function expectNoStall(mesh: WatchedMesh, attack: () => Promise<void>): Promise<void> {
   const pinged = await mesh.during(attack);
   await mesh.expectUnaffected();
@@ -77,7 +80,7 @@ describe('a flood by a member', () => {
     ['long texts in surplus fields', encode([5, [1, filled(20_000, () => 'ab')]])],
     ['hellos', encode(filled(900, () => [1, [1, 0, 1, 0, Buffer.alloc(8), [], []]]).flat())],
     ['heartbeats', encode(filled(2_000, () => [2, [1, 0, 1, 1, 0, Buffer.alloc(8)]]).flat())],
-  ])('of %s stalls nobody', async (_, body) => {
+  ])('of %s stalls no node', async (_, body) => {
     const mesh = await startMesh();
     const before = await mesh.victim.memory();
     await expectNoStall(mesh, async () => {
@@ -91,7 +94,7 @@ describe('a flood by a member', () => {
     await expectMemoryBack(mesh, before.heapBytes);
   });
 
-  test('of new keys stalls nobody', async () => {
+  test('of new keys stalls no node', async () => {
     const mesh = await startMesh();
     await expectNoStall(mesh, async () => {
       const insider = await Insider.join(mesh.victim.port);
@@ -101,7 +104,7 @@ describe('a flood by a member', () => {
     });
   });
 
-  test('of calls for the whole view stalls nobody, however large the view is', async () => {
+  test('of requests for the whole view stalls no node, however large the view is', async () => {
     const mesh = await startMesh();
     const insider = await Insider.join(mesh.victim.port);
     for (let chunk = 0; chunk < 16; chunk += 1) {
@@ -135,7 +138,7 @@ describe('a flood by a member', () => {
     await expectMemoryBack(mesh, before.heapBytes);
   });
 
-  test('of false news about another member brings nobody down', async () => {
+  test('of false gossip about another member brings no node down', async () => {
     const mesh = await startMesh();
     const [{ id }] = mesh.others;
     await expectNoStall(mesh, async () => {
@@ -168,7 +171,7 @@ describe('a flood for actors by a member', () => {
       'small maps',
       Buffer.concat([Uint8Array.of(0x01, 0x63, 0xdc, 0xfd, 0xe8), Buffer.alloc(65_000, 0x80)]),
     ],
-  ])('of %s stalls nobody', async (_, body) => {
+  ])('of %s stalls no node', async (_, body) => {
     const mesh = await startMesh();
     const before = await mesh.victim.memory();
     await expectNoStall(mesh, async () => {
@@ -207,13 +210,13 @@ describe('a member that does not read', () => {
   });
 });
 
-describe('the highest number there is', () => {
-  test('told as an incarnation of the victim does not cut it off from its peers', async () => {
+describe('the largest safe integer', () => {
+  test('reported as an incarnation of the victim does not cut it off from its peers', async () => {
     const mesh = await startMesh();
     const { insider } = await Insider.knock(mesh.victim.port);
     insider.tell(insider.hello({ knownIncarnation: Number.MAX_SAFE_INTEGER }));
     await untilRead(insider);
-    // Two beats with whatever the victim now calls its incarnation.
+    // Two heartbeats, with whatever incarnation the victim has by then.
     await insider.waitFor('heartbeat');
     await insider.waitFor('heartbeat');
     insider.stranger.leave();

@@ -1,4 +1,4 @@
-/** Handshakes by those who do not belong here: wrong secret, wrong cluster, recorded, relayed. */
+/** Handshakes by outsiders: wrong secret, wrong cluster, replayed, relayed. */
 import { expect, onTestFinished, test } from 'vitest';
 import { STATUS } from '../../src/wire/handshake/handshake.ts';
 import { ChildNode } from '../support/child-node.ts';
@@ -10,7 +10,7 @@ import { meshConfig, WatchedMesh } from '../support/watched-mesh.ts';
 
 const CLOSE_MS = 2_000;
 
-test('who cannot prove the secret, or names another cluster or node, is refused and reported', async () => {
+test('a dialer with a wrong secret, cluster name or node id is refused and reported', async () => {
   const mesh = await WatchedMesh.start(onTestFinished);
   const { victim } = mesh;
   const cases = [
@@ -29,7 +29,7 @@ test('who cannot prove the secret, or names another cluster or node, is refused 
   await mesh.expectUnaffected();
 });
 
-test('a recorded handshake and session opens nothing, neither at the same node nor at another', async () => {
+test('replayed traffic opens no session, neither at the same node nor at another', async () => {
   const mesh = await WatchedMesh.start(onTestFinished);
   const tap = await Middleman.listen();
   onTestFinished(() => tap.close());

@@ -27,7 +27,7 @@ function crowd(port: number, size: number, from: string): Promise<Stranger[]> {
   return Promise.all(Array.from({ length: size }, () => Stranger.connect(port, { from })));
 }
 
-/** Tries again and again: an address that has failed is let in once that is forgiven. */
+/** Keeps retrying: an address that has failed is admitted once its penalty has expired. */
 async function untilDone(done: Promise<unknown>, attempt: () => Promise<void>): Promise<void> {
   let isDone = false;
   const end = done.finally(() => {
@@ -37,7 +37,7 @@ async function untilDone(done: Promise<unknown>, attempt: () => Promise<void>): 
   await end;
 }
 
-test('slow strangers are cut when the greeting is overdue, and a node joins meanwhile', async () => {
+test('slow strangers are disconnected at the greeting timeout, and a node joins meanwhile', async () => {
   const mesh = await WatchedMesh.start(onTestFinished);
   mesh.mark();
   const startedAt = timeNow();

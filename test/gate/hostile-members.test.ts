@@ -1,5 +1,7 @@
 // @module-tag full
-/** A node that knows the secret and has gone mad: it loses its session, and nobody else notices. */
+/**
+ * A node that knows the secret and misbehaves: it loses its session, and no other node is affected.
+ */
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { encode } from '../../src/wire/codec.ts';
 import { FRAME } from '../../src/wire/framing/frame.ts';
@@ -71,7 +73,10 @@ const BODIES: readonly (readonly [string, Uint8Array])[] = [
   ['a map with numbers for keys', Uint8Array.of(0x81, 0x01, 0x01)],
 ];
 
-/** Messages for actors: `send` is 1, target, value; `ask` is 2, target, ask (two), limit, value. */
+/**
+ * Messages for actors: `send` is 1, target, value; `ask` is 2, target, ask id (two fields),
+ * timeout, value.
+ */
 const DATA_BODIES: readonly (readonly [string, Uint8Array])[] = [
   ['a code that is none', Uint8Array.of(0xa1, 0x61)],
   ['a code of a later release', Uint8Array.of(0x09, 0x01, 0x00)],
@@ -94,26 +99,26 @@ const DATA_BODIES: readonly (readonly [string, Uint8Array])[] = [
   ['a reference to nobody', Uint8Array.of(0x01, 0x01, 0xc9, 0, 0, 0, 1, 0x05, 0xc0)],
 ];
 
-describe('a body that no sound node would send', () => {
-  test.each(BODIES)('%s ends that session alone', async (_, body) => {
+describe('a body that no correct node would send', () => {
+  test.each(BODIES)('%s ends only that session', async (_, body) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(body);
     await expectEndAlone(insider);
   });
 
-  test.each(DATA_BODIES)('for actors: %s ends that session alone', async (_, body) => {
+  test.each(DATA_BODIES)('for actors: %s ends only that session', async (_, body) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(body, FRAME.data);
     await expectEndAlone(insider);
   });
 
-  test('parts of a message that is larger than the limit end that session alone', async () => {
+  test('parts of a message that is larger than the limit end only that session', async () => {
     const insider = await Insider.join(mesh.victim.port);
     for (let part = 0; part < 17; part += 1) insider.send(repeated(0xc0, 65_536), FRAME.part);
     await expectEndAlone(insider, 'too_large');
   });
 
-  test('a mandatory message of a later release ends that session alone, and says why', async () => {
+  test('a mandatory message of a later release ends only that session, with its cause', async () => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(encode([77, []]));
     await expectEndAlone(insider, 'version');
@@ -129,7 +134,7 @@ describe('a body that no sound node would send', () => {
     ['a data record', FRAME.data],
     ['a second greeting', FRAME.hello],
     ['a refusal', FRAME.reject],
-  ])('%s where only control belongs ends that session alone', async (_, type) => {
+  ])('%s where only control belongs ends only that session', async (_, type) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(encode([4, [1]]), type);
     await expectEndAlone(insider);
@@ -145,7 +150,7 @@ const ENTRY: WireEntry = {
 };
 const FIELDS_OF_ENTRY = [ENTRY.id, Buffer.from(ENTRY.uid, 'hex'), 1, 2, 0];
 
-/** By message code: fields as they should be, and how many of them are looked at. */
+/** By message code: valid values for the fields that the receiver checks. */
 const SOUND: ReadonlyMap<number, readonly unknown[]> = new Map<number, readonly unknown[]>([
   [1, [1, 0, 1, 0, Buffer.alloc(8), [FIELDS_OF_ENTRY], []]],
   [2, [1, 0, 1, 1, 0, Buffer.alloc(8)]],
@@ -157,7 +162,7 @@ const SOUND: ReadonlyMap<number, readonly unknown[]> = new Map<number, readonly 
   [128, ['127.0.0.1:1', 'refused']],
 ]);
 
-// A value of each kind that is right in none of the fields.
+// One value of each type that is invalid in every field.
 const WRONG: readonly unknown[] = [
   undefined,
   new Date(0),
@@ -172,7 +177,7 @@ const WRONG_FIELDS = [...SOUND].flatMap(([code, fields]) =>
 );
 
 describe('a message with a field of the wrong type', () => {
-  test.each(WRONG_FIELDS)('message %i, field %i: ends that session alone', async (code, index) => {
+  test.each(WRONG_FIELDS)('message %i, field %i: ends only that session', async (code, index) => {
     const fields = SOUND.get(code) ?? [];
     for (const value of code === 4 || code === 5 ? WRONG.slice(0, 3) : WRONG) {
       const insider = await Insider.join(mesh.victim.port);
@@ -190,14 +195,14 @@ describe('a message with a field of the wrong type', () => {
     ['with an incarnation that is no integer', FIELDS_OF_ENTRY.with(2, 2 ** 53)],
     ['with a negative age', FIELDS_OF_ENTRY.with(4, -1)],
     ['that is a map', { id: ENTRY.id }],
-  ])('a view with an entry %s ends that session alone', async (_, entry) => {
+  ])('a view with an entry %s ends only that session', async (_, entry) => {
     const insider = await Insider.join(mesh.victim.port);
     insider.send(encode([3, ['', null, false, [entry]]]));
     await expectEndAlone(insider);
   });
 });
 
-/** The session lives: the victim answers what was sent after the messages. */
+/** The session stays open: the victim answers a ping that follows the messages. */
 async function expectHarmless(insider: Insider, ...messages: ControlMessage[]): Promise<void> {
   insider.tell(...messages);
   insider.tell({ type: 'ping', nonce: 424_242 });
@@ -221,13 +226,13 @@ function view(entries: readonly WireEntry[], pull = false): ControlMessage {
   return { type: 'view', after: '', upTo: null, pull, entries };
 }
 
-describe('a message that is right in form and wrong in this place', () => {
+describe('a well-formed message that is out of place', () => {
   test('a second hello changes nothing', async () => {
     const insider = await Insider.join(mesh.victim.port);
     await expectHarmless(insider, insider.hello(), insider.hello({ incarnation: 1 }));
   });
 
-  test('a heartbeat before the hello makes nobody a member', async () => {
+  test('a heartbeat before the hello does not make its sender a member', async () => {
     const self = laterLife('quiet@127.0.0.97:1');
     const { insider } = await Insider.knock(mesh.victim.port, { self });
     await expectHarmless(insider, HEARTBEAT, HEARTBEAT);
@@ -237,7 +242,7 @@ describe('a message that is right in form and wrong in this place', () => {
     expect(ups).not.toContain(self.id);
   });
 
-  test('messages for actors that are not there, or make no sense, are dropped', async () => {
+  test('messages for unknown actors, and meaningless ones, are dropped', async () => {
     const insider = await Insider.join(mesh.victim.port);
     const toNobody = Uint8Array.of(0x01, 0x63, 0xc0);
     const answerToNobody = Uint8Array.of(0x03, 0x01, 0x01, 0xc0);
@@ -254,7 +259,7 @@ describe('a message that is right in form and wrong in this place', () => {
     await mesh.expectUnaffected();
   });
 
-  test('answers that nobody asked for are dropped', async () => {
+  test('unsolicited replies are dropped', async () => {
     const insider = await Insider.join(mesh.victim.port);
     const nonces = Array.from({ length: 5_000 }, (_, nonce) => nonce);
     await expectHarmless(
@@ -265,7 +270,7 @@ describe('a message that is right in form and wrong in this place', () => {
     );
   });
 
-  test('text for the log of the node is let in only as an address and a reason', async () => {
+  test("strings for the node's log are accepted only as a valid address and reason", async () => {
     const insider = await Insider.join(mesh.victim.port);
     insider.tell(
       { type: 'unreachable', address: '10.0.0.9:1\nnode up: root', failure: 'refused' },
@@ -286,7 +291,7 @@ describe('a message that is right in form and wrong in this place', () => {
     expect(nodes.map(({ id }) => id)).not.toContain(rumour.id);
   });
 
-  test('entries with ids that are none, and lies about the victim itself, are dropped', async () => {
+  test('entries with invalid ids, and false ones about the victim itself, are dropped', async () => {
     const insider = await Insider.join(mesh.victim.port);
     const { id } = mesh.victim;
     await expectHarmless(

@@ -1,5 +1,5 @@
 // @module-tag full
-/** Somebody in the middle of a link, without the secret: may cut it, and nothing else. */
+/** A man in the middle without the secret can cut a link, and do nothing else. */
 import { expect, onTestFinished, test } from 'vitest';
 import { FRAME } from '../../src/wire/framing/frame.ts';
 import { ChildNode } from '../support/child-node.ts';
@@ -12,8 +12,8 @@ const MESH_MS = 5_000;
 const NOTICE_MS = 2_000;
 
 /**
- * Two nodes that reach each other only through the middleman, and one that both reach freely. They
- * lose each other once per trick: held back as flapping, they could not be seen to meet again.
+ * Two nodes that reach each other only through the middleman, and one that both reach directly.
+ * They lose each other once per tampering, so flap damping is off: it would delay their reconnect.
  */
 async function startBetween() {
   const [front, back] = [await Middleman.listen(), await Middleman.listen()];
@@ -41,7 +41,7 @@ async function startBetween() {
   return { n1, n2, n3, proxies: [front, back] };
 }
 
-/** Does it once, to a record of the link between the two, and remembers the record before. */
+/** Tampers once with a record of the link between the two, and remembers the previous record. */
 function once(
   between: readonly string[],
   act: (passing: Passing, before: Passing) => Uint8Array[] | null,
@@ -101,7 +101,7 @@ const TAMPERINGS: readonly (readonly [string, () => Parameters<typeof once>[1]])
   ],
 ];
 
-test('whatever a middleman does to records ends that link alone, and the nodes meet again', async () => {
+test('tampering with records ends only that link, and the nodes reconnect', async () => {
   const { n1, n2, n3, proxies } = await startBetween();
   const start = n3.journal.mark;
   for (const [what, make] of TAMPERINGS) {

@@ -1,5 +1,5 @@
 // @module-tag full
-/** Bytes of people who are no nodes: each costs its own socket and one line for the operator. */
+/** Bytes from clients that are not nodes: each costs only its own socket and one log line. */
 import { randomBytes } from 'node:crypto';
 import { connect as connectTls } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -23,7 +23,7 @@ afterAll(async () => {
   await Promise.all(ends.map((end) => end()));
 });
 
-/** Reports are limited by address, so every stranger comes from another one. */
+/** Reports are rate-limited by address, so every stranger uses a different one. */
 function nextAddress(): string {
   strangers += 1;
   return `127.0.1.${strangers}`;
@@ -55,9 +55,9 @@ const FIRST_BYTES: readonly (readonly [string, Uint8Array])[] = [
   ['a refusal before the greeting', bytes([0x00, 0x00, 0x00, 0x01, 0x05, 0x01])],
 ];
 
-describe('bytes that are no greeting', () => {
+describe('bytes that are not a greeting', () => {
   test.each(FIRST_BYTES)(
-    '%s closes that socket, is reported once, and nobody notices',
+    '%s closes that socket, is reported once, and affects no node',
     async (_, said) => {
       mesh.mark();
       const from = nextAddress();
@@ -77,7 +77,7 @@ describe('bytes that are no greeting', () => {
     },
   );
 
-  test('a TLS client is told that it met none, and reported as one', async () => {
+  test('a TLS client gets a version error, and is reported as a TLS client', async () => {
     mesh.mark();
     const from = nextAddress();
     const { socket: raw } = await Stranger.connect(mesh.victim.port, { from, reads: false });
@@ -94,24 +94,27 @@ describe('bytes that are no greeting', () => {
   });
 });
 
-describe('a stranger that says nothing more', () => {
+describe('a stranger that falls silent', () => {
   test.each([
     ['nothing at all', bytes([])],
     ['half a header', bytes([0x00, 0x00])],
     ['half a greeting', bytes([0x00, 0x00, 0x01, 0x00, 0x01], 'CMSH', [1, 1, 1])],
-  ])('after %s it is cut when the greeting is overdue, and nobody notices', async (_, said) => {
-    mesh.mark();
-    const from = nextAddress();
-    const startedAt = timeNow();
-    const stranger = await Stranger.connect(mesh.victim.port, { from });
-    stranger.say(said);
-    const closedAt = await stranger.waitForClose(HELLO_TIMEOUT_MS + AT_ONCE_MS);
-    expect(closedAt - startedAt).toBeGreaterThan(HELLO_TIMEOUT_MS - 20);
-    expect(await mesh.waitForRefusal(from)).toMatchObject({ reason: 'timeout', nodeId: null });
-    await mesh.expectUnaffected();
-  });
+  ])(
+    'after %s it is disconnected at the greeting timeout, and affects no node',
+    async (_, said) => {
+      mesh.mark();
+      const from = nextAddress();
+      const startedAt = timeNow();
+      const stranger = await Stranger.connect(mesh.victim.port, { from });
+      stranger.say(said);
+      const closedAt = await stranger.waitForClose(HELLO_TIMEOUT_MS + AT_ONCE_MS);
+      expect(closedAt - startedAt).toBeGreaterThan(HELLO_TIMEOUT_MS - 20);
+      expect(await mesh.waitForRefusal(from)).toMatchObject({ reason: 'timeout', nodeId: null });
+      await mesh.expectUnaffected();
+    },
+  );
 
-  test('one that closes its own half is forgotten', async () => {
+  test('one that half-closes its socket is disconnected', async () => {
     mesh.mark();
     const stranger = await Stranger.connect(mesh.victim.port, { from: nextAddress() });
     stranger.socket.end();

@@ -14,7 +14,7 @@ const OPTIONS = {
 
 const change = (entry: Entry) => (entry.type === 'up' || entry.type === 'down' ? entry : undefined);
 
-test('when all but one were frozen they come back in one go, and nobody is down afterwards', async () => {
+test('when all nodes but one were frozen, each reconnects once and stays up', async () => {
   const survivor = await ChildNode.start({ nodeName: 'survivor', ...OPTIONS });
   const seeds = [survivor.id];
   const frozen = await Promise.all(
@@ -40,7 +40,7 @@ test('when all but one were frozen they come back in one go, and nobody is down 
   await Promise.all(all.map(({ journal }) => journal.never(change, 'change', 2_000)));
   expect(survivor.journal.downs()).toHaveLength(3);
   for (const [index, { journal }] of frozen.entries()) {
-    // Of the survivor alone, which closed the session; never by their own lost time.
+    // They report only the survivor, which closed the session. Their own freeze causes no timeout.
     expect(journal.downs().map(({ nodeId, reason }) => [nodeId, reason])).toEqual([
       [survivor.id, 'connection_closed'],
     ]);

@@ -14,7 +14,7 @@ const QUICK = {
 
 const down = (entry: Entry) => (entry.type === 'down' ? entry : undefined);
 
-test('three nodes change their secret while nobody goes down', async () => {
+test('three nodes rotate their secret, and none goes down', async () => {
   const first = await ChildNode.start({ nodeName: 'first', clusterSecret: OLD, ...QUICK });
   const config = { clusterSecret: OLD, seeds: [first.id], ...QUICK };
   const second = await ChildNode.start({ nodeName: 'second', ...config });
@@ -24,7 +24,7 @@ test('three nodes change their secret while nobody goes down', async () => {
 
   for (const secrets of [[OLD, NEW], [NEW, OLD], [NEW]]) {
     for (const node of nodes) await node.setSecrets(secrets);
-    // The step is over when the grace time is: renewed, or closed as retired.
+    // The step ends with the grace period: each session is renewed, or closed as retired.
     await Promise.all(nodes.map(({ journal }) => journal.never(down, 'down', 2 * GRACE_MS)));
   }
   expect(nodes.flatMap(({ journal }) => journal.downs())).toEqual([]);

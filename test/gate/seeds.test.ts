@@ -36,7 +36,7 @@ function answering(...addresses: readonly string[]): Resolver {
   };
 }
 
-describe('a seed by a name with two addresses', () => {
+describe('a seed whose host name has two addresses', () => {
   test('leads to the second when the first is dead', async () => {
     const alive = await LocalNode.start({ nodeName: 'alive', host: '127.0.0.2' });
     const joiner = await LocalNode.start(
@@ -55,7 +55,7 @@ describe('a seed by a name with two addresses', () => {
       { nodeName: 'joiner', seeds: [`seed.test:${one.port}`] },
       { resolver: answering('127.0.0.2', '127.0.0.3') },
     );
-    // `one` and `two` know nobody by themselves: the joiner makes them known to each other.
+    // `one` and `two` have no seeds: they learn of each other from the joiner.
     await waitForMesh([one, two, joiner], 2_000);
   });
 });
@@ -66,7 +66,7 @@ test.each([[[]], [['']]])('without seeds, %j, a node runs alone', async (seeds) 
   expect(alone.cluster.getNodes()).toEqual([]);
 });
 
-describe('a node that lists itself', () => {
+describe('a node that lists itself as a seed', () => {
   /** Anything but a sign that the machine is busy. */
   const news = (entry: Entry) =>
     entry.type === 'event' && entry.event.type === 'timer.late' ? undefined : entry;
@@ -89,7 +89,7 @@ describe('a node that lists itself', () => {
     return { network: counting, links };
   }
 
-  test('by its other name says so once and dials nobody', async () => {
+  test('by an alias reports that once, and does not dial it', async () => {
     const port = await freePort();
     const { network, links } = counted();
     const node = await LocalNode.start(
@@ -105,7 +105,7 @@ describe('a node that lists itself', () => {
     expect(node.cluster.getNodes()).toEqual([]);
   });
 
-  test('by a name of both loopback addresses says so, though nobody answers at one', async () => {
+  test('by a name of both loopback addresses reports that, though one does not answer', async () => {
     const port = await freePort();
     const node = await LocalNode.start(
       { nodeName: 'self', port, seeds: [`seed.test:${port}`], ...QUICK },
@@ -137,7 +137,7 @@ describe('a node that lists itself', () => {
     await waitForMesh([node, other], 2_000);
   });
 
-  test('by another address meets itself in one handshake, and again after the usual waits', async () => {
+  test('by another address detects itself in a handshake, and again after each backoff', async () => {
     const port = await freePort();
     const { network, links } = counted();
     const node = await LocalNode.start(

@@ -7,7 +7,7 @@ const NUM_SHARDS = 64;
 
 interface Requests {
   readonly asked: number;
-  /** Given up after many tries. */
+  /** Requests that were abandoned after many attempts. */
   readonly lost: number;
   /** Answers by node. */
   readonly by: Readonly<Record<string, number>>;
@@ -38,7 +38,7 @@ async function startAll() {
 
 const shardsOf = (node: ChildNode) => node.stress<readonly number[]>('shards');
 
-/** A node may hear of a newcomer later than those who ask the newcomer. */
+/** A serving node may learn of a new node later than the clients do. */
 async function untilShared(nodes: readonly ChildNode[]): Promise<void> {
   const all = async () => (await Promise.all(nodes.map(shardsOf))).flat().sort((a, b) => a - b);
   await expect.poll(all).toEqual(Array.from({ length: NUM_SHARDS }, (_, shard) => shard));
@@ -48,7 +48,7 @@ test('the shards of a node that is killed go to the others', async () => {
   const { one, two, three, ann, ben } = await startAll();
   const lost = await shardsOf(one);
   for (const client of [ann, ben]) await client.stress('startRequests', NUM_SHARDS, 50, false);
-  // By then each has had answers of all three.
+  // By then each client has had replies from all three.
   for (const client of [ann, ben]) await client.stress('allAnswered', NUM_SHARDS);
 
   const killedAt = one.kill();
@@ -67,7 +67,7 @@ test('the shards of a node that is killed go to the others', async () => {
       'kill: requests to its shards fail',
       Math.max(...atOwner.map(({ at }) => at)) - killedAt,
     );
-    // Nobody else's shards were touched.
+    // The shards of the other nodes were not affected.
     expect(failures.filter(({ shard }) => !lost.includes(shard))).toEqual([]);
     const codes = failures.map(({ code }) => code);
     expect(codes.filter((code) => !/SHARD_OWNER_LOST|NO_SHARD_SUBSCRIBER/.test(code))).toEqual([]);
@@ -75,7 +75,7 @@ test('the shards of a node that is killed go to the others', async () => {
   }
 });
 
-test('a node that joins takes its part, and one that leaves in order loses no request', async () => {
+test('a node that joins takes its share, and one that leaves gracefully loses no request', async () => {
   const { one, two, three, ann } = await startAll();
   await ann.stress('startRequests', NUM_SHARDS, 10, true);
   const four = await ChildNode.start({ nodeName: 'four', seeds: [one.id] });
@@ -92,6 +92,6 @@ test('a node that joins takes its part, and one that leaves in order loses no re
   expect(lost).toBe(0);
   expect(Object.values(by).reduce((sum, count) => sum + count, 0)).toBe(asked);
   expect(by[four.id]).toBeGreaterThan(0);
-  // Each was refused before a handler saw it, so that asking again did nothing twice.
+  // Each was refused before a handler saw it, so no retry ran anything twice.
   expect(failures.filter(({ delivered }) => delivered !== 'no')).toEqual([]);
 });

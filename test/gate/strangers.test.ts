@@ -15,7 +15,7 @@ describe.each([
   ['auth', {}],
   ['cluster_name', { clusterSecret: RIGHT, clusterName: 'elsewhere' }],
 ] as const)('a stranger refused for %s (%j)', (reason, options) => {
-  test('is told why, tries on with backoff, and harms nobody', async () => {
+  test('receives the reason, retries with backoff, and affects no member', async () => {
     const host = await ChildNode.start({ nodeName: 'host', clusterSecret: RIGHT, ...QUICK });
     const member = await ChildNode.start({
       nodeName: 'member',

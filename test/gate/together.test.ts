@@ -9,7 +9,7 @@ const MESH_LIMIT_MS = 1_000;
 
 type Layout = (ports: readonly number[], index: number) => readonly (number | undefined)[];
 
-describe('five nodes that start at the same moment mesh and nobody goes down', () => {
+describe('five nodes that start at the same moment form a mesh, and none goes down', () => {
   async function meet(rounds: number, layout: Layout): Promise<void> {
     const ports = await Promise.all(Array.from({ length: 5 }, () => freePort()));
     for (let round = 0; round < rounds; round += 1) {
@@ -29,18 +29,18 @@ describe('five nodes that start at the same moment mesh and nobody goes down', (
     }
   }
 
-  test('all list all, 34 times', () => meet(34, (ports) => ports));
+  test('all have all as seeds, 34 times', () => meet(34, (ports) => ports));
 
-  test('all list the first, 33 times', () => meet(33, (ports) => ports.slice(0, 1)));
+  test('all have the first as their seed, 33 times', () => meet(33, (ports) => ports.slice(0, 1)));
 
-  test('each lists the next one of a ring, 33 times', async () => {
+  test('each has the next one of a ring as its seed, 33 times', async () => {
     const ring: Layout = (ports, index) => [ports[(index + 1) % 5]];
     // Two clusters at once, as their nodes mostly wait for the next dial.
     await Promise.all([meet(17, ring), meet(16, ring)]);
   });
 });
 
-test('of two nodes that seed each other one session is left, 50 times', async () => {
+test('two nodes that seed each other end up with one session, 50 times', async () => {
   const ports = [await freePort(), await freePort()] as const;
   for (let round = 0; round < 50; round += 1) {
     const nodes = await Promise.all([

@@ -21,7 +21,7 @@ function reporter() {
 }
 
 describe('reports of refusals', () => {
-  it('come once per kind, place and time, and count what was left out', () => {
+  it('come once per reason, host and interval, and count the suppressed ones', () => {
     const { clock, events, intruder } = reporter();
     for (const port of [1, 2, 3]) intruder(port);
     intruder(4, 'protocol');
@@ -34,7 +34,7 @@ describe('reports of refusals', () => {
     expect(events.at(-1)).toMatchObject({ reason: 'auth', address: '10.0.0.9:5', suppressed: 2 });
   });
 
-  it('tell nodes of one machine apart, and made-up names do not fill the log', () => {
+  it('distinguish the nodes of one host, and made-up names do not fill the log', () => {
     const { events, all } = reporter();
     const refuse = (nodeId: string) =>
       all.refused('inbound', { reason: 'auth', address: '10.0.0.9:1', nodeId, detail: 'wrong' });
@@ -53,7 +53,7 @@ describe('reports of refusals', () => {
     expect(events.at(-1)).toMatchObject({ suppressed: 2 });
   });
 
-  it('tell outbound addresses apart by their port', () => {
+  it('distinguish outbound addresses by their port', () => {
     const { events, all } = reporter();
     for (const port of [1, 2]) {
       all.dialFailed(`10.0.0.9:${port}`, {
@@ -67,7 +67,7 @@ describe('reports of refusals', () => {
   });
 
   it.each(['timeout', 'refused', 'unreachable', 'busy', 'leaving', 'stale', 'self'] as const)(
-    'are none for a dial that failed with %s',
+    'are not emitted for a dial that failed with %s',
     (failure) => {
       const { events, all } = reporter();
       all.dialFailed('10.0.0.9:1', { failure, detail: '', peer: null });
@@ -77,7 +77,7 @@ describe('reports of refusals', () => {
 });
 
 describe('other reports', () => {
-  it('tell a seed that is this node from one that fails', () => {
+  it('distinguish a seed that is this node from one that fails', () => {
     const { events, all } = reporter();
     all.seedFailed('s:1', 'self');
     all.seedFailed('s:1', 'timeout');
@@ -87,7 +87,7 @@ describe('other reports', () => {
     ]);
   });
 
-  it('name a conflict and a wrong address once per time', () => {
+  it('name a conflict and a wrong address once per interval', () => {
     const { events, all } = reporter();
     for (let time = 0; time < 3; time += 1) {
       all.nameConflict(B, '10.0.0.9:1');
@@ -98,7 +98,7 @@ describe('other reports', () => {
 });
 
 describe('the limiter', () => {
-  it('remembers no more than 256 kinds, the oldest least', () => {
+  it('remembers at most 256 keys, and evicts the oldest', () => {
     const clock = new TestClock();
     const limiter = new ReportLimiter(clock, 1_000);
     for (let kind = 0; kind < 257; kind += 1) expect(limiter.admit(`kind ${kind}`)).toBe(0);
@@ -108,7 +108,7 @@ describe('the limiter', () => {
   });
 });
 
-it('tells of dead letters once per reason and node, for all actors together', () => {
+it('reports dead letters once per reason and node, for all actors together', () => {
   const { clock, events, all } = reporter();
   const letter = (number: number, from = B) =>
     all.deadLetter({

@@ -1,4 +1,4 @@
-/** Which of two processes gets what, where that is not said. */
+/** Which of two processes gets a spawn or an ask when the caller names none. */
 import { firstValueFrom, map, takeWhile, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
 import { otherProcess } from '../support/other-process.ts';
@@ -14,12 +14,12 @@ test('the node with the fewest actors gets the next one, whichever that is', asy
   await actors.spawn('silent');
   expect((await actors.spawn('silent', { on: 'least' })).nodeId).toBe(there);
   for (let more = 0; more < 3; more += 1) await actors.spawn('silent', { on: there });
-  // Told by its next heartbeat.
+  // Its next heartbeat reports the count.
   await expect.poll(known).toBe(4);
   expect((await actors.spawn('silent', { on: 'least' })).nodeId).toBe(here.id);
 });
 
-test('members of a group are asked in turn, by who has the least to do, or by a key', async () => {
+test('members of a group are asked round-robin, by fewest pending asks, or by key', async () => {
   const { actors, there } = both();
   let open = () => {};
   const opened = new Promise<void>((resolve) => {
@@ -56,7 +56,7 @@ test('members of a group are asked in turn, by who has the least to do, or by a 
   await Promise.all(waiting);
 });
 
-test('of states that change quickly whoever looks from the other process sees few, and the last', async () => {
+test('a remote observer of rapid changes sees few states, in order, and the last one', async () => {
   const { actors, there } = both();
   const counter = await actors.spawn('counter', { on: there });
   const last = firstValueFrom(

@@ -1,4 +1,4 @@
-/** How asks and spawns fail between two processes, and what is told of it. */
+/** How asks and spawns fail between two processes, and how that is reported. */
 import { expect, test } from 'vitest';
 import { createActor, setup } from 'xstate';
 import type { DeadLetter } from '../../src/index.ts';
@@ -18,17 +18,17 @@ test.each([
     { fails: 'no database' },
     { reason: 'failed', cause: { name: 'RangeError', message: 'no database' } },
   ],
-])('what is %s is not spawned', async (_, behavior, input, expected) => {
+])('a behavior that is %s is not spawned', async (_, behavior, input, expected) => {
   const { actors, there } = both();
   await expect(actors.spawn(behavior, { on: there, input })).rejects.toMatchObject(expected);
 });
 
-test('nothing is spawned on a node that is not there', async () => {
+test('a spawn on an unknown node fails', async () => {
   const on = NodeId.parse('nobody@127.0.0.1:1');
   await expect(both().actors.spawn('echo', { on })).rejects.toMatchObject({ reason: 'node_down' });
 });
 
-test('what is being started on a node fails with that node', async () => {
+test('a pending spawn fails when its node dies', async () => {
   const child = await ChildNode.start({ nodeName: 'brief' });
   const here = await startEnd('starter', { seeds: [child.id] });
   await here.node.journal.waitForUp(child.id, 5_000);
@@ -36,13 +36,13 @@ test('what is being started on a node fails with that node', async () => {
   const starting = here.node.cluster.actors.spawn('server', { on, input: { isHeld: true } });
   const failed = expect(starting).rejects.toMatchObject({ reason: 'node_down', retryable: true });
   const lives = await here.node.cluster.actors.spawn('lives', { on });
-  // It has begun.
+  // Waits until the start has begun.
   await expect.poll(() => lives.ask('?')).toMatchObject({ begun: 1 });
   child.kill();
   await failed;
 });
 
-test('what is sent arrives once and in order, and what comes to nobody is told where that is', async () => {
+test("messages arrive once and in order, and a dead letter is reported on its target's node", async () => {
   const { here, actors, there } = both();
   const log = await actors.spawn('server', { on: there });
   const numbers = Array.from({ length: 5_000 }, (_, index) => index);
@@ -60,7 +60,7 @@ test('what is sent arrives once and in order, and what comes to nobody is told w
     .toEqual([{ target: gone.id, from: there, reason: 'no_actor', message: 'counted', count: 1 }]);
 });
 
-test('an ask fails by the error that the actor threw', async () => {
+test('an ask fails with the error that the actor threw', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('throws', { on: there });
   await expect(ref.ask('it broke')).rejects.toMatchObject({
@@ -72,7 +72,7 @@ test('an ask fails by the error that the actor threw', async () => {
   });
 });
 
-test('an ask without an answer fails when its time is over, and when the actor is stopped', async () => {
+test('an unanswered ask fails at its timeout, and when the actor is stopped', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('silent', { on: there });
   await expect(ref.ask('x', { timeoutMs: 30 })).rejects.toMatchObject({
@@ -86,7 +86,7 @@ test('an ask without an answer fails when its time is over, and when the actor i
   await expect(ref.ask('z')).rejects.toMatchObject({ reason: 'no_actor', delivered: 'no' });
 });
 
-test('an actor that has as much to do as may wait refuses more', async () => {
+test('an actor with a full mailbox refuses further asks', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('silent', { on: there });
   const kept = [1, 2, 3].map((n) => ref.ask(n).catch(({ reason }) => reason));
@@ -97,7 +97,7 @@ test('an actor that has as much to do as may wait refuses more', async () => {
   expect(await Promise.all(kept)).toEqual(['stopped', 'stopped', 'stopped']);
 });
 
-test('an actor that is always started again is busy meanwhile, and ends for good when that was too often', async () => {
+test('an actor that always restarts is busy meanwhile, and ends after too many restarts', async () => {
   const { here, actors, there } = both();
   const ref = await actors.spawn('reborn', { on: there, input: { from: 7 } });
   const down = downOf(here, ref);
@@ -112,7 +112,7 @@ test('an actor that is always started again is busy meanwhile, and ends for good
   });
 });
 
-test('a machine here is told of the end of an actor there, by an event', async () => {
+test('a local machine receives an event when a remote actor ends', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('counter', { on: there });
   let told = (_: unknown) => {};
@@ -124,7 +124,7 @@ test('a machine here is told of the end of an actor there, by an event', async (
   });
   const watcher = createActor(watching).start();
   actors.monitor(ref, watcher);
-  // Behind the monitor.
+  // This ask arrives after the monitor request.
   await ref.ask({ type: 'read' });
   ref.send({ type: 'fail', message: 'it broke' });
   expect(await event).toMatchObject({
@@ -133,7 +133,7 @@ test('a machine here is told of the end of an actor there, by an event', async (
   watcher.stop();
 });
 
-test('a reference to an actor of a former process does not reach that of the next one', async () => {
+test('a reference to an actor of an earlier process does not reach one of its successor', async () => {
   const former = await ChildNode.start({ nodeName: 'again' });
   const here = await startEnd('asker', { seeds: [former.id] });
   await here.node.journal.waitForUp(former.id, 5_000);

@@ -1,4 +1,4 @@
-/** Actors of XState in another process, which whoever talks to them need not know. */
+/** XState actors in another process, whose location is transparent to the caller. */
 import { firstValueFrom, take, toArray } from 'rxjs';
 import { expect, test } from 'vitest';
 import { assign, createActor, sendTo, setup, waitFor } from 'xstate';
@@ -8,7 +8,7 @@ import { otherProcess } from '../support/other-process.ts';
 
 const both = otherProcess();
 
-test('a machine in another process is started with an input, sent to, asked, looked at and stopped', async () => {
+test('a remote machine supports spawn with an input, send, ask, snapshot and stop', async () => {
   const { actors, there } = both();
   const counter = await actors.spawn('counter', { on: there, input: { from: 40 } });
   counter.send({ type: 'add', by: 1 });
@@ -46,7 +46,7 @@ test('a machine here and one in another process send to each other', async () =>
           begin: { actions: 'ask' },
           counted: {
             target: 'answered',
-            // Who has answered is in the answer, and may be sent to as any actor.
+            // The reply has a reference to its sender, which is a target like any actor.
             actions: [
               'keep',
               sendTo(
@@ -73,7 +73,7 @@ test.each([
   ['broken promise', { reason: 'error', error: { name: 'RangeError', message: 'it broke' } }],
   ['observable', { reason: 'normal' }],
   ['broken observable', { reason: 'error', error: { name: 'RangeError', message: 'it broke' } }],
-])('the end of what was a %s in another process is told', async (behavior, end) => {
+])('the end of a %s in another process is reported', async (behavior, end) => {
   const { here, actors, there } = both();
   let open = () => {};
   const opened = new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** What one process can have of the actors of another one, each between two real processes. */
+/** What one process can do with the actors of another, tested between two real processes. */
 import { expect, test } from 'vitest';
 import type { Down, Ref } from '../../src/index.ts';
 import { Downs, downOf } from '../actors/downs.ts';
@@ -7,7 +7,7 @@ import { otherProcess } from '../support/other-process.ts';
 const both = otherProcess();
 let kinds = 0;
 
-/** An actor here that keeps what it is sent, and the next message that it gets. */
+/** A local actor that queues what it receives, and a function that returns the next message. */
 async function mailbox(): Promise<{ readonly ref: Ref; readonly next: () => Promise<unknown> }> {
   const { actors } = both();
   const messages: unknown[] = [];
@@ -29,7 +29,7 @@ async function mailbox(): Promise<{ readonly ref: Ref; readonly next: () => Prom
   return { ref: await actors.spawn(name), next };
 }
 
-/** All that was sent there before has arrived. */
+/** Waits until everything sent to the other process has arrived. */
 async function settled(): Promise<void> {
   const { actors, there } = both();
   await (await actors.spawn('echo', { on: there })).ask('?');
@@ -44,7 +44,7 @@ test('a reference in a message works in the other process, and comes back as the
   expect(await from.ask({ type: 'read' })).toBe(0);
 });
 
-test('a server of noex has its state there, and hears what monitors tell', async () => {
+test('a remote noex server keeps its state, and receives the notifications of monitors', async () => {
   const { actors, there } = both();
   const server = await actors.spawn('server', { on: there });
   const watched = await actors.spawn('counter', { on: there });
@@ -56,7 +56,7 @@ test('a server of noex has its state there, and hears what monitors tell', async
   expect(await server.snapshot()).toEqual({ said: ['first', 'down stopped'] });
 });
 
-test('the time limit of an ask and its cancellation reach the other process', async () => {
+test('the timeout of an ask and its cancellation reach the other process', async () => {
   const { actors, there } = both();
   const patient = await actors.spawn('patient', { on: there });
   const { ref, next } = await mailbox();
@@ -82,7 +82,7 @@ test.each([
 test.each([
   ['its time is over', () => ({ timeoutMs: 60 }), 'timeout'],
   ['it is cancelled', () => ({ signal: AbortSignal.timeout(60) }), 'cancelled'],
-])('what starts there after %s does not stay', async (_, options, reason) => {
+])('a remote actor that finishes starting after %s is stopped', async (_, options, reason) => {
   const { actors, there } = both();
   const lives = await actors.spawn<never>('lives', { on: there });
   const { begun, ended } = (await lives.ask({} as never)) as { begun: number; ended: number };
@@ -93,14 +93,14 @@ test.each([
     .toEqual({ begun: begun + 1, ended: ended + 1 });
 });
 
-test('what a schema refuses there does not reach the actor, and what it makes of a message does', async () => {
+test('a remote actor gets the output of its schema, and no message that the schema refuses', async () => {
   const { actors, there } = both();
   const shout = await actors.spawn('shout', { on: there });
   expect(await shout.ask({ text: 'hello' })).toBe('HELLO');
   await expect(shout.ask({ text: 1 })).rejects.toMatchObject({ reason: 'invalid' });
 });
 
-test('an actor that fails there is started again, and who watches it hears of it', async () => {
+test('a remote actor that fails is restarted, and its monitor is notified', async () => {
   const { actors, there } = both();
   const phoenix = await actors.spawn('phoenix', { on: there, input: { from: 3 } });
   phoenix.send({ type: 'add', by: 1 });
@@ -111,7 +111,7 @@ test('an actor that fails there is started again, and who watches it hears of it
   await expect.poll(() => phoenix.ask({ type: 'read' }).catch(() => null)).toBe(3);
 });
 
-test('who watches no more hears nothing, and who watches hears that it was stopped', async () => {
+test('only the monitor that was not removed is notified when the actor is stopped', async () => {
   const { here, actors, there } = both();
   const ref = await actors.spawn('counter', { on: there });
   const downs = new Downs();
@@ -125,7 +125,7 @@ test('who watches no more hears nothing, and who watches hears that it was stopp
   expect(downs.all).toEqual([]);
 });
 
-test('linked actors of two processes end together when one fails, unless the link is taken back', async () => {
+test('linked actors of two processes end together when one fails, unless they were unlinked', async () => {
   const { here, actors, there } = both();
   const { ref: near } = await mailbox();
   const [far, other] = [
@@ -147,7 +147,7 @@ test('linked actors of two processes end together when one fails, unless the lin
   });
 });
 
-test('names are given, found and taken back across processes', async () => {
+test('names are registered, looked up and unregistered across processes', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('counter', { on: there });
   await actors.register('the counter', ref);

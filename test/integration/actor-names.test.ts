@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { ChildNode } from '../support/child-node.ts';
 import { waitForMesh } from '../support/mesh.ts';
 
-test('a process that is killed takes its names and memberships along, and a late one knows them', async () => {
+test('a late process learns names and memberships, and a killed process loses its own', async () => {
   const seed = await ChildNode.start({ nodeName: 'seed' });
   const holder = await ChildNode.start({ nodeName: 'holder', seeds: [seed.id] });
   await waitForMesh([seed, holder], 5_000);
@@ -19,7 +19,7 @@ test('a process that is killed takes its names and memberships along, and a late
   expect(await seed.known('leader', 'workers', holder.id)).toEqual(all);
 
   const left = [seed, late].map((node) => node.knownAtDown('leader', 'workers'));
-  // A command after it: from here on both will tell.
+  // Once a later command has returned, both are listening for the node to go down.
   await Promise.all([seed, late].map((node) => node.known('leader', 'workers')));
   holder.kill();
   const gone = { holder: null, members: [member] };
@@ -29,7 +29,7 @@ test('a process that is killed takes its names and memberships along, and a late
   expect((await seed.known('leader', 'workers', late.id)).holder).toBe(next);
 });
 
-test('whoever watches a group hears of each member that joins, and of those that die with their process', async () => {
+test('an observer of a group sees members join, and die with their process', async () => {
   const watcher = await ChildNode.start({ nodeName: 'watcher' });
   const one = await ChildNode.start({ nodeName: 'one', seeds: [watcher.id] });
   const two = await ChildNode.start({ nodeName: 'two', seeds: [watcher.id] });
@@ -49,7 +49,7 @@ test('whoever watches a group hears of each member that joins, and of those that
   expect(await watcher.toldMembers()).toEqual([[], [first], [first, second], [second], []]);
 });
 
-test('of a name that was given twice while two processes were apart, all keep the older one', async () => {
+test('when a name was registered twice during a partition, all nodes keep the older holder', async () => {
   const one = await ChildNode.start({ nodeName: 'one' });
   const two = await ChildNode.start({ nodeName: 'two', seeds: [one.id] });
   const three = await ChildNode.start({ nodeName: 'three', seeds: [one.id, two.id] });

@@ -11,28 +11,28 @@ import { otherProcess } from '../support/other-process.ts';
 
 const both = otherProcess({ limits: { maxMailbox: 3 } });
 
-test('the end of an actor there is a value of an observable, which completes', async () => {
+test('`down$` emits the end of a remote actor, and completes', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('counter', { on: there });
   const told = lastValueFrom(actors.down$(ref).pipe(toArray()));
-  // Behind the monitor.
+  // This ask arrives after the monitor request.
   await ref.ask({ type: 'read' });
   ref.send({ type: 'add', by: 3 });
   ref.send({ type: 'finish' });
   expect(await told).toEqual([{ ref, reason: 'normal', output: 3 }]);
 });
 
-test('a machine there answers by sendTo, and is called as it was told when it was started', async () => {
+test('a remote machine replies with sendTo, and has the id that it was spawned with', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('courier', { on: there, id: 'the courier' });
   expect(await ref.ask({ type: 'who' })).toEqual({ type: 'name', id: 'the courier' });
-  // Nothing is found by it, so nobody is refused for it.
+  // The id is not used for lookups, so a duplicate is not refused.
   const other = await actors.spawn('courier', { on: there, id: 'the courier' });
   expect(await other.ask({ type: 'who' })).toEqual({ type: 'name', id: 'the courier' });
   expect(other.equals(ref)).toBe(false);
 });
 
-test('a name that an actor there has is refused to any other, and who has it is said', async () => {
+test('the name of a remote actor is refused to any other, and the error names its holder', async () => {
   const { actors, there } = both();
   const [ref, other] = [
     await actors.spawn('courier', { on: there }),
@@ -45,7 +45,7 @@ test('a name that an actor there has is refused to any other, and who has it is 
   }
 });
 
-test('references in the contexts of machines are targets of sendTo, from here and from there', async () => {
+test('references in the contexts of local and remote machines are targets of sendTo', async () => {
   const { actors, there } = both();
   const counter = await actors.spawn('counter', { on: there });
   let arrived = (_: unknown) => {};
@@ -82,7 +82,7 @@ test('references in the contexts of machines are targets of sendTo, from here an
   sending.stop();
 });
 
-test('what is sent to an actor that has as much to do as may wait is a dead letter there', async () => {
+test('a message for a full mailbox is a dead letter on the receiving node', async () => {
   const { here, actors, there, child } = both();
   const letters: DeadLetter[] = [];
   const listening = actors.deadLetters$.subscribe((letter) => letters.push(letter));
@@ -99,13 +99,13 @@ test('what is sent to an actor that has as much to do as may wait is a dead lett
   listening.unsubscribe();
 });
 
-/** Lets it fail once it is there again after the last time. */
+/** Waits until the actor has restarted after its last failure, and makes it fail. */
 async function fail(ref: Ref, message: string): Promise<void> {
   await expect.poll(() => ref.ask({ type: 'read' }).catch(() => null)).toBe(7);
   ref.send({ type: 'fail', message });
 }
 
-test('an actor there that fails too often within its time is given up, and its monitor is told all of it', async () => {
+test('a remote actor ends at its restart limit, and its monitor sees each failure', async () => {
   const { actors, there } = both();
   const ref = await actors.spawn('mortal', { on: there, input: { from: 7 } });
   const told: unknown[] = [];
@@ -118,7 +118,7 @@ test('an actor there that fails too often within its time is given up, and its m
   await expect(ref.ask({ type: 'read' })).rejects.toMatchObject({ reason: 'no_actor' });
 });
 
-test('an actor there that fails as often, but over a longer time, is started again each time', async () => {
+test('a remote actor that fails as often, but over a longer time, is restarted each time', async () => {
   const { here, actors, there } = both();
   const ref = await actors.spawn('lasting', { on: there, input: { from: 7 } });
   const downs = new Downs();

@@ -26,7 +26,7 @@ test('actors of two other processes answer, each to its own asks', async () => {
 });
 
 test.each([['echo'], ['silent']])(
-  'asks under way to an actor (%s) whose process is killed fail at once, and none hangs',
+  'pending asks to an actor (%s) whose process is killed fail at once, and none hangs',
   async (behavior) => {
     const [here, there] = await startAll(['here', 'there'], { clusterSecret: SECRET });
     if (!here || !there) throw new Error('two nodes were started');
@@ -37,13 +37,13 @@ test.each([['echo'], ['silent']])(
     expect(wrong).toBe(0);
     expect(failures).toHaveLength(100);
     expect(new Set(failures.map(({ reason }) => reason))).toEqual(new Set(['node_down']));
-    // Each loop had an ask under way, and its process told nobody what it had seen.
+    // Each loop had a pending ask, and the killed process never reported which ones it received.
     expect(new Set(failures.map(({ delivered }) => delivered))).toEqual(new Set(['maybe']));
     measure('kill: open asks fail', Math.max(...failures.map(({ at }) => at)) - killedAt);
   },
 );
 
-test('asks under way go on while the secret is changed', async () => {
+test('pending asks continue while the secret is rotated', async () => {
   const [old, next] = ['the secret of before', 'the secret of after'];
   const limits = { secretGraceMs: 300 };
   const nodes = await startAll(['here', 'there'], { clusterSecret: [old, next], limits });

@@ -39,24 +39,27 @@ test('a killed process is down on every other, once, and up again after its rest
 test.each([
   ['kill', (node: ChildNode) => Promise.resolve(node.kill())],
   ['graceful stop', (node: ChildNode) => node.stop()],
-])('a node restarted without seeds after a %s is found by those who list it', async (_, end) => {
-  const port = await freePort();
-  const listed = await ChildNode.start({ nodeName: 'listed', port });
-  const seeds = [`127.0.0.1:${port}`];
-  const first = await ChildNode.start({ nodeName: 'first', seeds, ...QUICK });
-  const second = await ChildNode.start({ nodeName: 'second', seeds: [listed.id], ...QUICK });
-  const others = [first, second];
-  await waitForMesh([...others, listed], 2_000);
-  const marks = others.map(({ journal }) => journal.mark);
+])(
+  'a node restarted without seeds after a %s is found by nodes that have it as a seed',
+  async (_, end) => {
+    const port = await freePort();
+    const listed = await ChildNode.start({ nodeName: 'listed', port });
+    const seeds = [`127.0.0.1:${port}`];
+    const first = await ChildNode.start({ nodeName: 'first', seeds, ...QUICK });
+    const second = await ChildNode.start({ nodeName: 'second', seeds: [listed.id], ...QUICK });
+    const others = [first, second];
+    await waitForMesh([...others, listed], 2_000);
+    const marks = others.map(({ journal }) => journal.mark);
 
-  await end(listed);
-  await listed.waitForExit();
-  await Promise.all(others.map(({ journal }) => journal.waitForDown(listed.id, 1_000)));
+    await end(listed);
+    await listed.waitForExit();
+    await Promise.all(others.map(({ journal }) => journal.waitForDown(listed.id, 1_000)));
 
-  const again = await ChildNode.start({ nodeName: 'listed', port, ...QUICK });
-  await Promise.all(
-    others.map(({ journal }, index) => journal.waitForUp(again.id, 1_500, marks[index])),
-  );
-  await waitForMesh([...others, again], 1_500);
-  expect(others.map(({ journal }) => journal.downs().length)).toEqual([1, 1]);
-});
+    const again = await ChildNode.start({ nodeName: 'listed', port, ...QUICK });
+    await Promise.all(
+      others.map(({ journal }, index) => journal.waitForUp(again.id, 1_500, marks[index])),
+    );
+    await waitForMesh([...others, again], 1_500);
+    expect(others.map(({ journal }) => journal.downs().length)).toEqual([1, 1]);
+  },
+);

@@ -4,7 +4,7 @@ import { LocalNode } from '../support/local-node.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import { measure } from '../support/timing.ts';
 
-test('a goodbye is known everywhere, once, and the process exits by itself', async () => {
+test('each peer reports a graceful shutdown once, and the process exits by itself', async () => {
   const first = await ChildNode.start({ nodeName: 'first' });
   const second = await ChildNode.start({ nodeName: 'second', seeds: [first.id] });
   const leaver = await ChildNode.start({ nodeName: 'leaver', seeds: [first.id] });
@@ -48,7 +48,7 @@ test('a node whose seeds are all dead stops and exits by itself', async () => {
   expect(await lonely.waitForExit(2_000)).toMatchObject({ code: 0, signal: null });
 });
 
-test('a node that stops at the very moment it is met says goodbye all the same', async () => {
+test('a node that stops just as a peer connects still leaves gracefully', async () => {
   const leaver = await LocalNode.start({ nodeName: 'leaver' });
   const { cluster, journal } = await LocalNode.start({ nodeName: 'caller' });
   const { id } = leaver;

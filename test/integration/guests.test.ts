@@ -12,7 +12,7 @@ async function visit(config: GuestConfig) {
   return guest;
 }
 
-test('guests find actors in all processes, and no process misses a guest', async () => {
+test('guests find actors in all processes, and are not reported as down', async () => {
   const one = await ChildNode.start({ nodeName: 'one', clusterSecret, tls: true });
   const more = { clusterSecret, tls: true, seeds: [one.id] };
   const two = await ChildNode.start({ nodeName: 'two', ...more });
@@ -37,13 +37,13 @@ test('guests find actors in all processes, and no process misses a guest', async
   const others = guests.map(({ actors }, at) => actors.whereis('other')?.ask(at));
   expect(await Promise.all(others)).toEqual([0, 1, 2, 3]);
   await Promise.all(guests.map((guest) => guest.stop()));
-  // The process tells this one on a way of its own, and guests may have heard before.
+  // The process reports this over its own channel, so guests may have noticed it earlier.
   await three.journal.waitForDown(one.id, 2_000);
   expect((await three.getNodes()).map(({ id }) => id).sort()).toEqual([one.id, two.id].sort());
   expect(three.journal.downs().map(({ nodeId }) => nodeId)).toEqual([two.id, one.id]);
 });
 
-test('all guests of one name can share a certificate, which is good for no other name', async () => {
+test('all guests of one name can share a certificate, which is valid for no other name', async () => {
   const authority = new CertificateAuthority();
   const one = await ChildNode.start({
     nodeName: 'one',

@@ -7,7 +7,7 @@ const hasIpv6 = Object.values(networkInterfaces())
   .flat()
   .some((entry) => entry?.address === '::1');
 
-test('two processes meet over IPv6', async ({ skip }) => {
+test('two processes connect over IPv6', async ({ skip }) => {
   skip(!hasIpv6, 'this machine has no address ::1');
   const first = await ChildNode.start({ nodeName: 'first', host: '::1' });
   const second = await ChildNode.start({

@@ -41,7 +41,8 @@ describeSqlite('with SQLite', () => {
     const database = await openDatabase(join(folder, 'exports.db'));
     onTestFinished(() => void database.close());
     database.exec('pragma busy_timeout = 30000');
-    // Twelve renewals of the rival take longer than the default lease, its first quick ones included.
+    // Twelve renewals of the second node take longer than the default lease, even with its quick
+    // first ones.
     const renewals = database.prepare('select 1 from chartmesh_life where beat >= 12');
     await expect.poll(() => renewals.all({}).length, PATIENCE).toBe(1);
     release();
@@ -54,7 +55,7 @@ describeSqlite('with SQLite', () => {
     ['before', false, /The step renderSheet blocked the event loop for \d+\.\d s/],
     ['after', true, /blocked, or the process paused, for \d+\.\d s while the step renderSheet was/],
   ])(
-    'a step that blocks %s its first await is named after the takeover',
+    'a step that blocks %s its first await is reported by name after the takeover',
     async (_, awaitsFirst, message) => {
       const { blocked, rival, release } = await startBlocked({ awaitsFirst });
       await rival.until(/attempt 2\ndone\n/);

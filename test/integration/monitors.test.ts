@@ -6,7 +6,7 @@ import { ChildNode } from '../support/child-node.ts';
 import { timeNow } from '../support/journal.ts';
 import { measure } from '../support/timing.ts';
 
-/** Two nodes of this process that watch, and one in a process of its own. */
+/** Two monitoring nodes in this process, and one node in a process of its own. */
 async function startAll() {
   const config = { clusterSecret: 'a secret for those who watch' };
   const one = await startEnd('one', config);
@@ -18,7 +18,7 @@ async function startAll() {
   return { one, two, there, spawn };
 }
 
-test('all who watch actors of a process that is killed hear `node_down`, once and soon', async () => {
+test("every monitor of a killed process's actors receives `node_down` once, and soon", async () => {
   const { one, two, there, spawn } = await startAll();
   const refs = [];
   for (let n = 0; n < 50; n += 1) refs.push(await spawn(one, 'echo'));
@@ -39,7 +39,7 @@ test('all who watch actors of a process that is killed hear `node_down`, once an
   }
 });
 
-test('the error of an actor in another process, and that it is gone from then on', async () => {
+test('monitors receive the error of a remote actor, and later ones receive `no_actor`', async () => {
   const { one, two, spawn } = await startAll();
   const ref = await spawn(one, 'brittle');
   const told = [one, two].map((end) => downOf(end, ref));
@@ -53,7 +53,7 @@ test('the error of an actor in another process, and that it is gone from then on
   for (const end of [one, two]) expect((await downOf(end, ref)).reason).toBe('no_actor');
 });
 
-test('a link of actors in two processes ends one when the process of the other is killed', async () => {
+test('a linked actor ends when the process of its partner is killed', async () => {
   const { one, two, there, spawn } = await startAll();
   const far = await spawn(one, 'echo');
   two.actors.behaviors.register('echo', (message: unknown) => message);

@@ -34,7 +34,7 @@ test('of two live nodes with one name the newcomer is refused and the first is u
   expect(await witness.health()).toMatchObject({ reachable: [first.id], unreachable: [] });
 });
 
-test('a node that takes the address of another for its own is told so by that one', async () => {
+test('a node that advertises the id of its seed gets a name conflict from that seed', async () => {
   const first = await ChildNode.start({ nodeName: 'twin' });
   const newcomer = await ChildNode.start({
     nodeName: 'twin',
@@ -72,7 +72,7 @@ test('a restarted node is up less than 100 ms after its handshake', async () => 
   expect(witness.journal.downs(mark)).toHaveLength(1);
 });
 
-test('a life that hangs gives way to the next one of its name, down first and then up', async () => {
+test('a hung process is replaced by the next one of its name: first down, then up', async () => {
   const witness = await ChildNode.start({ nodeName: 'witness', ...FAST });
   const hanging = await ChildNode.start({ nodeName: 'again', seeds: [witness.id], ...FAST });
   await waitForMesh([witness, hanging], 2_000);

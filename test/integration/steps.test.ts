@@ -1,4 +1,4 @@
-/** A step and a question outlive real processes. */
+/** A step and a pending ask outlive real processes. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ import { describeSqlite } from '../support/sqlite.ts';
 const NODE = fileURLToPath(new URL('../support/node-steps.mjs', import.meta.url));
 
 describeSqlite('with SQLite', () => {
-  test('a charge keeps its key through kill -9 in a pause and in an attempt', async () => {
+  test('a charge keeps its key through kill -9 during a backoff and during an attempt', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-steps-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const start = (port: number, ...seeds: readonly string[]) => {
@@ -27,7 +27,7 @@ describeSqlite('with SQLite', () => {
     first.dispose();
     await first.exit();
 
-    // On a busy machine the pause may have ended before the kill.
+    // On a busy machine the backoff may have ended before the kill.
     const second = start(port);
     await second.until(/attempt [23] /);
     const third = start(otherPort, `shop@127.0.0.1:${port}`);

@@ -1,4 +1,4 @@
-/** What somebody without a certificate can cost a node that has one. */
+/** What a client without a certificate can cost a node that has one. */
 import { randomBytes } from 'node:crypto';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
@@ -52,7 +52,7 @@ test.each<readonly [string, (stranger: Stranger) => unknown]>([
     'finishes TLS and does not greet',
     (stranger) => speakTls(stranger, { key: good.key, cert: good.cert }),
   ],
-])('a stranger that %s is cut when the greeting is overdue', async (_, act) => {
+])('a stranger that %s is disconnected at the greeting timeout', async (_, act) => {
   const node = await startNode();
   const startedAt = timeNow();
   const stranger = await Stranger.connect(node.port, { reads: false });
@@ -65,7 +65,7 @@ test.each<readonly [string, (stranger: Stranger) => unknown]>([
   });
 });
 
-test('slow strangers fill no more than their places, and whoever comes later gets one', async () => {
+test('slow strangers hold only the permitted handshake slots, and a later node gets one', async () => {
   const node = await startNode();
   const slow = await Promise.all(
     Array.from({ length: PENDING }, () => Stranger.connect(node.port, { reads: false })),
@@ -84,7 +84,7 @@ test.each([
   [' that names another cluster', { clusterName: 'other' }],
   [' that has a secret', { psks: [new Uint8Array(32)] }],
   [' that speaks another version', { wireMin: 9, wireMax: 9 }],
-])('a dialer%s without a certificate is refused before it hears anything', async (_, said) => {
+])('a dialer%s without a certificate receives nothing but a refusal', async (_, said) => {
   const node = await startNode();
   const stranger = await Stranger.connect(node.port, { reads: false });
   const socket = speakTls(stranger);
@@ -106,11 +106,11 @@ test.each([
 });
 
 test.each(['serverAuth', 'clientAuth'])(
-  'a node whose certificate is for %s only is refused, whoever dials',
+  'a node whose certificate is for %s only is refused, whichever side dials',
   async (usage) => {
     const node = await startNode();
     const certificates = authority.issue('other', 'IP:127.0.0.1', { usage });
-    // Such a node does not start any more; one of an earlier release does.
+    // Such a node refuses to start, but one of an earlier release does start.
     const other = await LocalNode.start(
       { nodeName: 'other', tls: good },
       { secure: () => tlsNetwork({ kind: 'certificates', certificates }) },
@@ -150,7 +150,7 @@ test.each<readonly [string, string, (stranger: Stranger) => void]>([
   expect(await friend.cluster.ping(node.id)).toBe(true);
 });
 
-test('a link that cannot be bound to its TLS session proves nothing', async () => {
+test('a link that cannot be bound to its TLS session fails authentication', async () => {
   const node = await startNode();
   const network = tlsNetwork({ kind: 'certificates', certificates: good });
   const unbound = {

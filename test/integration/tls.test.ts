@@ -24,7 +24,7 @@ function config(nodeName: string, changes: Partial<ClusterConfig>): ClusterConfi
     heartbeatMissThreshold: 50,
     reconnectBaseDelayMs: 50,
     reconnectMaxDelayMs: 200,
-    // Every refusal is looked at.
+    // The tests check every refusal, so none may be suppressed.
     limits: { reportIntervalMs: 1 },
     ...changes,
   };
@@ -51,7 +51,7 @@ describe.each([
     (): Partial<ClusterConfig> => ({ tls: true, clusterSecret: SECRET }),
   ],
 ])('with %s', (_, options) => {
-  test('three nodes form a mesh, and nobody on the way can read it', async () => {
+  test('three nodes form a mesh, and an eavesdropper cannot read its traffic', async () => {
     const first = await ChildNode.start(config('first', options('first')));
     const wire = await TlsMiddleman.before(first.port, null);
     onTestFinished(() => wire.close());
@@ -81,7 +81,7 @@ describe('a mesh with certificates', () => {
   const elsewhere = authority.issue('elsewhere', 'IP:10.9.8.7,DNS:other.example');
   const strange = { ...foreign.issue('strange', LOOPBACK), ca: [authority.cert] };
 
-  /** What the node is told about the other one, whoever dials. */
+  /** What the node reports about the other one, whichever side dials. */
   const cases: readonly [string, boolean | TlsOptions, ConnectReason, RegExp][] = [
     ['a certificate of another CA', strange, 'certificate', /CA that is not in `tls.ca`/],
     ['an expired certificate', expired, 'certificate', /has expired: renew it/],
@@ -95,7 +95,7 @@ describe('a mesh with certificates', () => {
     ['no TLS', false, 'plaintext', /speaks TLS, and the other side does not/],
   ];
 
-  test.each(cases)('refuses a node with %s, whoever dials', async (_, tls, reason, why) => {
+  test.each(cases)('refuses a node with %s, whichever side dials', async (_, tls, reason, why) => {
     const other = await LocalNode.start(config('other', { tls }));
     let marks = [node.journal.mark, other.journal.mark] as const;
     await expect(other.cluster.connect(node.id)).rejects.toMatchObject({ reason });
@@ -115,7 +115,7 @@ describe('a mesh with certificates', () => {
     expect(await node.getNodes()).toEqual([]);
   });
 
-  test('is refused by a node that trusts another CA, and both say so', async () => {
+  test('is refused by a node that trusts another CA, and both report it', async () => {
     const tls = { ...good, ca: foreign.cert };
     const other = await LocalNode.start(config('other', { tls }));
     const mark = node.journal.mark;
@@ -126,7 +126,7 @@ describe('a mesh with certificates', () => {
     });
   });
 
-  test('tells a refused node aloud that it may stay alone', async () => {
+  test('makes a refused node print a warning about the certificate', async () => {
     const other = await ChildNode.start(config('other', { tls: expired, seeds: [node.id] }));
     const said = await other.journal.first(
       (entry) => (entry.type === 'stderr' && /REFUSED/.test(entry.text) ? entry.text : undefined),
@@ -137,12 +137,12 @@ describe('a mesh with certificates', () => {
   });
 });
 
-describe('somebody who ends TLS in the middle', () => {
+describe('a middleman that terminates TLS', () => {
   const stolen = authority.issue('thief', LOOPBACK);
   test.each([
     ['with the public key', { tls: true, clusterSecret: SECRET }, { kind: 'anonymous' }],
     ['with a stolen CA', { tls: good }, { kind: 'certificates', certificates: stolen }],
-  ] as const)('%s is found out by both nodes', async (_, options, settings) => {
+  ] as const)('%s is detected by both nodes', async (_, options, settings) => {
     const target = await ChildNode.start(config('target', options));
     const dialer = await LocalNode.start(config('dialer', options));
     const middleman = await TlsMiddleman.before(target.port, settings);
@@ -164,7 +164,7 @@ describe('somebody who ends TLS in the middle', () => {
   });
 });
 
-test('a CA is replaced while nobody goes down, and a node that knows only the new one joins', async () => {
+test('a CA is replaced while no node goes down, and a node that trusts only the new one joins', async () => {
   const [old, next] = [new CertificateAuthority('old'), new CertificateAuthority('new')];
   const [before, after] = [old.issue('node', LOOPBACK), next.issue('node', LOOPBACK)];
   const both = [old.cert, next.cert];
@@ -187,7 +187,7 @@ test('a CA is replaced while nobody goes down, and a node that knows only the ne
   const past = await LocalNode.start(config('past', { tls: before }));
   await expect(past.cluster.connect(first.id)).rejects.toMatchObject({ reason: 'certificate' });
   expect([...nodes, early].flatMap(({ journal }) => journal.downs())).toEqual([]);
-  // Between nodes that stay connected a better link may take the place of another at any time.
+  // Between nodes that stay connected, a better link may replace another at any time.
   const closed = nodes.flatMap(({ journal }) => journal.events('session.closed'));
   expect(closed.filter(({ cause }) => cause !== 'replaced')).toEqual([]);
 });

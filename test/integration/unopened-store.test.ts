@@ -19,7 +19,7 @@ const PROGRAM = `
   }, 200);
 `;
 
-test('a program that watches an entity goes on although the store cannot be opened', async () => {
+test('a program that watches an entity keeps running although the store cannot be opened', async () => {
   const args = ['--input-type=module', '-e', PROGRAM, String(await freePort())];
   const program = new Program(args, { cwd: fileURLToPath(new URL('../..', import.meta.url)) });
   onTestFinished(() => program.dispose());

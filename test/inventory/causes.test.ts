@@ -21,7 +21,7 @@ test.each([
   expect(causes(...lines)).toEqual([cause]);
 });
 
-test('other words and other statuses are other causes, the largest first', () => {
+test('different words or statuses are different causes, the most frequent first', () => {
   expect(causes('x: no stock', 'a: 401 for a', 'b: 503 for b', 'c: 503 for c')).toEqual([
     '2 503 for …',
     '1 no stock',
@@ -29,12 +29,12 @@ test('other words and other statuses are other causes, the largest first', () =>
   ]);
 });
 
-test('many numbers that look like statuses are none', () => {
+test('many different numbers that look like statuses are not treated as statuses', () => {
   const lines = Array.from({ length: 7 }, (_, n) => `k${n}: ${400 + n} cents are missing`);
   expect(causes(...lines)).toEqual(['7 … cents are missing']);
 });
 
-test('halted and unreadable entities stay apart, and each cause names keys', () => {
+test('halted and unreadable entities are grouped separately, and each cause names keys', () => {
   const failed = { halted: 'no $& for o-1', count: 1, key: 'o-1', isUnreadable: false };
   expect(causesOf([failed, { ...failed, count: 3, isUnreadable: true }])).toEqual([
     { text: 'no $& for o-1', isUnreadable: true, count: 3, keys: ['o-1'] },

@@ -23,7 +23,7 @@ test('the 32 steps that failed last are kept', () => {
   expect(steps.list(100)[0]?.step).toBe('step 8');
 });
 
-test('the page adds up the attempts of all nodes, and leads to the latest entity', () => {
+test('the page adds up the attempts of all nodes, and links to the latest entity', () => {
   const mails = (at: number, attempts: number, since: number) => [
     machine('entity:mails', {}, { failing: [{ ...failure(at), attempts, since }] }),
   ];

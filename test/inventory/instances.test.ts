@@ -18,7 +18,7 @@ const light = createMachine({
   },
 });
 
-/** Five lights, of which 1 and 3 are on. A second lies between their starts. */
+/** Five lights, of which 1 and 3 are on. They start one second apart. */
 function lights() {
   const clock = new TestClock();
   const inventory = new Inventory(clock);
@@ -40,7 +40,7 @@ test('pages follow each other, the oldest first', () => {
   const { actors, keys } = lights();
   const first = keys({});
   expect(first.keys).toBe('02');
-  // What moves between two pages is listed again at its new place.
+  // An instance that changes state between two pages is listed again at its new position.
   actors[0]?.send({ type: 'flip' });
   const second = keys({ after: first.next });
   expect(second.keys).toBe('43');
@@ -57,7 +57,7 @@ test('readers of several pages at once do not disturb each other', () => {
   expect([first, second, third].map((page) => page.keys)).toEqual(['0', '2', '4']);
   expect(keys({ ...one, after: first.next }).keys).toBe('2');
   expect(keys({ limit: 9 }).keys).toBe('02431');
-  // The last one of a page has moved on.
+  // The last instance of a page changes its state.
   expect(keys({ ...one, after: second.next }).keys).toBe('4');
   actors[2]?.send({ type: 'flip' });
   expect(keys({ limit: 9, after: second.next }).keys).toBe('4312');
@@ -65,7 +65,7 @@ test('readers of several pages at once do not disturb each other', () => {
   expect(keys({ limit: 9, after: second.next }).keys).toBe('31204');
 });
 
-test('pages have all instances when some go on from records', () => {
+test('pages include all instances when some are restored from records', () => {
   const { clock, inventory, keys } = lights();
   const now = clock.wallNow();
   for (const [key, ageMs] of [9_000, 8_000].entries()) {
@@ -81,7 +81,7 @@ test('pages have all instances when some go on from records', () => {
   expect(keys({ ...off, after: second.next }).keys).toBe('4');
 });
 
-test('a list is for a state, an age, or a part of the key', () => {
+test('a list can be filtered by state, age, or part of the key', () => {
   const { clock, actors, keys } = lights();
   expect(keys({ state: 'on' }).keys).toBe('31');
   expect(keys({ state: 'light.on.dim' }).keys).toBe('31');
@@ -103,7 +103,7 @@ test('a row has the state, its time and the node', () => {
   });
 });
 
-test('an instance as a whole shows what it waits for', () => {
+test('the full view of an instance shows what it waits for', () => {
   const clock = new TestClock();
   const inventory = new Inventory(clock);
   inventory.secretNames = ['iban2'];
@@ -171,7 +171,7 @@ test('with 100,000 instances one is found directly, and a page ends early', {
   };
   const crowd = Array.from({ length: 100_000 }, (_, key) => add(key));
   let steps = 0;
-  // Each hundredth instance counts, as a hundred more would take long.
+  // Only every hundredth instance counts its visits, as instrumenting all would take long.
   for (const instance of crowd.filter((_, key) => key % 100 === 0)) {
     let { newer } = instance;
     const get = () => {
@@ -189,7 +189,7 @@ test('with 100,000 instances one is found directly, and a page ends early', {
     return { answer, steps };
   };
   const show = (key: number) => stepsOf(() => inventory.show('actor:light', `${key}`, NODE)?.key);
-  // The first question makes an index.
+  // The first lookup builds an index.
   expect(show(5)).toEqual({ answer: '5', steps: 1_000 });
   expect(show(99_999)).toEqual({ answer: '99999', steps: 0 });
   add(100_000);
@@ -212,6 +212,6 @@ test('with 100,000 instances one is found directly, and a page ends early', {
     return count;
   });
   expect(pages.answer).toBe(100_000);
-  // A few for each instance, however many pages lie before its own.
+  // A few visits per instance, however many pages come before its own.
   expect(pages.steps).toBeLessThan(5_000);
 });

@@ -165,7 +165,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(counts).toMatchObject({ running: 0, ended: 3 });
   });
 
-  test('inspectors see as much as without the record', () => {
+  test('inspectors see the same events with and without the inventory', () => {
     const { inventory } = world();
     const seen = (isWatched: boolean) => {
       const types: string[] = [];
@@ -178,7 +178,7 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     expect(seen(true).length).toBeGreaterThan(4);
   });
 
-  test('without the private function of XState the record uses `inspect`', () => {
+  test('without the private function of XState the inventory uses `inspect`', () => {
     const { inventory } = world();
     const actor = createActor(door);
     const { system } = actor;
@@ -206,7 +206,7 @@ describe.each(versions)('a machine inside a stored one, with the %s version', (_
     on: { more: { actions: xstate.spawnChild('kid', { id: 'second' }) } },
   });
 
-  test('has been in its state since the record at least', () => {
+  test('counts its time in its state from when the record was written', () => {
     const { clock, inventory, began } = world();
     const before = xstate.createActor(family).start();
     const snapshot = before.getPersistedSnapshot();
@@ -255,7 +255,7 @@ test('an instance is stuck when it stays much longer than nine of ten others', (
   expect(states(inventory, 'actor:light')['light.on']).toMatchObject({ count: 1, stuck: 0 });
 });
 
-test('an instance that was stored counts from its first moment in the state', () => {
+test('a restored instance counts its time from when it entered the state', () => {
   const { clock, inventory, began } = world();
   const busy = lit(inventory, 1);
   for (let round = 0; round < 40; round += 1) {
@@ -271,7 +271,7 @@ test('an instance that was stored counts from its first moment in the state', ()
   expect(off()).toMatchObject({ count: 3, oldest: began - 3 * 3_600_000, stuck: 3 });
 });
 
-test('what goes on elsewhere has not ended, and its stay says nothing', () => {
+test('an instance that moves elsewhere counts neither as ended nor for the usual duration', () => {
   const { clock, inventory, began } = world();
   const actor = lit(inventory, 1, began - 5_000);
   expect(states(inventory, 'actor:light')['light.off']?.oldest).toBe(began - 5_000);
@@ -287,7 +287,7 @@ test('what goes on elsewhere has not ended, and its stay says nothing', () => {
   expect(inventory.counts()).toMatchObject([{ running: 0, ended: 1, states: {} }]);
 });
 
-test('another machine of the same name is counted apart', () => {
+test('another machine of the same name is counted separately', () => {
   const { inventory } = world();
   lit(inventory, 1);
   const other = createActor(createMachine({ id: 'light', initial: 'dim', states: { dim: {} } }));
@@ -299,7 +299,7 @@ test('another machine of the same name is counted apart', () => {
   expect(numbers(inventory, second?.machine ?? '')).toEqual({ 'light.dim': 1 });
 });
 
-test('an instance keeps its last eight steps', () => {
+test('an instance keeps its last eight transitions', () => {
   const { clock, inventory } = world();
   const actor = createActor(light);
   const instance = inventory.watch(actor, 'actor:light', 1);
@@ -314,7 +314,7 @@ test('an instance keeps its last eight steps', () => {
   expect(steps.at(-1)).toMatchObject({ taken: 0, position: { text: 'on' } });
 });
 
-test('an instance has all its steps until the eighth', () => {
+test('an instance has all its transitions until the eighth', () => {
   const { inventory } = world();
   const actor = lit(inventory, 1);
   const isWhole = () => inventory.show('actor:light', '1', 'here')?.hasAllSteps;
@@ -327,7 +327,7 @@ test('an instance has all its steps until the eighth', () => {
   expect(seen).toEqual([...Array<boolean>(8).fill(true), false, false]);
 });
 
-test('a step of a thousand edges is counted whole, and told in part', () => {
+test('a transition of a thousand edges is counted in full, and listed in part', () => {
   const { inventory } = world();
   const loop = createMachine({
     ...{ id: 'loop', initial: 'off', context: { left: 1_000 } },

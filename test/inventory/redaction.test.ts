@@ -7,7 +7,7 @@ import {
   shown,
 } from '../../src/inventory/redaction.ts';
 
-test('usual names of secrets are known, however they are written', () => {
+test('common names of secrets are recognized, however they are written', () => {
   const secret = ['password', 'apiKey', 'API_KEY', 'x-access-token', 'cardNumber', 'eMail', 'pin'];
   expect(secret.filter(isSecretName)).toEqual(secret);
   const open = ['state', 'total', 'passed', 'opinion', 'key', 'session', 'author', 'shipping'];
@@ -36,7 +36,7 @@ test('the password of a URL is hidden in any string, such as a copied error mess
   expect([shown(event, isSecretName), hidden(event, isSecretName)]).toEqual([redacted, redacted]);
 });
 
-test('long, deep and circular values are cut', () => {
+test('long, deep and circular values are truncated', () => {
   const circle: Record<string, unknown> = { text: 'x'.repeat(5_000) };
   circle.self = circle;
   circle.list = Array.from({ length: 150 }, (_, at) => at);
@@ -50,7 +50,7 @@ test('long, deep and circular values are cut', () => {
 
 const dictionary = (fields: object) => Object.assign(Object.create(null), fields);
 
-test('a whole copy hides secrets in dictionaries and in the keys of maps, and ends at a cycle', () => {
+test('a full copy hides secrets in dictionaries and in the keys of maps, and ends at a cycle', () => {
   const error = new Error('failed');
   error.cause = error;
   const value = { user: dictionary({ pin: 1 }), seats: new Map([[{ email: 'a' }, 2]]), error };
@@ -70,7 +70,7 @@ test.each([
   expect(redactedError('got s3cr3t', event, isSecretName)).toBe('got [hidden]');
 });
 
-test('the names of fields that hold the text of an error are known', () => {
+test('the names of fields that hold an error message are recognized', () => {
   const names = ['halted', 'error', 'lastError', 'errorMessage', 'errorText', 'errorCount', 'note'];
   expect(names.filter((name) => !isErrorName(name))).toEqual(['errorCount', 'note']);
 });

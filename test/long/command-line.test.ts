@@ -29,7 +29,7 @@ describe('a shop of three processes', () => {
   });
   afterAll(() => shop.stop());
 
-  /** The addresses and times of the page, and single spaces. */
+  /** Normalizes addresses, durations and spaces, for comparison with the manual. */
   const asOnThePage = (text: string) =>
     shop.ports
       .reduce((all, port, at) => all.replaceAll(`127.0.0.1:${port}`, `10.0.0.${at + 1}:4369`), text)
@@ -57,7 +57,7 @@ describe('a shop of three processes', () => {
     }
   });
 
-  test('`watch` prints each change, until nobody reads any more', async () => {
+  test('`watch` prints each change, until its stdout is closed', async () => {
     const pay = (cents: number) =>
       callProgram(['ask', 'orders/o-18', JSON.stringify({ type: 'pay', cents })], env());
     expect(await pay(5)).toEqual({ code: 0, stdout: '5\n', stderr: '' });
@@ -135,7 +135,7 @@ describe('a shop of three processes', () => {
     ]);
   });
 
-  test('`show` tells all about an actor and a node, and nothing controls the terminal', async () => {
+  test('`show` describes an actor and a node, and prints no control characters', async () => {
     await callProgram(['send', 'robbi', 'fetch'], env());
     const { stdout } = await callProgram(['show', 'robbi'], env());
     expect(stdout).not.toMatch(/[^\P{Cc}\n]/u);
@@ -204,7 +204,7 @@ describe('a shop of three processes', () => {
   });
 });
 
-test('code 3 and the remedy tell that no node takes the program', async () => {
+test('exit code 3 and a remedy report that no node accepts the program', async () => {
   const node = await ChildNode.start({ nodeName: 'one', clusterSecret });
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-secret-'));
   onTestFinished(() => rmSync(folder, { recursive: true }));
@@ -228,7 +228,7 @@ test('code 3 and the remedy tell that no node takes the program', async () => {
   });
 });
 
-test('files have the certificates of a guest', async () => {
+test("a guest's certificates can be given as files", async () => {
   const authority = new CertificateAuthority();
   const tls = authority.issue('one', 'IP:127.0.0.1');
   const node = await ChildNode.start({ nodeName: 'one', tls });
@@ -243,7 +243,7 @@ test('files have the certificates of a guest', async () => {
   expect({ code, ...JSON.parse(stdout) }).toMatchObject({ code: 0, id: node.id });
 });
 
-test('a command whose reader has left ends with its own code', async () => {
+test('a command whose stdout is closed exits with its own code', async () => {
   const doctor = new Program([PROGRAM, 'doctor', '--seed', `127.0.0.1:${await freePort()}`]);
   onTestFinished(() => doctor.dispose());
   doctor.child.stdout?.destroy();

@@ -1,5 +1,5 @@
 // @module-tag full
-/** What the campaigns and scripts say to a command line that is wrong, before anything runs. */
+/** How campaigns and scripts respond to a wrong command line, before anything runs. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { COMMANDS } from '../../campaigns/support/commands.mjs';

@@ -16,7 +16,7 @@ interface Family {
   copy(): Promise<EntityStore>;
 }
 
-/** Leaves a batch with one message on its way. */
+/** Leaves a batch with one message in flight. */
 async function pack(store: EntityStore, n: string, number: number): Promise<void> {
   const session = await store.open('default', systemClock);
   const event = JSON.stringify({ type: 'add', n });
@@ -26,7 +26,7 @@ async function pack(store: EntityStore, n: string, number: number): Promise<void
   await session.close();
 }
 
-/** One store after the other gets a node, until its batch has gone. */
+/** Each store in turn gets a node, until its batch has been delivered. */
 async function arrivedFrom(stores: readonly EntityStore[]): Promise<unknown> {
   const { cluster } = await LocalNode.start({ nodeName: 'shop' });
   const lists = entities(cluster, { name: 'lists', machine: list, store: memoryStore() });
@@ -54,7 +54,7 @@ function copiesContract(newFamily: () => Promise<Family>): void {
     expect(await arrivedFrom([original, other])).toEqual(['of the original', 'of the copy']);
   });
 
-  test('a batch that was copied on its way arrives once', async () => {
+  test('a batch that was copied in flight arrives once', async () => {
     const { original, copy } = await newFamily();
     await pack(original, 'only', 1_000);
     expect(await arrivedFrom([original, await copy()])).toEqual(['only']);
@@ -82,7 +82,7 @@ describeSqlite('copies of a file', () => {
     return { original: sqliteStore(first), copy };
   });
 
-  test('copies with the same inode, as on machines from one image, are kept apart', async () => {
+  test('copies with the same inode, as on machines from one image, are distinguished', async () => {
     const [image, file] = [newFile(), newFile()];
     await (await sqliteStore(image).open('default', systemClock)).close();
     const machine = async (n: string, number: number) => {

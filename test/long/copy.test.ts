@@ -75,7 +75,7 @@ describePostgres('copy', () => {
     expect(stdout).toContain(` with postgresStore(pool, { schema: "Copy${schemas}" }), and none`);
   });
 
-  test('a cluster goes on in PostgreSQL with its entities, answers, messages and letters', async () => {
+  test('a cluster resumes in PostgreSQL with its entities, receipts, messages and dead letters', async () => {
     const [file, { url, store, rows }] = [await stoppedShop(), newTarget()];
     await runIn(
       file,

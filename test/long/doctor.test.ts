@@ -23,7 +23,7 @@ const clusterSecret = 'a secret of more than sixteen bytes';
 
 const doctor = (...args: readonly string[]) => callProgram(['doctor', ...args]);
 
-/** The mistakes with their places. */
+/** The mistakes found, each with its node or address. */
 async function findings(...args: readonly string[]) {
   return findingsIn(await doctor('--json', ...args));
 }
@@ -37,8 +37,8 @@ function findingsIn({ code, stdout, stderr }: Called) {
   return { code, found: found.map(({ mistake, at }) => [mistake, at]) };
 }
 
-describe('no node takes the program, and the exit code is 3:', () => {
-  test('nobody listens at the port', async () => {
+describe('no node accepts the program, and the exit code is 3:', () => {
+  test('nothing listens on the port', async () => {
     const seed = `127.0.0.1:${await freePort()}`;
     expect(await findings('--seed', seed)).toEqual({ code: 3, found: [['port_shut', seed]] });
     const { stdout } = await doctor('--seed', seed);
@@ -61,7 +61,7 @@ describe('no node takes the program, and the exit code is 3:', () => {
   test('the name server does not know the host', async () => {
     const server = createSocket('udp4');
     onTestFinished(() => void server.close());
-    // The question comes back with the code 3: there is no such name.
+    // The query is sent back with the response code 3: there is no such name.
     server.on('message', (question, { address, port }) => {
       question.writeUInt16BE(0x81_83, 2);
       server.send(question, port, address);
@@ -127,7 +127,7 @@ describe('within a cluster, with exit code 1:', () => {
     });
   });
 
-  test('a lost node is no mistake, and is named', async () => {
+  test('a lost node is listed, but not as a mistake', async () => {
     const one = await ChildNode.start({ nodeName: 'one' });
     const two = await ChildNode.start({ nodeName: 'two', seeds: [one.id] });
     await expect.poll(async () => (await one.getNodes()).length).toBe(1);
@@ -195,7 +195,7 @@ describe('within a cluster, with exit code 1:', () => {
 });
 
 describePostgres('of three processes with entities in PostgreSQL', () => {
-  test('each is in trouble while the server is away, and none before and after', async () => {
+  test('each reports its store while the server is unavailable, but not before or after', async () => {
     const server = await PostgresServer.start();
     onTestFinished(() => server.stop());
     const shop = await Shop.start(server.options);

@@ -25,7 +25,7 @@ interface Requests {
 
 const NUM_SHARDS = 64;
 
-test('a drained node finishes its requests, gives its shards away and leaves', async () => {
+test('a drained node finishes its requests, hands over its shards and leaves', async () => {
   const nodes: ChildNode[] = [];
   for (const nodeName of ['one', 'two', 'ann']) {
     const seeds = nodes.map(({ id }) => id);
@@ -71,7 +71,7 @@ test('`--timeout` limits the wait for the node to leave, too', async () => {
   const one = await ChildNode.start({ nodeName: 'one', guestsMayManage: true });
   const guest = await createGuest({ seeds: one.id });
   onTestFinished(() => guest.stop());
-  // The guest never hears that the node has left.
+  // The guest is never notified that the node has left.
   vi.spyOn(guest, 'onNodeDown').mockReturnValue(() => {});
   const printer = new Printer({ write: () => {} }, false);
   const call = { guest, target: 'one', options: { timeoutMs: 2_000 }, printer };
@@ -99,7 +99,7 @@ const PROGRAM = `
   console.log('started');`;
 
 describeSqlite('with a store that two processes share', () => {
-  test('entities go on elsewhere, and the drained process ends', async () => {
+  test('entities move to the other process, and the drained one exits', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-drain-'));
     onTestFinished(() => rmSync(folder, { recursive: true }));
     const [first, second] = [await freePort(), await freePort()];

@@ -2,11 +2,11 @@
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 
-test('500 sessions are made and broken, and nothing is left of them', async () => {
+test('500 sessions are opened and closed without a leak', async () => {
   await expectGoals('endurance/cycles.mjs', ['--count', '500', '--every', '100']);
 });
 
-test('20,000 asks leave nothing behind, neither where they are asked nor where they are answered', async () => {
+test('20,000 asks leak nothing, neither at the caller nor at the receiver', async () => {
   await expectGoals('endurance/asks.mjs', ['--count', '20000', '--every', '10000']);
 });
 

@@ -4,11 +4,11 @@ import { describePostgres } from '../support/postgres-server.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
 describePostgres('entities of real processes, on PostgreSQL', () => {
-  test('a process that stood still between a write and its effects leaves them to its successor', async () => {
+  test('a process frozen between a write and its effects leaves them to its successor', async () => {
     await expectGoals('entities/frozen.mjs');
   });
 
-  test('a deploy raises the version and is taken back, and no event gets lost', async () => {
+  test('a deploy raises the version and is rolled back, and no event is lost', async () => {
     await expectGoals('entities/versions.mjs');
   });
 });

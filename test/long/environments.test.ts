@@ -141,7 +141,7 @@ describePostgres('environments on PostgreSQL', () => {
     await expect(LocalNode.start({ store })).rejects.toThrow('environment "production"');
   });
 
-  test('a node under which the store is replaced takes no lease, and runs no feed', async () => {
+  test('a node whose store is replaced while it runs takes no lease, and runs no feed', async () => {
     const { store } = await newDatabase();
     const session = await store.open('default', systemClock, { environment: 'staging' });
     lab.atEnd(() => session.close());

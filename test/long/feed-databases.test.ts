@@ -41,7 +41,7 @@ const record = ({ key, seq }: Entry, tx: Transaction) =>
   tx.query('insert into sales (step) values ($1)', [`${key}${seq}`]);
 const never = () => new Promise<never>(() => {});
 
-/** Has three entities, each with two waiting steps. */
+/** Has three entities, each with two pending transitions. */
 async function shop({ store, sql }: Database) {
   for (const table of TABLES) await sql(table);
   const { cluster } = await LocalNode.start({ store });
@@ -52,7 +52,7 @@ async function shop({ store, sql }: Database) {
   const tills = entities(cluster, tillKind());
   for (const key of 'abc') await tills.get(key).ask(sell(1), { timeoutMs: 60_000 });
   const written = () => sql('select step from sales order by step');
-  /** `special` follows the usual insert for the second step of `b`. */
+  /** `special` follows the usual insert for the second transition of `b`. */
   const feed = (special: Handle, options?: FeedOptions) => {
     const handle: Handle = async (entry, tx) => {
       await record(entry, tx);
@@ -65,7 +65,10 @@ async function shop({ store, sql }: Database) {
 
 const ALL = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
 
-/** The step is undone and told, its neighbours are done, and a corrected handler writes it once. */
+/**
+ * The transition is rolled back and reported, its neighbours are committed, and a corrected handler
+ * writes it once.
+ */
 async function expectHeldUp(on: Database, special: Handle, reason: string, text: string) {
   const { told, written, feed } = await shop(on);
   const wrong = feed(special, reason === 'timeout' ? { timeoutMs: 500 } : {});
@@ -170,7 +173,7 @@ describePostgres('feeds on PostgreSQL', () => {
 
   onEachDatabase(open);
 
-  test('a step that commits after later ones is not missed', async () => {
+  test('a transition that commits after later ones is not missed', async () => {
     const on = await open();
     const { tills, written, feed } = await shop(on);
     const slow = await lab.client(on.options);
@@ -183,7 +186,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(written).toEqual([...ALL, 'c3', 'late1', 'late2']);
   });
 
-  test('asks are answered while a handler waits, also its own', async () => {
+  test('asks are answered while a handler waits, including its own', async () => {
     const { tills, written, feed } = await shop(await open());
     feed(async ({ key }) => {
       for (const each of [key, 'a', 'c']) await tills.get(each).ask(sell(1));
@@ -191,7 +194,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(written).toEqual([...ALL, 'a3', 'b3', 'c3'].sort());
   });
 
-  test('a handler that waits for a lock is told with that cause', async () => {
+  test('a handler that waits for a lock is reported with that cause', async () => {
     const on = await open();
     const { told, feed } = await shop(on);
     await (await lab.client(on.options)).query('begin; lock table customers');
@@ -216,7 +219,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(() => on.sql('table commits')).toEqual(Array(6).fill('on'));
   });
 
-  test('a step that waits for a lock lets the earlier steps of its transaction commit', async () => {
+  test('a transition that waits for a lock lets earlier ones of its transaction commit', async () => {
     const on = await open();
     const { told, written, feed } = await shop(on);
     const rival = await lab.client(on.options);
@@ -265,7 +268,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(codes.length).toBeLessThan(10);
   });
 
-  test('a step that meets a lock is applied once, and before the later ones of its entity', async () => {
+  test('a blocked transition is applied once, and before the later ones of its entity', async () => {
     const on = await open();
     const { tills, told, written, feed } = await shop(on);
     await on.sql('alter table sales add place serial');
@@ -299,7 +302,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect(locks).toEqual([true, false, true, true]);
   });
 
-  test('a rival leaves a locked step alone, until the server ends its silent holder', async () => {
+  test('a locked transition cannot be taken until the server disconnects its idle holder', async () => {
     const on = await open();
     await shop(on);
     const session = await lab.open(on.store, 'default');
@@ -320,7 +323,7 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect(silent.commit()).rejects.toMatchObject({ reason: 'connection_lost' });
   });
 
-  test('a step is found by its id, although the statistics know of no backlog', async () => {
+  test('a transition is found by its id, although the statistics show no backlog', async () => {
     const on = await open();
     await shop(on);
     await on.sql('analyze');
@@ -339,7 +342,7 @@ describePostgres('feeds on PostgreSQL', () => {
     expect((await read().finally(() => tx.abandon())) - before).toBe(25);
   });
 
-  test('a transaction prefetches only after its first step, and only a few small ones', async () => {
+  test('a transaction prefetches only after its first transition, and only a few small ones', async () => {
     const on = await open();
     await shop(on);
     await on.sql(`insert into "Mesh".chartmesh_inbox (cluster, kind, key, shard, body)
@@ -396,7 +399,7 @@ describePostgres('feeds on PostgreSQL', () => {
   });
 
   describePgBouncer('behind PgBouncer', () => {
-    test('a failed step is undone alone, and no setting stays', async () => {
+    test('only the failed transition is rolled back, and no setting leaks', async () => {
       const on = await open(await lab.server.startBouncer());
       await expectHeldUp(on, record, 'threw', 'duplicate key');
       for (let turn = 0; turn < 10; turn += 1) {
@@ -423,7 +426,7 @@ describeSqlite('feeds on SQLite', () => {
 
   onEachDatabase(open);
 
-  test('a statement that ends the transaction by itself doubles nothing', async () => {
+  test('a statement that ends the transaction by itself causes no duplicates', async () => {
     const special: Handle = async (entry, tx) => {
       await tx.query("insert or rollback into sales (step) values ('b2')").catch(() => {});
       await record(entry, tx).catch(() => {});
@@ -453,7 +456,7 @@ describeSqlite('feeds on SQLite', () => {
     await expect.poll(written).toContain('c3');
   });
 
-  test('the node keeps its life and answers while each handler hangs', async () => {
+  test('the node keeps its lease and answers while each handler hangs', async () => {
     const { tills, told, sql } = await shop(await open());
     const lives = await sql('select life from chartmesh_life where not gone');
     tills.feed('sales', never);
@@ -480,7 +483,7 @@ describeSqlite('feeds on SQLite', () => {
   });
 
   describe('on the database of the application', () => {
-    test('its own statements never fall into the transaction of a handler', async () => {
+    test('its own statements never run inside the transaction of a handler', async () => {
       const on = await open(true);
       const session = await on.store.open('default', systemClock);
       onTestFinished(() => session.close());
@@ -492,7 +495,7 @@ describeSqlite('feeds on SQLite', () => {
       expect(await on.sql('select text from notes')).toEqual(['mine']);
     });
 
-    test('a failed step is undone alone', async () => {
+    test('only the failed transition is rolled back', async () => {
       await expectHeldUp(await open(true), record, 'threw', 'UNIQUE');
     });
   });

@@ -27,7 +27,7 @@ async function countOf(sql: Sql, table: string): Promise<number> {
   return Number((await sql(`select count(*) as n from ${table}`))[0]?.n);
 }
 
-/** The table has no constraint, so a double would show. `n` tells the order of the writes. */
+/** The table has no constraint, so a duplicate would show. `n` gives the order of the writes. */
 async function expectExactlyOnce(place: string, sql: Sql): Promise<void> {
   const seller = await start(place, 'sell');
   await seller.until(/started/);
@@ -54,7 +54,7 @@ async function expectExactlyOnce(place: string, sql: Sql): Promise<void> {
 describePostgres('on PostgreSQL', () => {
   const lab = usePostgres();
 
-  test('each step is written once and in order, through kill -9 of its consumers', async () => {
+  test('each transition is written once and in order, through kill -9 of its consumers', async () => {
     const { database } = await lab.database();
     const client = await lab.client({ database });
     await client.query('create table sales (n serial, key text, seq integer)');
@@ -75,7 +75,7 @@ describeSqlite('on SQLite', () => {
     return { file, database, sql };
   }
 
-  test('each step is written once and in order, through kill -9 of its consumers', async () => {
+  test('each transition is written once and in order, through kill -9 of its consumers', async () => {
     const { file, sql } = await open();
     await expectExactlyOnce(file, sql);
   });

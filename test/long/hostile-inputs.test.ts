@@ -1,6 +1,6 @@
 // @module-tag full
 /**
- * The hostile campaigns that time nothing, in short. `npm run campaign` runs them in full.
+ * Short forms of the hostile campaigns that measure no time. `npm run campaign` runs them in full.
  */
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';

@@ -20,7 +20,9 @@ from unnest($1::text[], $2::integer[], $3::text[], $4::bigint[]) with ordinality
   k (key, shard, state, since, n)
 cross join chartmesh_entity s where s.key = 'sample'`;
 
-/** Orders in two states by turns, the first ones for three days, the others for a moment. */
+/**
+ * Orders that alternate between two states. The first ones are three days old, the others recent.
+ */
 async function fill(client: pg.Client): Promise<void> {
   const now = Date.now();
   const orders = Array.from({ length: ENTITIES }, (_, at) => {
@@ -39,7 +41,7 @@ async function fill(client: pg.Client): Promise<void> {
 
 /** All rows and index entries of entities that the server has read so far. */
 async function readSoFar(client: pg.Client): Promise<number> {
-  // A connection tells its counts when it ends. The nodes then make another one.
+  // A connection reports its statistics when it ends. The nodes then open another one.
   await client.query(
     `select pg_terminate_backend(pid, 10000) from pg_stat_activity
      where application_name = 'chartmesh'`,
@@ -80,7 +82,7 @@ describePostgres('of 100,000 entities in PostgreSQL', () => {
       ['(machine).open', ENTITIES / 2 + 1],
       ['(machine).sent', ENTITIES / 2],
     ]);
-    // The count takes one index, and only once.
+    // The count reads one index, and only once.
     expect(all.read).toBeLessThan(1.1 * ENTITIES);
 
     const old = await call('ls', 'entities', '--state', 'open', '--older', '2d');

@@ -1,7 +1,8 @@
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 
-// Together these seeds have each kind of scene and of fault. One test has a few, to end in time.
+// Together these seeds cover each kind of scenario and fault. Each test has only a few, to end in
+// time.
 test.each(['1..4', '5..8', '9..12', '14'])(
   'generated machines, workloads and faults of the seeds %s agree with the reference model',
   async (seeds) => {

@@ -10,13 +10,13 @@ import { describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
-/** Since a child began: while its shell, Node.js, the package and the node in it start. */
+/** Times since a child was spawned, while its shell, Node.js, the package and its node start. */
 const MOMENTS_MS = [0, 20, 60, 150, 400];
 
 /** With all nodes connected at the last moment. */
 const DEMO_MOMENTS_MS = [...MOMENTS_MS, 2_000];
 
-/** Half as many for the slowest to start. */
+/** About half as many, for the programs that start most slowly. */
 const FEW_MOMENTS_MS = [0, 60, 400];
 
 /** It watches for ten minutes, so it does not end by itself while this test waits. */
@@ -69,11 +69,11 @@ function marked(mark: string): readonly Process[] {
   });
 }
 
-/** Starts the program, and resolves to its first child whose command line has the text. */
+/** Starts the program, and waits for its first child whose command line contains `text`. */
 async function start(args: readonly string[], text: string) {
   const mark = `CHARTMESH_MARK=${randomUUID()}`;
   const [name = '', value] = mark.split('=');
-  // The outer run is one with a report, which another run must not write anew.
+  // The outer run writes a report, which the inner run must not overwrite.
   const { CI: _, ...env } = process.env;
   const program = new Program(args, { cwd: ROOT, env: { ...env, ...TEST_RUN_ENV, [name]: value } });
   onTestFinished(() => {

@@ -1,6 +1,6 @@
 /**
  * The page in a browser, with 100,000 orders in a chart of 70 states while their provider is down.
- * With `PAGE_SHOTS=folder` it leaves pictures there.
+ * With `PAGE_SHOTS=folder` it saves screenshots there.
  */
 import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
@@ -94,7 +94,7 @@ describeBrowser('the page of 100,000 entities', () => {
     for (let step = 0; step < 10; step += 1) await far.ask({ type: 'next' });
     await until(async () => (await orders.count({ status: 'halted' })) === 2, { everyMs: 20 });
 
-    // Copies of these rows, written in the name of the node.
+    // Copies of these rows, written under the lease of the node.
     const session = await store.open('default', systemClock);
     const life = (await session.shards())[0]?.life ?? 0;
     const at = (key: string) => ({ kind: 'orders', key, shard: shardOf(key), life, was: null });
@@ -175,12 +175,12 @@ describeBrowser('the page of 100,000 entities', () => {
     await expect.poll(() => textOf(page, '.past h3')).toContain('History');
     await expect.poll(() => textOf(page, '.events bdi')).toEqual(['checkout', 'checkout']);
     await expect.poll(() => page.locator('.edge.been').count()).toBe(13);
-    // The chart is higher than the window, which has moved to the active state.
+    // The chart is taller than the window, which has scrolled to the active state.
     await expect.poll(() => page.evaluate('scrollY')).toBeGreaterThan(0);
     await leave(page, 'history');
   });
 
-  test('finds entities by an indexed field, as a text or as a number', async () => {
+  test('finds entities by an indexed field, as a string or as a number', async () => {
     const page = await open(ORDERS);
     await page.fill('.where input', '42');
     await page.keyboard.press('Enter');
@@ -189,7 +189,7 @@ describeBrowser('the page of 100,000 entities', () => {
   });
 
   test.each([1_440, 400])(
-    'has room for a long key that turns the text, at %d pixels',
+    'has room for a long key with a right-to-left override, at %d pixels',
     async (width) => {
       const page = await open(`${ORDERS}&key=${encodeURIComponent(LONG_KEY)}`, width);
       await expect.poll(() => textOf(page, '.state.halted .name')).toEqual(['charging']);

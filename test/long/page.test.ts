@@ -51,7 +51,7 @@ describeBrowser('the page in a browser', () => {
   let frozen: ChildNode;
   let address = '';
   let browser: Browser;
-  /** Errors of scripts, and whatever the policy has stopped. */
+  /** Script errors, and whatever the content security policy has blocked. */
   const problems: string[] = [];
 
   beforeAll(async () => {
@@ -116,7 +116,7 @@ describeBrowser('the page in a browser', () => {
     await page.context().close();
   });
 
-  test('an instance shows its states, its way, what it waits for, and no secret', async () => {
+  test('an instance shows its states, its past events, what it waits for, and no secret', async () => {
     const page = await open(`machine=actor%3Aparcel&state=parcel.travelling`);
     await page.click('.panel td a');
     await page.waitForSelector('.context');
@@ -138,7 +138,7 @@ describeBrowser('the page in a browser', () => {
     await page.context().close();
   });
 
-  test('a list that changes in each round costs less than a kilobyte for each', async () => {
+  test('an update of a changing list costs less than a kilobyte', async () => {
     a.actors.behaviors.register('box', parcel);
     const boxes = await Promise.all(
       Array.from({ length: 62 }, () => a.actors.spawn('box', { input: {} })),
@@ -160,7 +160,7 @@ describeBrowser('the page in a browser', () => {
     await Promise.all(boxes.map((box) => box.stop()));
   });
 
-  test('the texts beside a chart do not wait for its drawing', async () => {
+  test('the text beside a chart does not wait for its drawing', async () => {
     const page = await open('');
     // Never answered.
     await page.route(/chart\?.*wide/, () => {});
@@ -182,7 +182,7 @@ describeBrowser('the page in a browser', () => {
     await page.context().close();
   });
 
-  test('text from users stays text', async () => {
+  test('text from users is not interpreted as HTML', async () => {
     const page = await open('machine=actor%3Aparcel&state=parcel.packing');
     for (const row of [0, 1]) {
       await page.locator('.panel td a').nth(row).click();
@@ -268,7 +268,7 @@ describeBrowser('the page in a browser', () => {
     await page.context().close();
   });
 
-  test('a frozen node is the first thing that the page tells', async () => {
+  test('a frozen node is the first thing that the page reports', async () => {
     const page = await open('');
     await expect.poll(() => textOf(page, 'h1')).toEqual(['All is well']);
     frozen.freeze();
@@ -282,7 +282,7 @@ describeBrowser('the page in a browser', () => {
     await page.context().close();
   });
 
-  test('no script has failed, and the policy had nothing to stop', () => {
+  test('no script has failed, and the content security policy has blocked nothing', () => {
     const unexpected = problems.filter((text) => !text.includes('404'));
     expect(unexpected).toEqual([]);
   });

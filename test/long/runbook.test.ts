@@ -34,7 +34,8 @@ async function expectAsShown(node: LocalNode, shown: string) {
     return [code, asOnThePage(`${line}\n${told}${stdout}`)];
   };
   const expected = [0, asOnThePage(shown)];
-  // A person is slower than the charges, which go on after a retry or a repair has ended.
+  // Charges continue after a retry or a repair has ended. A person would be slower than they are,
+  // so the other commands are polled.
   if (args[0] === 'retry' || args[0] === 'repair') expect(await call()).toEqual(expected);
   else await expect.poll(call).toEqual(expected);
 }

@@ -1,5 +1,5 @@
 // @module-tag full
-/** What the campaign says of a seed that fails is enough to see the same again. */
+/** What the campaign prints about a failing seed is enough to reproduce the failure. */
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { Program } from '../support/program.ts';
@@ -13,7 +13,7 @@ async function run(...args: readonly string[]) {
   return { code: await program.exit(60_000), stdout: program.stdout };
 }
 
-test('a seed that fails is told with its commit and what it takes, and replays to the same trace', async () => {
+test('a failing seed is reported with its commit and steps, and replays to the same trace', async () => {
   const { code, stdout } = await run('--seeds', '1..1', '--mistake', MISTAKE);
   const [, rule, hash] =
     /^FAILED seed 1 of commit [0-9a-f]{7,}\+?: (\w+) broken at .*^ {2}trace (\w{64})$/ms.exec(

@@ -9,13 +9,13 @@ const fingerprint = async (seed: number) => {
 
 describe('a run', () => {
   // One each: without a secret, with one, with a heartbeat of 100 ms, with shards, and with entities.
-  it.each([14, 13, 7, 18, 15])('is the same again with the seed %i', async (seed) => {
+  it.each([14, 13, 7, 18, 15])('is reproducible with the seed %i', async (seed) => {
     const once = await fingerprint(seed);
     expect(once.breach).toBeNull();
     expect(await fingerprint(seed)).toEqual(once);
   });
 
-  it('is another one with another seed', async () => {
+  it('differs with another seed', async () => {
     const [one, other] = [await fingerprint(34), await fingerprint(41)];
     expect(one.hash).not.toBe(other.hash);
   });

@@ -1,4 +1,6 @@
-/** A little of the campaign that `npm run sim` runs as a whole, and all that it has found. */
+/**
+ * A sample of the campaign that `npm run sim` runs in full, and all regressions that it has found.
+ */
 import { describe, expect, it } from 'vitest';
 import { planOf } from '../simulation/plan.ts';
 import { planOfRegression, REGRESSIONS } from '../simulation/regressions.ts';
@@ -7,8 +9,8 @@ import { simulate } from '../simulation/run.ts';
 const SEEDS = Array.from({ length: 12 }, (_, index) => 101 + index);
 
 // The step `simulation` of the gate has other seeds of the same kind.
-describe('a small cluster to which everything happens', { tags: 'full' }, () => {
-  it.each(SEEDS)('keeps its promises with the seed %i', async (seed) => {
+describe('a small cluster under all kinds of faults', { tags: 'full' }, () => {
+  it.each(SEEDS)('keeps its invariants with the seed %i', async (seed) => {
     const { breach, virtualMs } = await simulate(planOf(seed, { nodes: 4 }));
     expect(breach).toBeNull();
     expect(virtualMs).toBeGreaterThanOrEqual(60_000);

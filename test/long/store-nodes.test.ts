@@ -16,7 +16,7 @@ async function startNode(store: string, clusterSecret = SECRET) {
   return Object.assign(node, { id: `node@127.0.0.1:${port}` });
 }
 
-/** `contents`: all that the store holds, as a text. */
+/** `contents`: all that the store holds, as a string. */
 async function runShop(store: string, contents: () => Promise<string>) {
   const [a, b] = await Promise.all([startNode(store), startNode(store)]);
   await Promise.all([a, b].map((node) => Promise.all([node.started(), node.until(/peers 1/)])));
@@ -47,7 +47,7 @@ async function runShop(store: string, contents: () => Promise<string>) {
 }
 
 describeSqlite('processes on one SQLite file', () => {
-  test('find each other, leave out one with a wrong secret, and end by themselves', async () => {
+  test('find each other, exclude one with a wrong secret, and exit by themselves', async () => {
     const file = newFile();
     const files = () => [file, `${file}-wal`].map((each) => readFileSync(each, 'latin1')).join();
     await runShop(file, async () => files());
@@ -69,7 +69,7 @@ describePostgres('processes on one PostgreSQL database', () => {
   });
   afterAll(() => server.stop());
 
-  test('find each other, leave out one with a wrong secret, and end by themselves', async () => {
+  test('find each other, exclude one with a wrong secret, and exit by themselves', async () => {
     await runShop(urlOf('postgres'), () => server.tool('pg_dump', ['postgres']));
   });
 
@@ -83,7 +83,7 @@ describePostgres('processes on one PostgreSQL database', () => {
     expect(rows).toEqual([]);
   });
 
-  test('notice a death while the server is away, where no new node starts', async () => {
+  test('notice a killed peer while the server is unavailable, and no new node starts', async () => {
     const store = urlOf('postgres');
     const [a, b] = await Promise.all([startNode(store), startNode(store)]);
     await Promise.all([a, b].map((node) => Promise.all([node.started(), node.until(/peers 1/)])));

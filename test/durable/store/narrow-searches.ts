@@ -33,7 +33,7 @@ const NONE: Conditions = {
   before: null,
 };
 
-/** With the key to begin after, and the first key that is found. */
+/** Each search with its name, its conditions, its cursor, and the first key that it finds. */
 export const NARROW: readonly (readonly [string, Partial<Conditions>, string, string])[] = [
   ['a rare state', { skippedStates: ['closed'] }, '', 'o139981'],
   ['a common state', { skippedStates: ['open'] }, 'o120000', 'o120001'],

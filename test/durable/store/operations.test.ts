@@ -13,7 +13,7 @@ import type { Clock } from '../../../src/ports.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
-/** The methods of a session in release 1e0283a1. A store of a user may have no others. */
+/** The methods of a session in release 1e0283a1. A custom store may have no others. */
 const RELEASED = `enlist delist nodes join renew end shards claim give mark read write due clean
   waitingKinds waiting park pack unpack post deadLetters takeDead history keepHistory feedLag
   firstSteps endFeed dropSteps beginFeed list find scanShapes shapes noteShapes states count trouble
@@ -62,7 +62,7 @@ test('a step with a limit waits on such a store, and the node says why', async (
   expect(await mail.snapshot()).toMatchObject({ steps: [{ status: 'queued' }] });
 });
 
-test('only failures of the work that a node does by itself count for health', async () => {
+test("only failures of a node's background operations count for health", async () => {
   const session = await memoryStore().open('default', systemClock);
   onTestFinished(() => session.close());
   const fail = () => Promise.reject(new StoreError('custom', 'timeout', 'unknown'));

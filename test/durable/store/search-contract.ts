@@ -51,7 +51,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
   }
 
   describe('searches', () => {
-    test('give keys by their UTF-8 bytes, along each index', async () => {
+    test('return keys in the order of their UTF-8 bytes, along each index', async () => {
       const { put, keys } = await shop();
       const order = ['10', '9', 'B', 'a', "o'; --", 'é', '\uFFFD', '😀'];
       for (const [at, key] of [...order].reverse().entries()) {
@@ -65,7 +65,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       }
     });
 
-    test('stop a descending scan after its steps, and say where', async () => {
+    test('stop a descending scan at its step limit, and return the key reached', async () => {
       const { store, put } = await shop();
       for (const key of 'abcd') await put(key, { fields: of('ann') });
       for (const along of ['keys', ANN] as const) {
@@ -95,7 +95,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       expect(await scan({ ...down, end: '2' })).toBe('2\uFFFD');
     });
 
-    test('hold the same conditions along each index', async () => {
+    test('apply the same conditions along each index', async () => {
       const { store, put, keys } = await shop();
       const fields = of('ann');
       await put('a', { fields, since: 5 });
@@ -122,7 +122,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       ]);
     });
 
-    test('end after their steps, and say where', async () => {
+    test('stop at their step limit, and return the key reached', async () => {
       const { store, put } = await shop();
       for (const key of 'abcde') await put(key, { since: key === 'b' ? 1 : 9, fields: of('ann') });
       const b = { key: 'b', bytes: 5 };
@@ -136,7 +136,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       expect(await store.find({ ...whole, before: 2 })).toMatchObject({ keys: [b], reached: null });
     });
 
-    test('follow the fields of stored writes, and of no others', async () => {
+    test('index the fields of stored writes, but not of refused ones', async () => {
       const { store, put, keys } = await shop();
       const odd = of('"\\\0\uD800 %_😀');
       await put('a', { fields: of('ann') });
@@ -179,7 +179,7 @@ export function searchContract(session: () => Promise<StoreSession>, newRecord: 
       const note = { shape: '1:', writer: '7', isGone: false };
       expect(await store.shapes(KIND)).toEqual({ notes: [note], isOpen: false });
       await store.end(LIFE, null);
-      // Its writes count until another life has its shards.
+      // Its writes count until another lease owns its shards.
       expect((await store.shapes(KIND)).notes).toEqual([note]);
       await store.join(8, 'b', [{ kind: KIND, version: 1 }], 4);
       await store.claim(8, await store.shards());

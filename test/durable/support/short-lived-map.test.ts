@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { ShortLivedMap } from '../../../src/durable/support/short-lived-map.ts';
 
-test('an entry that comes after the first one has left stays behind the others', () => {
+test('a key that is deleted and set again moves behind the others', () => {
   const map = new ShortLivedMap<string, number>();
   map.set('a', 1);
   map.set('b', 2);

@@ -68,7 +68,7 @@ test.each([
   });
 });
 
-test('a migration reschedules, also an entity that sleeps', { tags: 'slow' }, async () => {
+test('a migration reschedules even a sleeping entity', { tags: 'slow' }, async () => {
   const { deploy, sim, kindWith, runs } = await deployed(MONTHLY);
   await sim.settle(deploy.tell('reports', 'ann', ['look']));
   const next = kindWith(DAILY, ['sales'], RESCHEDULE);
@@ -107,7 +107,7 @@ test.each([
   expect(linesOf(await deploy.check(next))).toEqual([]);
 });
 
-test('a key that joins keepAwake is remembered without an event', async () => {
+test('a key that is added to keepAwake is recorded without an event', async () => {
   const { deploy, sim, kindWith } = await deployed(MONTHLY, []);
   await sim.settle(deploy.tell('reports', 'sales', ['look']));
   await deploy.serve(kindWith(MONTHLY, ['sales']));

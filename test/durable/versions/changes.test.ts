@@ -145,7 +145,7 @@ interface Change {
   readonly migrate?: Migrations[number];
   /** Findings and warnings. */
   readonly says?: readonly string[];
-  /** Where those that go on end, if not as in `ENDS`. */
+  /** Where the entities that do not halt end, if not as in `ENDS`. */
   readonly ends?: Partial<Record<Key, string>>;
 }
 
@@ -430,14 +430,14 @@ test.each(CHANGES.map((change, at) => [change.what, change, at] as const))(
       expect(told).toHaveLength(halted.includes(key) ? 1 : 0);
       if (halted.includes(key)) expect(ranNow).toEqual([]);
       else expect(pathOf((await deploy.state(name, key)).value)).toBe(ends?.[key] ?? ENDS[key]);
-      // Work that was under way goes on under its key, and with its input.
+      // Work that was under way resumes with its key and its input.
       if (key === 'nudged') continue;
       for (const run of ranNow) expect(firstRuns).toContainEqual(run);
     }
   },
 );
 
-test('a sentence has the number, the state and the part, and the remedy has the migration', () => {
+test('a finding names the count, the state and the part, and its remedy the migration', () => {
   const about = (what: string) =>
     reports[CHANGES.findIndex((each) => each.what === what)]?.findings;
   expect(about('an invocation is removed, while its actor stays')).toEqual([
@@ -456,7 +456,7 @@ test('a sentence has the number, the state and the part, and the remedy has the 
   ]);
 });
 
-test('the error of an entity names the part, and the migration that would mend it', () => {
+test('the error of an entity names the part, and the migration that would fix it', () => {
   const name = names[CHANGES.findIndex(({ what }) => what === 'a state of a child is renamed')];
   expect(deploy.told).toContain(
     `entity.halted ${name}/packing: The stored entity cannot be restored: '${name}/packing' does not fit the machine: in the child 'packer', it is in the state 'taping', which is gone: raise version to 2, with migrate: { 1: { children: { 'packer': { states: { 'taping': 'NEW_PATH' } } } } }`,

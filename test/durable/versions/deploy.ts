@@ -17,7 +17,7 @@ import { createSimulation, type Simulation } from '../../../src/testing/index.ts
 type Event = { type: string; [field: string]: unknown };
 export type LooseKind = Kind<string, AnyActorLogic, Event>;
 
-/** With `migrate` the kind has version 2, unless it says otherwise. */
+/** With `migrate` the kind has version 2, unless `version` is given. */
 export function kindOf(
   name: string,
   machine: AnyActorLogic,
@@ -30,7 +30,7 @@ export function kindOf(
 
 export class Deploy {
   readonly sim: Simulation;
-  /** As `type entity: message`. */
+  /** The reported events, each as `type entity: message`. */
   readonly told: string[] = [];
   #kinds: readonly (LooseKind | EntityOptions)[] = [];
   #isRunning = false;
@@ -80,7 +80,7 @@ export class Deploy {
     for (const type of types) await this.of(name).get(key).ask({ type });
   }
 
-  /** Loads the entity, whose machine takes `look`. */
+  /** Loads the entity. Its machine must accept `look`. */
   async isUnreadable(name: string, key: string): Promise<boolean> {
     const asked = this.of(name).get(key).ask({ type: 'look' });
     return fieldsOf(await asked.catch((error) => error)).reason === 'unreadable';
@@ -100,7 +100,7 @@ export class Deploy {
   }
 }
 
-/** The keys that a report has as halting. */
+/** The keys of the entities that would halt, according to a report. */
 export function haltingIn({ findings }: Report): readonly string[] {
   const halting = findings.filter(({ reason }) => reason !== 'not_started');
   return [...new Set(halting.flatMap(({ keys }) => keys))].sort();

@@ -1,4 +1,7 @@
-/** Stored parts whose names alone do not tell where they belong, or whether they still fit. */
+/**
+ * Stored parts whose names alone do not show where they belong, or whether they are still
+ * compatible.
+ */
 
 import { describe, expect, onTestFinished, test } from 'vitest';
 import {
@@ -25,7 +28,7 @@ function machineOf(config: object, isFirst = false): AnyStateMachine {
   return createMachine(whole, { actors });
 }
 
-/** Leads an entity by the events, and then loads it under the second machine. */
+/** Sends the events to an entity, and then loads it with the second machine. */
 async function changed(before: object, after: object, events: string[] = [], migrate?: Migrations) {
   const deploy = new Deploy();
   onTestFinished(() => deploy.sim.dispose());
@@ -55,28 +58,31 @@ test.each([
   ['shop.order', 'shop', undefined],
   ['order-v1.2', 'order-v1.3', undefined],
   ['shop', 'shop.work', undefined],
-])('history lasts from the id %s to %s, with a state of the id %s', async (old, next, own) => {
-  const of = (id: string) => ({
-    id,
-    initial: 'work',
-    states: {
-      work: {
-        initial: 'cart',
-        on: { hold: 'held' },
-        states: { cart: { on: { next: 'paying' } }, paying: { id: own }, h: { type: 'history' } },
+])(
+  'history survives a change of id from %s to %s, with a state of the id %s',
+  async (old, next, own) => {
+    const of = (id: string) => ({
+      id,
+      initial: 'work',
+      states: {
+        work: {
+          initial: 'cart',
+          on: { hold: 'held' },
+          states: { cart: { on: { next: 'paying' } }, paying: { id: own }, h: { type: 'history' } },
+        },
+        held: { on: { resume: 'work.h' } },
       },
-      held: { on: { resume: 'work.h' } },
-    },
-  });
-  const { says, state } = await changed(of(old), of(next), ['next', 'hold']);
-  expect(says).toEqual([]);
-  expect((await state('resume')).value).toEqual({ work: 'paying' });
-});
+    });
+    const { says, state } = await changed(of(old), of(next), ['next', 'hold']);
+    expect(says).toEqual([]);
+    expect((await state('resume')).value).toEqual({ work: 'paying' });
+  },
+);
 
 test.each([
   ['atomic', { after: { 900000: {} }, invoke: [{ src: 'mail' }] }],
   ['compound', { initial: 'i', states: { i: { after: { 900000: {} } } } }],
-])('a machine goes on when XState has entered two %s siblings', async (sort, parts) => {
+])('a machine resumes when XState has entered two %s siblings', async (sort, parts) => {
   const loop = { on: { E: '#m.q.h' } };
   const a = sort === 'atomic' ? { ...parts, ...loop } : loop;
   const config = {
@@ -136,7 +142,7 @@ describe('a delayed event', () => {
     [{ on: { '*': {} } }, 0],
     [{ on: { 'order.expire': undefined } }, 0],
     [{ always: { guard: () => false, target: 'z' } }, 0],
-  ])('for a state with %j is told %i times', async (parts, count) => {
+  ])('for a state with %j is reported %i times', async (parts, count) => {
     const before = inState({ entry, on: { 'order.expire': 'z' } });
     const { says, halts, told } = await changed(before, inState(parts));
     expect(says).toEqual(Array(count).fill('dropped order.expire: a'));
@@ -144,7 +150,7 @@ describe('a delayed event', () => {
     expect(halts).toBe(false);
   });
 
-  test('is judged by the machine that receives it', async () => {
+  test('is checked against the machine that receives it', async () => {
     const go = { actions: sendTo('kid', { type: 'look' }, { delay: 900_000 }) };
     const config = inState({ invoke: { id: 'kid', src: 'deaf' }, on: { go } });
     expect((await changed(config, config, ['go'])).says).toEqual(['dropped look: a']);
@@ -169,7 +175,7 @@ describe('invocations of one actor in one state', () => {
   });
 
   test.each([undefined, '0.m.s'])(
-    'go on when the new one has an id, and the old %s',
+    'resume when the new one has an id, and the old one has the id %s',
     async (id) => {
       const after = of(to('admin', 'new'), to('buyer', id));
       const { says, state } = await changed(of(to('buyer')), after, [], START);
@@ -191,7 +197,7 @@ describe('invocations of one actor in one state', () => {
   });
 });
 
-test('the way down tells which ended work it forgets', { tags: 'slow' }, async () => {
+test('a downgrade reports which completed work it drops', { tags: 'slow' }, async () => {
   const newer = inState({ invoke: { src: 'quick' }, after: { 10: {} } });
   const { says, told } = await changed(newer, inState({}), [], { 2: {} });
   expect(says).toEqual(['dropped 10: a', 'dropped quick: a']);
@@ -240,7 +246,7 @@ describe.each([
   const states = { deposit: mail('deposit', 'rent'), rent: mail('rent', '#m.z') };
   const after = inState({ initial: 'deposit', states });
 
-  test('halts the work under way, which would end as the wrong one', async () => {
+  test('halts the running invocation, whose result would go to the wrong state', async () => {
     expect((await changed(before, after)).halts).toBe(true);
   });
 
@@ -251,7 +257,7 @@ describe.each([
   });
 });
 
-test('a delay that XState has started twice fits the unchanged machine', async () => {
+test('a delay that XState has started twice is compatible with the unchanged machine', async () => {
   const config = { ...inState({ on: { again: '#m' } }), after: { 60000: '.z' } };
   expect(await changed(config, config, ['again'])).toMatchObject({ says: [], halts: false });
 });
@@ -310,12 +316,12 @@ describe('a running invocation, when other states invoke its actor', () => {
   test.each([
     ['another input', 'rent', 'more', 'deposit'],
     ['its first input', undefined, 'rent', undefined],
-  ])('goes on when its invoke gets %s', async (_, old, next, other) => {
+  ])('resumes when its invoke gets %s', async (_, old, next, other) => {
     const [before, after] = [old, next].map((input) => siblings(charge(input), charge(other)));
     expect(await changed(before ?? {}, after ?? {})).toMatchObject({ ...FITS, told: [] });
   });
 
-  test('goes on where its own id stays, and a load tells of the doubt', async () => {
+  test('resumes in the state that keeps its id, and loading reports the ambiguity', async () => {
     const after = siblings(charge('deposit', 'pay'), charge('rent', 'r'));
     expect(await changed(siblings(charge('rent', 'pay')), after)).toMatchObject({
       ...WARNS,
@@ -326,21 +332,21 @@ describe('a running invocation, when other states invoke its actor', () => {
   test.each([
     ['functions of the context', computed, undefined, undefined],
     ['functions of the event', ofEvent, 'pay', 'd'],
-  ])('is doubted despite a migration of other entities, with %s', async (_, input, old, id) => {
+  ])('is ambiguous despite a migration of other entities, with %s', async (_, input, old, id) => {
     const after = siblings(charge(input('deposit'), id), charge(input('rent')));
     const migrate = { 1: { states: { gone: 's' } } };
     const before = siblings(charge(input('rent'), old));
     expect(await changed(before, after, [], migrate)).toMatchObject(WARNS);
   });
 
-  test('is doubted when a migration leads it away from its input', async () => {
+  test('is ambiguous when a migration moves it to an invoke with another input', async () => {
     const [rent, deposit] = [charge(computed('rent')), charge(computed('deposit'))];
     const migrate = { 1: { states: { s: 'r' } } };
     const outcome = await changed(siblings(rent), siblings(rent, deposit), [], migrate);
     expect(outcome).toMatchObject(WARNS);
   });
 
-  test('is doubted when only another invoke is known to give its input', async () => {
+  test('is ambiguous when only another invoke is known to give its input', async () => {
     const rent = charge(computed('rent'));
     const after = siblings(charge(ofEvent('deposit')), rent);
     expect(await changed(siblings(rent), after)).toMatchObject(WARNS);
@@ -355,7 +361,7 @@ describe('a running invocation, when other states invoke its actor', () => {
     ['exchange their values', [9, 1], [1, 9], 'unknown_actor'],
     ['exchange their functions', [900, 2_700], ['deposit', 'rent'].map(computed), 'ambiguous'],
     ['had one input, and one gets another', [9, 9], [1, 9], undefined],
-  ])('is judged in regions that %s', async (_, old, next, reason) => {
+  ])('is checked in regions that %s', async (_, old, next, reason) => {
     const regions = ([s, r]: readonly unknown[]) => ({
       context,
       type: 'parallel',
@@ -366,14 +372,14 @@ describe('a running invocation, when other states invoke its actor', () => {
     expect(halts).toBe(reason === 'unknown_actor');
   });
 
-  test.each([value, () => undefined])('follows a migration without a doubt', async (input) => {
+  test.each([value, () => undefined])('follows a migration without a warning', async (input) => {
     const after = siblings(charge(input('deposit'), 'd'), charge(input('rent'), 'r'));
     const before = siblings(charge(input('rent'), 'pay'));
     expect(await changed(before, after, [], { 1: { states: { s: 'r' } } })).toMatchObject(FITS);
   });
 });
 
-test('many delayed events that no state takes are told once', async () => {
+test('many delayed events that no state handles are reported once', async () => {
   const entry = [1, 2, 3].map(() => raise({ type: 'late' }, { delay: 900_000 }));
   const { told } = await changed({ entry }, { entry });
   expect(told).toEqual([expect.stringContaining("no state takes the delayed event 'late'")]);
@@ -394,7 +400,7 @@ test.each([
   expect((await state()).context).toEqual({ log: ['rent rent', 'deposit deposit'] });
 });
 
-test('`check` warns of a deferred event that no state takes any more', async () => {
+test('`check` warns of a deferred event that no state of the new machine handles', async () => {
   const deploy = new Deploy();
   onTestFinished(() => deploy.sim.dispose());
   const states = { s: { meta: { defer: ['go'] } }, z: { on: { go: 's' } } };

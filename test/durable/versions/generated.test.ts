@@ -1,4 +1,4 @@
-/** Generated machines and changes: `check` says exactly what the next process then does. */
+/** Generated machines and changes: `check` predicts exactly what the next process does. */
 import { expect, onTestFinished, test } from 'vitest';
 import {
   type AnyStateMachine,
@@ -123,7 +123,7 @@ class Case {
     }
   }
 
-  /** Renames the state, or puts a new one around it. */
+  /** Renames the state, or wraps it in a new one. */
   #move(state: State, all: ReturnType<typeof statesIn>): void {
     const parent = all.find((each) => each.state.states.includes(state))?.state;
     if (parent === undefined || this.#chance(0.6)) state.key = this.#name('s');
@@ -146,7 +146,7 @@ class Case {
       if (isMended) this.migration[part][work.name] = null;
     } else {
       const name = this.#name('w');
-      // Without a migration it is other work.
+      // Without a migration, renamed work counts as new work.
       if (isMended) this.migration[part][work.name] = name;
       else work.mark = name;
       work.name = name;

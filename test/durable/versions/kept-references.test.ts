@@ -1,4 +1,4 @@
-/** What becomes of kept questions and children when their holder changes or is forgotten. */
+/** What becomes of kept requests and children when their holder changes or is forgotten. */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine, sendTo, stopChild } from 'xstate';
 import type { EntityRef } from '../../../src/durable/index.ts';
@@ -18,7 +18,7 @@ const worker = machineOf({
   on: { job: { actions: assign({ customer: ({ event }) => event.customer }) } },
 });
 
-/** The worker `w` keeps the question of the asker `a`, which has come as `customer`. */
+/** The worker `w` keeps the `replyTo` of a request from `a`, in the field `customer`. */
 async function carrying(): Promise<Deploy> {
   const deploy = deployed();
   const onError = { actions: assign({ reason: ({ event }) => event.error.reason }) };
@@ -37,14 +37,14 @@ async function carrying(): Promise<Deploy> {
   return deploy;
 }
 
-test('a question in a field of another name fails when its holder is forgotten', async () => {
+test('a request kept under another field name fails when its holder is forgotten', async () => {
   const deploy = await carrying();
   await deploy.sim.settle(deploy.of('worker').forget('w'));
   await deploy.sim.advance(3_000);
   expect((await deploy.state('asker', 'a')).context).toEqual({ reason: 'forgotten' });
 });
 
-test('`check` and `migrateAll` warn of a migration that drops such a question', async () => {
+test('`check` and `migrateAll` warn of a migration that drops such a request', async () => {
   const deploy = await carrying();
   const dropping = kindOf('worker', worker, { 1: { context: () => ({}) } });
   expect(linesOf(await deploy.check(kindOf('worker', worker, { 1: {} })))).toEqual([]);
@@ -56,7 +56,7 @@ test('`check` and `migrateAll` warn of a migration that drops such a question', 
 test.each([
   ['has another state', { child: machineOf({ initial: 'b', states: { b: {} } }) }],
   ['is gone', {}],
-])('`can` of a stopped child whose machine %s is false, and is told', async (_, actors) => {
+])('`can` of a stopped child whose machine %s is false, and is reported', async (_, actors) => {
   const deploy = deployed();
   const config = {
     context: {},
@@ -84,7 +84,10 @@ interface Old {
   readonly account: unknown;
 }
 
-/** The entity `a` has a running and a stopped child, each twice in its context, and a question. */
+/**
+ * The entity `a` has a running and a stopped child, each twice in its context, and a pending
+ * request.
+ */
 async function withReferences() {
   const deploy = deployed();
   const spawnBoth = assign(({ spawn }) => {

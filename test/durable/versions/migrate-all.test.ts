@@ -49,7 +49,7 @@ const SECOND = kindOf('counters', counterOf('count'), {
   1: { context: ({ n }: { n: number }) => ({ count: n }) },
 });
 
-/** So many counters of version 1 that stand at 1. */
+/** Creates `count` counters of version 1, each with the value 1. */
 async function counters(count: number): Promise<Deploy> {
   const deploy = deployed();
   await deploy.serve(FIRST);
@@ -84,7 +84,7 @@ describe('migrateAll', () => {
     expect(await deploy.check(SECOND)).toMatchObject({ outdated: 0 });
   });
 
-  test('may be stopped, and goes on when it is repeated', { tags: 'slow' }, async () => {
+  test('may be aborted, and resumes when it is run again', { tags: 'slow' }, async () => {
     const deploy = await counters(250);
     const before = await rowsOf(deploy);
     deploy.kill();
@@ -143,7 +143,7 @@ describe('migrateAll', () => {
     expect(await rowsOf(deploy)).toMatchObject([{ state: 'late' }, { state: 'late' }]);
   });
 
-  test('starts a child machine and a question, whose work a node then does once', async () => {
+  test('starts a child machine and an ask, whose work a node then does once', async () => {
     const deploy = deployed();
     let greetings = 0;
     const clerk = createMachine(
@@ -169,7 +169,7 @@ describe('migrateAll', () => {
     expect((await deploy.state('counters', 'k')).context).toEqual({ n: 1 });
   });
 
-  test('leaves a halted entity halted, and one that does not fit untouched', async () => {
+  test('leaves a halted entity halted, and an incompatible one untouched', async () => {
     const deploy = await counters(2);
     await deploy.sim.settle(deploy.tell('counters', 'k0', ['break']));
     await deploy.sim.settle(deploy.tell('counters', 'k1', ['add']));
@@ -231,7 +231,7 @@ describe('migrateAll', () => {
 describe('migrations', () => {
   const never = fromPromise(() => new Promise(() => {}));
 
-  test('lead through several versions, and back', { tags: 'slow' }, async () => {
+  test('upgrade through several versions, and downgrade', { tags: 'slow' }, async () => {
     const inputs: unknown[] = [];
     const machineOf = (state: string, src: string) =>
       createMachine(
@@ -255,7 +255,7 @@ describe('migrations', () => {
     expect(await deploy.state('jobs', 'j')).toMatchObject({ value: 'b' });
   });
 
-  test('a spawned child is not taken for a new invocation of its actor', async () => {
+  test('a spawned child is not mistaken for a new invocation of its actor', async () => {
     const machineOf = (invoke: { src: string }[]) =>
       createMachine(
         { entry: spawnChild('job', { id: 'mine' }), on: { look: {} }, invoke },
@@ -270,7 +270,7 @@ describe('migrations', () => {
     ]);
   });
 
-  test('without `defineKind`, a removed delay is dropped and told once', {
+  test('without `defineKind`, a removed delay is dropped and reported once', {
     tags: 'slow',
   }, async () => {
     const name = 'counters';

@@ -1,4 +1,4 @@
-/** A crash leaves inline actions to run, and the next process has another build or other code. */
+/** A crash leaves inline actions pending, and the next process has another build or other code. */
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { Deploy, kindOf } from './deploy.ts';

@@ -6,7 +6,7 @@ import { Deploy, kindOf } from './deploy.ts';
 const doorOf = (state: string) =>
   createMachine({ initial: state, states: { [state]: { on: { knock: {} } } } });
 
-test('`check` and `migrateAll` tell their progress after each page', { tags: 'slow' }, async () => {
+test('`check` and `migrateAll` report progress after each page', { tags: 'slow' }, async () => {
   const deploy = new Deploy();
   const { sim } = deploy;
   onTestFinished(() => sim.dispose());

@@ -33,7 +33,7 @@ interface AppProps {
   readonly ids?: readonly string[];
 }
 
-/** React knows an order by its place, so another id goes to a component that is mounted. */
+/** React keys an order by its index, so another id goes to a component that is already mounted. */
 export function App({ client, first, ids = first.map(({ key }) => key) }: AppProps) {
   const orders = ids.map((id, at) => h(Order, { key: at, client, id, initial: first[at] }));
   return h(StrictMode, null, orders);

@@ -32,7 +32,7 @@ const linkOf = async (page: Page) => (await linksOf(page)).at(-1);
 const shownBy = (page: Page) =>
   page.evaluate(() => order.getSnapshot().context?.cents ?? order.getSnapshot().status);
 const shows = (page: Page, shown: number | string) => expect.poll(() => shownBy(page)).toBe(shown);
-/** All that the page has shown, without repetitions. */
+/** All that the page has shown, without duplicates. */
 const pastOf = async (page: Page) =>
   (await page.evaluate(() => seen.map(({ context, status }) => context?.cents ?? status))).filter(
     (shown, at, all) => shown !== all[at - 1],
@@ -103,7 +103,7 @@ describeBrowser('entities in a browser', () => {
       expect(site.gateway.count('/api/watch')).toBe(1);
     });
 
-    test('the server renders for each user, and the page takes over without a complaint', async () => {
+    test('the server renders for each user, and the page hydrates without an error', async () => {
       const key = await site.place(111);
       const textFor = async (user: string) => {
         const headers = { cookie: `user=${user}` };
@@ -169,7 +169,7 @@ describeBrowser('entities in a browser', () => {
   });
 
   describe('in many tabs', () => {
-    test('four tabs stream, the others poll, and one of them follows a closed tab', async () => {
+    test('four tabs stream, the others poll, and one of them takes over from a closed tab', async () => {
       const [key, profile] = [await site.place(), await site.profile('ann')];
       const pages: Page[] = [];
       for (const _ of range(7)) pages.push(await watching(key, {}, profile));
@@ -236,7 +236,7 @@ describeBrowser('entities in a browser', () => {
       expect(await linksOf(page)).toContain('offline');
     });
 
-    test('a stream that answers have overtaken does not take the page back', async () => {
+    test('a stream that lags behind replies does not revert the page', async () => {
       const key = await site.place();
       const page = await watching(key);
       for (const stream of site.gateway.open('watch')) stream.pause();
@@ -247,7 +247,7 @@ describeBrowser('entities in a browser', () => {
       expect(await pastOf(page)).toEqual([0, 1, 2, 3, 13]);
     });
 
-    test('a late answer does not bring back an entity whose right has ended', async () => {
+    test('a late reply does not bring back an entity whose access has been revoked', async () => {
       const key = await site.place();
       const page = await watching(key);
       site.gateway.fault = (path) => path === '/api/ask' && 'hold';
@@ -261,7 +261,7 @@ describeBrowser('entities in a browser', () => {
       expect(await pastOf(page)).toEqual([0, 1, 'missing']);
     });
 
-    test('an event whose answers are lost runs once, on whichever process', async () => {
+    test('an event whose replies are lost runs once, on whichever process', async () => {
       const key = await site.place();
       const page = await watching(key);
       site.gateway.fault = (path) => path === '/api/ask' && site.gateway.count(path) < 4 && 'lose';
@@ -288,7 +288,7 @@ describeBrowser('entities in a browser', () => {
     expect([await shownBy(page), await pendingIn(page)]).toEqual([60, 0]);
   });
 
-  test('a guard, a throwing machine and a large event reject, and tell no secret', async () => {
+  test('a guard, a throwing machine and a large event reject, and reveal no secret', async () => {
     const page = await watching(await site.place());
     expect(await click(page, 9_999)).toBe('refused, delivered: no');
     const reasons = await page.evaluate(() => {
@@ -299,8 +299,8 @@ describeBrowser('entities in a browser', () => {
     expect(reasons).toEqual(['too_large', 'failed', 'forbidden']);
   });
 
-  describe('when a right ends', () => {
-    test('a right in the context ends with its step, and `forget` ends all', async () => {
+  describe('when access is revoked', () => {
+    test('access based on the context ends with its transition, and `forget` ends all', async () => {
       const key = await site.place(1);
       const [ann, bob] = [await watching(key), await watching(key, { user: 'bob' })];
       await site.direct(key).ask({ type: 'transfer', to: 'bob' });
@@ -336,7 +336,7 @@ describeBrowser('entities in a browser', () => {
       expect(await pastOf(page)).toEqual([1, 'loading']);
     });
 
-    test('a click that waits does not run for the next login', async () => {
+    test('a pending click does not run for the next login', async () => {
       // Bob may send events to the order when he logs in.
       const key = await site.place(1);
       const page = await watching(key);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SortedSet } from '../../../../src/durable/store/memory/sorted-set.ts';
 
-/** The numbers below a prime, each once, far from their order. */
+/** Each number below a prime once, in a shuffled order. */
 const shuffled = (prime: number) => Array.from({ length: prime }, (_, at) => (at * 7_001) % prime);
 
 test('a sorted set keeps its order while values come and go', () => {
@@ -27,7 +27,7 @@ test('a sorted set keeps its order while values come and go', () => {
   ]);
 });
 
-test('a change among 100,000 values compares some twenty of them', () => {
+test('an insert among 100,000 values takes fewer than 20 comparisons on average', () => {
   let compared = 0;
   const set = new SortedSet<number>((a, b) => {
     compared += 1;

@@ -19,9 +19,7 @@ export function read(session: StoreSession, key: string, more: Partial<ReadReque
   return session.read({ ...SHARD, key, life: LIFE, was: null, ...more });
 }
 
-/**
- * An address whose server can change, as a name in the DNS does. Connections stay where they are.
- */
+/** An address whose server can change, like a DNS name. Open connections keep their server. */
 export interface Relay {
   readonly options: pg.ClientConfig;
   target: PostgresServer;
@@ -99,7 +97,7 @@ export function usePostgres() {
       return session;
     },
 
-    /** A session whose life owns all shards. */
+    /** A session whose lease owns all shards. */
     async owned(on: EntityStore | pg.PoolConfig): Promise<StoreSession> {
       const session = await lab.open(on);
       await session.join(LIFE, 'a', [{ kind: 'orders', version: 1 }], 4);
@@ -107,7 +105,7 @@ export function usePostgres() {
       return session;
     },
 
-    /** The processes of the server that stores have in a database. */
+    /** Counts the server processes that stores use in a database. */
     async backends({ database }: pg.ClientConfig, condition = 'true'): Promise<number> {
       const [[backends] = []] = await lab.sql(
         {},

@@ -1,4 +1,4 @@
-/** A crash or a fail-over takes back a commit that a node has already seen. */
+/** A crash or a fail-over loses a commit that a node has already seen. */
 import { expect, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import {

@@ -1,4 +1,4 @@
-/** The connections of a store: the options of the pool, standbys, and what failures tell. */
+/** The connections of a store: the options of the pool, standbys, and what errors report. */
 import { execFileSync } from 'node:child_process';
 import { chownSync, mkdirSync, statSync } from 'node:fs';
 import type pg from 'pg';
@@ -14,7 +14,7 @@ import { LIFE, read, usePostgres } from './lab.ts';
 
 const outcomeOf = (work: Promise<unknown>) => work.catch((error: unknown) => error);
 
-test('a name whose addresses all refuse is told with each of them', () => {
+test('the error lists each address of a host name when all of them refuse', () => {
   const cause = new AggregateError([new Error('refused ::1'), new Error('refused 127.0.0.1')]);
   expect(new StoreError('postgres', 'unreachable', 'undone', { cause }).message).toBe(
     'The postgres store cannot be reached (undone): refused ::1, refused 127.0.0.1',
@@ -52,7 +52,7 @@ describePostgres('connections to PostgreSQL', () => {
     pool.on('connect', () => void calls.listener++);
     for (let round = 0; round < 3; round += 1) await useAll(session, round);
     expect(await lab.backends(database)).toBe(5);
-    // Two were made before the listener came.
+    // Two were opened before the listener was added.
     expect(calls).toEqual({ onConnect: 5, listener: 3 });
   });
 
@@ -93,7 +93,7 @@ describePostgres('connections to PostgreSQL', () => {
     test.each([
       [{ statement_timeout: 500 }, '500ms'],
       [{ statement_timeout: 30_000 }, '900ms'],
-    ])('with %j the server gives a write %s', async (options, limit) => {
+    ])('with %j the statement timeout of a write is %s', async (options, limit) => {
       const database = await lab.database();
       await lab.open(database);
       const check = `check (current_setting('statement_timeout') = '${limit}')`;
@@ -116,7 +116,7 @@ describePostgres('connections to PostgreSQL', () => {
       expect(made).toBe(2);
     });
 
-    test('a wrong password is named by the server, and a changed one is used', async () => {
+    test("the server's error for a wrong password is reported, and a changed one is used", async () => {
       await lab.sql({}, "create role secretive login password 'one'");
       const database = await lab.database('owner secretive');
       const pool = lab.pool({ ...database, user: 'secretive', password: 'one' });
@@ -135,7 +135,7 @@ describePostgres('connections to PostgreSQL', () => {
     });
   });
 
-  test('a refused second connection is named by the server', async () => {
+  test("the server's error for a refused second connection is reported", async () => {
     const user = await lab.role();
     await lab.sql({}, `alter role ${user} connection limit 1`);
     const session = await lab.open({ ...(await lab.database(`owner ${user}`)), user });
@@ -144,7 +144,7 @@ describePostgres('connections to PostgreSQL', () => {
   });
 
   describeUnless(process.getuid?.() === 0 ? null : 'a small disk needs root', 'a full disk', () => {
-    test('is named by the server, and writes go on when there is space', async () => {
+    test("is reported with the server's error, and writes resume when there is space", async () => {
       const { host } = lab.server.options;
       const disk = `${host}/disk`;
       mkdirSync(disk);
@@ -198,7 +198,7 @@ describePostgres('connections to PostgreSQL', () => {
     await expect.poll(() => outcomeOf(session.renew(LIFE))).toEqual(named);
     for (let more = 0; more < 3; more += 1) await useAll(session, round++);
     expect(await lab.backends(database, "wait_event = 'SyncRep'")).toBe(4);
-    // A commit that the standby does not have shows only when somebody cancels its wait.
+    // A commit that the standby lacks becomes visible only when its wait is cancelled.
     const late = "select count(*) from chartmesh_entity where key in ('k1', 'k2')";
     expect(await lab.sql(database, late)).toEqual([['0']]);
     await lab.sql(
@@ -242,7 +242,7 @@ describePostgres('connections to PostgreSQL', () => {
       expectFewWithoutStandby(await lab.server.startBouncer()));
   });
 
-  test('those to a standby are dropped, and a fail-over keeps what was answered', async () => {
+  test('connections to a standby are dropped, and a fail-over keeps confirmed writes', async () => {
     const database = await lab.database();
     const standby = await lab.server.startStandby();
     lab.atEnd(() => standby.stop());
@@ -269,7 +269,7 @@ describePostgres('connections to PostgreSQL', () => {
     await setStandbys('');
   });
 
-  test('one that becomes read-only answers no read, and is dropped', async () => {
+  test('a connection that becomes read-only answers no read, and is dropped', async () => {
     const database = await lab.database();
     const session = await lab.owned(database);
     const set = async (value: string) => {
@@ -281,7 +281,7 @@ describePostgres('connections to PostgreSQL', () => {
     lab.atEnd(() => set('off'));
     await set('on');
     await expect(read(session, 'a')).rejects.toMatchObject({ reason: 'read_only' });
-    // The one for renewals has not been used since.
+    // The connection for renewals remains, as it has not been used since.
     await expect.poll(() => lab.backends(database)).toBe(1);
   });
 });

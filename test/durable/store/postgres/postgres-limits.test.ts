@@ -42,7 +42,7 @@ describePostgres('the table of limits in PostgreSQL', () => {
     expect(rows.map(({ tag }) => tag)).toEqual([1, 1, 1]);
   });
 
-  test('a role that may not create it gets the name of the file, which gives it its rights', async () => {
+  test('a role that may not create it is referred to the SQL file, which grants its rights', async () => {
     const database = await lab.database();
     const user = await lab.role();
     await lab.open(database);

@@ -158,7 +158,7 @@ describePostgres('links through PostgreSQL', () => {
     expect(refusals).toEqual(['joined', 'auth', 'certificate', 'certificate', 'certificate']);
   });
 
-  test('a role without CREATE learns which file to run, and then works', async () => {
+  test('a role without CREATE is referred to the SQL file, and works once that has run', async () => {
     const database = await lab.database();
     await lab.open(database);
     const user = await lab.role();

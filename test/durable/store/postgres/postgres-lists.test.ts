@@ -12,14 +12,14 @@ import { describePostgres, PostgresServer } from '../../../support/postgres-serv
 const ENTITIES = 100_000;
 const LIMIT = 200;
 
-/** Every fourth entity is in each state; each thousandth has halted. Entity n came at time n. */
+/** Every fourth entity is in each state; each thousandth has halted. Entity n has `since` n. */
 const FILL = `
 insert into chartmesh_entity (cluster, kind, key, shard, state, since, halted, version, tag, body)
 select 'shop', 'orders', 'o-' || n, n % 256, (array['open', 'packing', 'paid', 'sent'])[1 + n % 4],
   n, case when n % 1000 = 0 then 'out of paper' end, 1, n, decode(repeat('ab', 500), 'hex')
 from generate_series(1, ${ENTITIES}) n`;
 
-/** A step of a plan, as PostgreSQL describes what it has done. */
+/** A node of a query plan, as `explain analyze` describes it. */
 interface Step {
   readonly 'Node Type': string;
   readonly 'Relation Name'?: string;
@@ -48,7 +48,7 @@ describePostgres('of 100,000 entities', () => {
     await client.query('vacuum analyze chartmesh_entity');
     await client.query('begin');
     await client.query(SETTINGS, ['60000', null]);
-    // Several workers would tell a rounded mean of their rows.
+    // Parallel workers would report a rounded mean of their rows.
     await client.query('set max_parallel_workers_per_gather = 0');
   });
   afterAll(async () => {
@@ -82,7 +82,7 @@ describePostgres('of 100,000 entities', () => {
     ['the oldest of a state', { before: 90_000, except: onlyPaid }, 1],
     ['the halted ones', { isHalted: true }, 1],
     ['the halted ones of a state', { isHalted: true, except: ['packing', 'paid', 'sent'] }, 1],
-  ])('%s takes the rows of a page from each state', async (_, query, states) => {
+  ])('%s reads about one page of rows per state', async (_, query, states) => {
     let read = 0;
     const searches = new PostgresSearches('shop', async (text, values) => {
       read += (await reads(text, values)).all;
@@ -94,11 +94,11 @@ describePostgres('of 100,000 entities', () => {
     expect(read).toBeLessThan(states * (LIMIT + 50));
   });
 
-  test('the names of the states take an index entry for each', async () => {
+  test('listing the states reads about one index entry for each', async () => {
     expect((await reads(STATES, ['shop', 'orders'])).all).toBeLessThan(10);
   });
 
-  test('the trouble takes the rows of the halted ones, and the versions a page', async () => {
+  test('`troubleOf` reads only the halted rows, and `versionsOf` one page', async () => {
     const read: number[] = [];
     const run = async (text: string, values: readonly unknown[]) => {
       read.push((await reads(text, ['shop', ...values])).all);
@@ -116,7 +116,7 @@ describePostgres('of 100,000 entities', () => {
     expect(read).toEqual([100, 100, LIMIT]);
   });
 
-  test('a count takes an index alone, and the rows of the halted ones', async () => {
+  test('a count reads only an index, and the rows of halted entities', async () => {
     const { all, inTable } = await reads(COUNT, ['shop', 'orders']);
     expect(all).toBe(ENTITIES + ENTITIES / 1_000);
     expect(inTable).toBe(ENTITIES / 1_000);

@@ -1,6 +1,4 @@
-/**
- * The commands and recipes of docs/postgres.md. Its other claims have tests in the files beside.
- */
+/** The commands and recipes of docs/postgres.md. Neighbouring files test its other claims. */
 import { cpSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
@@ -15,7 +13,7 @@ import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 
 const root = new URL('../../../../', import.meta.url);
 
-test('the page has the limits of the store', () => {
+test('the page states the limits of the store', () => {
   const page = readFileSync(new URL('docs/postgres.md', root), 'utf8').replace(/\s+/g, ' ');
   const { connectTimeoutMs, maxBodyBytes, slowStatementMs, upgradePauseMs } = DURABLE;
   expect(page).toContain(`the store allows ${connectTimeoutMs / 1_000} s`);
@@ -69,7 +67,7 @@ describePostgres('docs/postgres.md', () => {
       expect((await read(session, 'a')).tag).toBe(record.tag);
       expect(await session.due([SHARD], 6, 9)).toMatchObject([{ key: 'a' }]);
       expect((await read(session, 'b', { inbox: 9 })).inbox).toHaveLength(1);
-      // The ids of the inbox go on.
+      // The id sequence of the inbox continues.
       expect(await session.write(newRecord(LIFE, 'c', { sent }))).toBe(true);
     }
     const renamed = await lab.open(storeIn(staging), 'staging');
@@ -143,7 +141,7 @@ describePostgres('docs/postgres.md', () => {
     expect(inbox.map(({ body }) => body?.[0])).toEqual([1, 3, 2]);
   });
 
-  test('the inbox asks for a vacuum after 5,000 dead rows', async () => {
+  test('the inbox has an autovacuum threshold of 5,000 dead rows', async () => {
     const database = await lab.database();
     await lab.open(database);
     const options = "select unnest(reloptions) from pg_class where relname = 'chartmesh_inbox'";

@@ -1,4 +1,4 @@
-/** How many rows the frequent statements read, whatever the server believes about the tables. */
+/** How many rows the frequent statements read, whatever the planner's statistics say. */
 import { expect, test } from 'vitest';
 import { CLAIM, GIVE, MARK } from '../../../../src/durable/store/postgres/sql.ts';
 import { SETTINGS } from '../../../../src/durable/store/postgres/statement.ts';
@@ -10,7 +10,7 @@ const ROWS = 10_000;
 const NOW = 2_000_000_000_000;
 const TABLES = ['entity', 'once', 'inbox', 'dead', 'history'];
 
-/** Half of the answers, messages, dead letters and steps belong to the entity `busy`. */
+/** Half of the receipts, messages, dead letters and transitions belong to the entity `busy`. */
 const fill = (cluster: string) => `
 create temporary view rows as
   select '${cluster}' c, 'orders' kind, n, case when n % 2 = 0 then 'busy' else 'o' || n end as key
@@ -55,7 +55,7 @@ describePostgres('the frequent statements read few rows', () => {
       each((table) => `alter table ${table} set (autovacuum_enabled = off)`),
     );
     for (const step of steps) await lab.sql(database, step);
-    // A process has told its counts when it has ended.
+    // A server process has reported its statistics once it has ended.
     const others = `select count(*) from pg_stat_activity where datname = '${database.database}'`;
     const ended = () => expect.poll(() => lab.sql({}, others)).toEqual([['0']]);
     await ended();
@@ -138,7 +138,7 @@ describePostgres('the frequent statements read few rows', () => {
     ['claim', CLAIM],
     ['hand-over', GIVE],
     ['mark', MARK],
-  ])('a %s of the shards of 20 kinds takes a few steps for each', async (_, statement) => {
+  ])('a %s of the shards of 20 kinds processes a few rows per shard', async (_, statement) => {
     const database = await lab.database();
     const session = await lab.open(database);
     const serves = Array.from({ length: 20 }, (_, kind) => ({ kind: `k${kind}`, version: 1 }));

@@ -1,4 +1,4 @@
-/** How many rows a page reads, whatever the server believes about the tables. */
+/** How many rows a page reads, whatever the planner's statistics say. */
 import { expect, test } from 'vitest';
 import type { StoreSession } from '../../../../src/durable/store/entity-store.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
@@ -31,7 +31,7 @@ describePostgres('a page reads the narrowest index', () => {
       const session = await lab.open(database);
       await work(session);
       await session.close();
-      // A process has told its counts when it has ended.
+      // A server process has reported its statistics once it has ended.
       await expect.poll(() => lab.sql({}, others)).toEqual([['0']]);
       return Number((await lab.sql(database, READ_ROWS))[0]?.[0]);
     };

@@ -1,4 +1,4 @@
-/** Large records, answers and messages, and the small ones beside them. */
+/** Large records, receipts and messages, and the small ones beside them. */
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { describePostgres } from '../../../support/postgres-server.ts';
@@ -29,12 +29,12 @@ describePostgres('sizes in PostgreSQL', () => {
     expect(ended).toEqual(['small write', 'large write', 'small read', 'next read', 'large read']);
   });
 
-  test('a large read has more time than a second, and a small one has not', async () => {
+  test('a large read may take longer than a second, but a small one times out', async () => {
     const database = await lab.database();
     const user = await lab.role();
     const body = randomBytes(20 * MIB);
     await (await lab.owned(database)).write(newRecord(LIFE, 'large', { body }));
-    // Each reply is slow that carries a body, as it is on a busy machine.
+    // Each reply that carries a body is slow, as it is on a busy machine.
     await lab.sql(
       database,
       `grant all on all tables in schema public to ${user};
@@ -48,7 +48,7 @@ describePostgres('sizes in PostgreSQL', () => {
     await expect(read(session, 'small')).rejects.toMatchObject({ reason: 'timeout' });
   });
 
-  test('records, answers and messages of every size come whole from reads at once', async () => {
+  test('concurrent reads return records, receipts and messages of every size intact', async () => {
     const session = await lab.owned(await lab.database());
     const sizes = [...Array<number>(200).fill(20_000), 0, 262_144, 262_145, 3 * MIB];
     const bodies = sizes.map((size) => randomBytes(size));
@@ -70,7 +70,7 @@ describePostgres('sizes in PostgreSQL', () => {
     expect(await Promise.all(areWhole)).toEqual(sizes.map(() => true));
   });
 
-  test('one write sends 50,000 messages, and one takes them', async () => {
+  test('one write sends 50,000 messages, and one consumes them', async () => {
     const database = await lab.database();
     const session = await lab.owned(database);
     const sent = Array.from({ length: 50_000 }, (_, n) => {

@@ -25,15 +25,15 @@ describePostgres('the store in PostgreSQL', () => {
 
   storeContract(async () => storeOf({}));
 
-  test('a post to a cluster without any shard is late for those with its kind', async () => {
+  test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
     const database = await lab.database();
     const session = await lab.owned(database);
     await lab.sql(database, STRAY_POSTS);
     expect(await session.trouble(LATE_POSTS)).toMatchObject({ late: 2, lateSince: 2 });
   });
 
-  describe('settings of the program', () => {
-    test('of values and transactions change nothing', async () => {
+  describe('settings of the application', () => {
+    test('for value formats and isolation do not affect the store', async () => {
       const settings = ['bytea_output=escape', 'default_transaction_isolation=serializable'];
       const options = settings.map((setting) => `-c ${setting}`).join(' ');
       const parser = pg.types.getTypeParser(20);
@@ -61,7 +61,7 @@ describePostgres('the store in PostgreSQL', () => {
     });
 
     test.each([true, false])(
-      'with a strict isolation a statement sees a rewritten table; prepared: %s',
+      'under serializable isolation a statement sees a rewritten table; prepared: %s',
       async (isFrequent) => {
         const database = await lab.database();
         const owner = await lab.client(database);
@@ -110,7 +110,7 @@ describePostgres('the store in PostgreSQL', () => {
       await expect(lab.open(postgresStore(wrong))).rejects.toMatchObject(refused);
     });
 
-    test('what `onConnect` sets holds for the store', async () => {
+    test('settings from `onConnect` apply to the store', async () => {
       const { database } = await lab.database();
       const options = {
         database,
@@ -131,7 +131,7 @@ describePostgres('the store in PostgreSQL', () => {
   });
 
   describe('tables', () => {
-    test('keep their indexes when an entity stays in its state', async () => {
+    test('need no index update when an entity stays in its state', async () => {
       const { database } = await lab.database();
       const session = await lab.owned({ database });
       const write = async (was: number | null, text: string) => {
@@ -140,7 +140,7 @@ describePostgres('the store in PostgreSQL', () => {
         return record.tag;
       };
       await write(await write(await write(null, 'one'), 'two'), 'three');
-      // A connection tells its counts when it ends.
+      // A connection reports its statistics when it ends.
       await session.close();
       const client = await lab.client({ database });
       const counts = async () => {
@@ -163,7 +163,7 @@ describePostgres('the store in PostgreSQL', () => {
 
     storeContract(async () => postgresStore(new pg.Pool(options)));
 
-    test('still has a time limit in the server, which no other connection keeps', async () => {
+    test('still has a statement timeout, which does not leak to other connections', async () => {
       const session = await postgresStore(new pg.Pool(options)).open('shop', systemClock);
       await session.join(LIFE, 'a', [{ kind: 'orders', version: 1 }], 4);
       const client = new pg.Client(lab.server.options);
@@ -185,7 +185,7 @@ describePostgres('the store in PostgreSQL', () => {
   });
 
   describe('failures', () => {
-    test('a text that the database cannot hold fails alone', async () => {
+    test('a string that the database cannot encode fails only its own write', async () => {
       const latin = "encoding 'latin1' locale 'C' template template0";
       const session = await lab.owned({ ...(await lab.database(latin)) });
       const keys = ['a', 'ü', '中', 'b'];
@@ -200,7 +200,7 @@ describePostgres('the store in PostgreSQL', () => {
       ]);
     });
 
-    test('an error with such a text is stored with escapes', async () => {
+    test('an error with such a string is stored with escapes', async () => {
       const latin = "encoding 'latin1' locale 'C' template template0";
       const session = await lab.owned(await lab.database(latin));
       const sent = [{ ...SHARD, key: 'b', once: null, body: Buffer.of(1) }];
@@ -210,7 +210,7 @@ describePostgres('the store in PostgreSQL', () => {
       expect(await session.deadLetters('orders', 1)).toMatchObject([{ error: 'no \\u{4e2d}' }]);
     });
 
-    test('events from another store that `jsonb` does not take arrive as bytes', async () => {
+    test('events from another store that `jsonb` rejects arrive as bytes', async () => {
       const session = await lab.owned(await lab.database());
       const odd = ['{', 'null', '{"type":1}', '{"type":"\\u0000"}', '{"type":"a","n":1e999999}'];
       const rows = [...odd, '{"type":"pay"}'].map((event) => {
@@ -224,7 +224,7 @@ describePostgres('the store in PostgreSQL', () => {
       ]);
     });
 
-    test('a locked table takes few connections, and no renewals', async () => {
+    test('a locked table ties up few connections, and blocks no renewals', async () => {
       const { database } = await lab.database();
       const session = await lab.owned({ database });
       const client = await lab.client({ database });
@@ -237,7 +237,7 @@ describePostgres('the store in PostgreSQL', () => {
         const requests: Promise<unknown>[] = ['a', 'b'].map((key) =>
           session.write(newRecord(LIFE, key)),
         );
-        // Requests of another turn use another connection.
+        // Requests of another tick use another connection.
         await nextTurn();
         requests.push(session.write(newRecord(LIFE, 'c')), read(session, 'a'));
         const results = Promise.allSettled(requests);
@@ -256,7 +256,7 @@ describePostgres('the store in PostgreSQL', () => {
       expect(await session.write(newRecord(LIFE, 'a'))).toBe(true);
     });
 
-    test('a write whose reply is lost is unknown after a second, and done', async () => {
+    test('a write whose reply is lost times out with an unknown outcome, but is stored', async () => {
       const { database } = await lab.database();
       const relay = await lab.relay();
       const session = await lab.owned({ database, ...relay.options });
@@ -270,7 +270,7 @@ describePostgres('the store in PostgreSQL', () => {
       expect(await read(session, 'a')).toMatchObject({ isMine: true, tag: next.tag });
     });
 
-    test('a server that crashes leaves the outcome unknown, and is found again', async () => {
+    test('a server crash leaves the outcome unknown, and the store reconnects', async () => {
       const { database } = await lab.database();
       const session = await lab.owned({ database });
       const client = await lab.client({ database });
@@ -293,7 +293,7 @@ describePostgres('the store in PostgreSQL', () => {
     });
   });
 
-  test('a read-only connection is named, and answers no reads', async () => {
+  test('a read-only connection is reported, and answers no reads', async () => {
     const { database } = await lab.database();
     const session = await lab.owned({ database });
     const client = await lab.client({ database });
@@ -308,8 +308,8 @@ describePostgres('the store in PostgreSQL', () => {
     await expect(lab.open(storeOf({ database }))).rejects.toMatchObject(readOnly);
   });
 
-  // The last one, as the server stays a replica.
-  test('a replica is named, and answers no reads', async () => {
+  // This test comes last, as the server stays a replica.
+  test('a replica is reported, and answers no reads', async () => {
     const { database } = await lab.database();
     const session = await lab.owned({ database });
     await lab.server.crash();

@@ -1,4 +1,4 @@
-/** Where the tables lie, who creates and upgrades them, and who may use them. */
+/** Which schema the tables are in, who creates and upgrades them, and who may use them. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import type pg from 'pg';
 import { describe, expect, test, vi } from 'vitest';
@@ -74,7 +74,7 @@ describePostgres('the tables in PostgreSQL', () => {
     expect(await lab.sql(database, 'table chartmesh_format')).toEqual([[1]]);
   });
 
-  test('who may not create them is told of the file, which then works', async () => {
+  test('a role that may not create them is referred to the SQL file, which then works', async () => {
     const database = await lab.database();
     const user = await lab.role();
     await expect(lab.open({ ...database, user })).rejects.toMatchObject(NAMES_THE_FILE);
@@ -114,7 +114,7 @@ describePostgres('the tables in PostgreSQL', () => {
     await expect(lab.open(database)).rejects.toMatchObject(problem);
   });
 
-  test('row level security is named by the server, and a policy for the role suffices', async () => {
+  test("row level security is reported with the server's error, and a policy suffices", async () => {
     const database = await lab.database();
     const user = await lab.role();
     await runFile(database);
@@ -139,7 +139,7 @@ describePostgres('the tables in PostgreSQL', () => {
   });
 
   describe('of format 1', () => {
-    test('are upgraded with their rows, and without a new file for the entities', async () => {
+    test('are upgraded with their rows, without rewriting the entity table', async () => {
       const database = await lab.database();
       const file = "select pg_relation_filenode('chartmesh_entity')";
       const before = await lab.sql(database, `${FORMAT_1}; ${file}`);
@@ -178,7 +178,7 @@ describePostgres('the tables in PostgreSQL', () => {
       expect(await lab.sql({ ...database, user: guest }, count)).toEqual([['0']]);
     });
 
-    test('stay in use while a long reader holds up the upgrade, which then goes on', async () => {
+    test('stay in use while a long reader holds up the upgrade, which then completes', async () => {
       const database = await lab.database();
       await lab.sql(database, FORMAT_1);
       const reader = await lab.client(database);
@@ -188,7 +188,7 @@ describePostgres('the tables in PostgreSQL', () => {
       const opened = lab.open(database);
       const waiting = () => lab.backends(database, "wait_event_type = 'Lock'");
       await expect.poll(waiting, { interval: 5 }).toBe(1);
-      // This statement stands behind the upgrade in the queue for the lock.
+      // This statement queues for the lock behind the upgrade.
       await lab.sql(database, "set lock_timeout = '2s'; update chartmesh_entity set tag = tag");
       await reader.query('commit');
       await expectSample(await opened);
@@ -213,7 +213,7 @@ describePostgres('the tables in PostgreSQL', () => {
   });
 
   describe('with `schema`', () => {
-    test('lie in that schema, whatever its name and the search_path', async () => {
+    test('are created in that schema, whatever its name and the search_path', async () => {
       const database = await lab.database();
       await lab.sql(database, FORMAT_1);
       const pool = lab.pool(database);
@@ -238,7 +238,7 @@ describePostgres('the tables in PostgreSQL', () => {
     });
 
     describePgBouncer('behind PgBouncer', () => {
-      test('two stores stay apart, and no other client gets their search_path', async () => {
+      test('two stores stay separate, and no other client gets their search_path', async () => {
         const options = { ...(await lab.server.startBouncer()), ...(await lab.database()) };
         const pool = lab.pool(options);
         const stores = ['live', 'staging'].map((schema) => postgresStore(pool, { schema }));
@@ -272,7 +272,7 @@ describePostgres('the tables in PostgreSQL', () => {
           .on('connect', (client) => void client.query('set search_path = staging')),
       );
 
-    test('lie in that schema', async () => {
+    test('are created in that schema', async () => {
       const database = await lab.database();
       await expectToWork(database);
       await lab.sql(database, 'create schema staging');

@@ -40,7 +40,7 @@ describePostgres('a post in a transaction', () => {
     return { ...node, store, database, tab: node.tabs.get('a'), tx: await begun(database) };
   }
 
-  test('is unseen before the commit, gone after a rollback, and holds up no ask', async () => {
+  test('is invisible before the commit, gone after a rollback, and holds up no ask', async () => {
     const { tab, tx, items } = await start();
     await tab.post(add(1), { tx, once: 'x' });
     await tab.ask(add(2));
@@ -106,7 +106,7 @@ describePostgres('a post in a transaction', () => {
     await expect.poll(() => items('a')).toEqual([1]);
   });
 
-  test('is refused for a wrong tx, which can go on', async () => {
+  test('is refused for a wrong tx, which stays usable', async () => {
     const { tab, database } = await start();
     const other = await lab.database();
     const empty = await begun(await lab.database());
@@ -147,7 +147,7 @@ describePostgres('a post in a transaction', () => {
     expect(await posted).toMatchObject({ reason: 'not_open' });
   });
 
-  test('that waits at a rollback stays out of the next transaction of its client', async () => {
+  test('that is pending at a rollback stays out of the next transaction of its client', async () => {
     const { tab, tx, items } = await start();
     const posts = Promise.allSettled([1, 2, 3, 4].map((n) => tab.post(add(n), { tx })));
     await tx.query('rollback');
@@ -158,7 +158,7 @@ describePostgres('a post in a transaction', () => {
     expect(await posts).toMatchObject(Array(4).fill({ reason: { reason: 'not_open' } }));
   });
 
-  test('needs no result, sends no NOTIFY, and repeats nothing', async () => {
+  test('needs no query result, sends no NOTIFY, and retries nothing', async () => {
     const { tab, tx, items } = await start();
     const statements: string[] = [];
     const silent = {
@@ -177,7 +177,7 @@ describePostgres('a post in a transaction', () => {
     expect(statements).toHaveLength(5);
   });
 
-  test('of a guest without the store learns the place of the tables from a node', async () => {
+  test('from a guest without the store learns the location of the tables from a node', async () => {
     const { seed, tx, items } = await start({ schema: 'shop' });
     const guest = await createGuest({ seeds: [seed] });
     lab.atEnd(() => guest.stop());
@@ -190,7 +190,7 @@ describePostgres('a post in a transaction', () => {
     await expect(tabs.discard({ all: true })).rejects.toMatchObject({ reason: 'not_allowed' });
   });
 
-  test('of such a guest stays out of a transaction that begins while a node is asked', async () => {
+  test('from such a guest stays out of a transaction that begins while a node is asked', async () => {
     const { seed, tx, items } = await start();
     const guest = await createGuest({ seeds: [seed] });
     lab.atEnd(() => guest.stop());
@@ -203,7 +203,7 @@ describePostgres('a post in a transaction', () => {
     await expect.poll(() => items('a')).toEqual([2]);
   });
 
-  test('runs although no node served at the time, unless none ever has', async () => {
+  test('runs although no node served its kind at the time, unless none ever has', async () => {
     const { cluster, store, tx } = await start();
     await cluster.stop();
     const asker = await nodeOf(store);
@@ -240,7 +240,7 @@ describePostgres('a post in a transaction', () => {
     expect(() => fromKysely({} as never, CompiledQuery)).toThrow('The `tx` is refused');
   });
 
-  test('of a feed counts only when its handler returns', async () => {
+  test('from a feed takes effect only when its handler returns', async () => {
     await expectPostsOfFeed(await start({ schema: 'shop' }));
   });
 

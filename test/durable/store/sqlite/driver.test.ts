@@ -1,4 +1,4 @@
-/** The store on a database that the application has opened, with each driver that is there. */
+/** The store on a database that the application has opened, with each available driver. */
 import { copyFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -47,7 +47,7 @@ function numberOf(database: SqliteDatabase, text: string): number {
   return Number(Object.values(row ?? {})[0]);
 }
 
-/** A clock on which time limits pass only after `pass`. `waiting` resolves at the next retry. */
+/** A clock on which timeouts expire only after `pass`. `waiting` resolves at the next retry. */
 function patientClock() {
   let nowMs = 0;
   let retried = () => {};
@@ -83,7 +83,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     return { file, database, store: sqliteStore(database) };
   }
 
-  test('stores entities, and leaves the database open with a whole file', async () => {
+  test('stores entities, and leaves the database open and its main file complete', async () => {
     const { file, database, store } = application();
     expect(sqliteStore(database)).toBe(store);
     const session = await ownerOf(store);
@@ -99,7 +99,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(await keysIn(sqliteStore(`${file}.copy`))).toEqual(['a']);
   });
 
-  test('keeps the settings of the application, but for the journal', async () => {
+  test('keeps the settings of the application, except for the journal mode', async () => {
     const { database, store } = application();
     database.exec('pragma synchronous = extra; pragma busy_timeout = 1234');
     await (await ownerOf(store)).write(newRecord(LIFE, 'a'));
@@ -121,7 +121,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(await keysIn(store)).toEqual(['a']);
   });
 
-  test('names a transaction that lasts too long, and leaves it open', async () => {
+  test('reports a transaction that lasts too long, and leaves it open', async () => {
     const { database, store } = application();
     const { clock, waiting, pass } = patientClock();
     const session = await ownerOf(store, clock);
@@ -135,7 +135,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(numberOf(database, 'select count(*) from users')).toBe(1);
   });
 
-  test('waits for another writer without stopping the process', async () => {
+  test('waits for another writer without blocking the process', async () => {
     const { file, database, store } = application();
     const other = application(file).database;
     database.exec('pragma busy_timeout = 20000');
@@ -148,7 +148,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(await written).toBe(true);
   });
 
-  test('reads nothing from the past while the application iterates', async () => {
+  test('reads no stale data while the application iterates', async () => {
     const { file, database, store } = application();
     const { clock, waiting } = patientClock();
     const session = await ownerOf(store, clock);
@@ -167,7 +167,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect((await read).tag).toBe(record.tag);
   });
 
-  test('tells of a full disk, and goes on when there is space', async () => {
+  test('reports a full disk, and resumes when there is space', async () => {
     const { database, store } = application();
     const session = await ownerOf(store);
     database.exec('pragma max_page_count = 100');
@@ -178,7 +178,7 @@ describe.each(PRESENT)('the store on a database of %s', (_, open) => {
     expect(await session.write(record)).toBe(true);
   });
 
-  test('refuses a database that does not wait for the disk', async () => {
+  test('refuses a database with `synchronous = off`', async () => {
     const { database, store } = application();
     database.exec('pragma synchronous = off');
     const hint = 'Run `pragma synchronous = normal` on the database.';

@@ -39,7 +39,7 @@ async function openWithOtherCopy(file: string): Promise<SqliteDatabase> {
   return new (require(join(copy, 'libsql')))(file);
 }
 
-describeSqlite('a session stops for good', () => {
+describeSqlite('a session fails permanently', () => {
   test.each(['', '-wal', '-shm'])('when orders.db%s is deleted', async (end) => {
     const { file, session } = await running();
     rmSync(file + end);
@@ -49,7 +49,7 @@ describeSqlite('a session stops for good', () => {
     await expect(session.write(newRecord(LIFE, 'b'))).rejects.toMatchObject(error);
   });
 
-  test('when another file takes the place, also after the first is back', async () => {
+  test('when the file is replaced, even after the original is back', async () => {
     const { file, session } = await running();
     renameSync(file, `${file}.first`);
     copyFileSync(`${file}.first`, file);
@@ -60,7 +60,7 @@ describeSqlite('a session stops for good', () => {
     expect(await keysIn(sqliteStore(file))).toEqual(['a']);
   });
 
-  test('and confirms no write whose log was deleted on its way to the disk', async () => {
+  test('and confirms no write whose WAL was deleted during the sync', async () => {
     const { file, session } = await running();
     const handle = await openFile(`${file}.any`, 'w');
     const disk: FileHandle = Object.getPrototypeOf(handle);

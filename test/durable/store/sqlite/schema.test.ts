@@ -87,7 +87,7 @@ describeSqlite('a file of format 2', () => {
     expect((await session.read({ ...O_17, key: 'o-18', inbox: 9 })).inbox[0]?.id).toBe(10);
   });
 
-  test('gets the table of nodes if it lacks it, but not from a visitor', async () => {
+  test('gets the table of nodes if it lacks it, unless opened with `mustExist`', async () => {
     const { store } = await fileWith(`${readFileSync(FORMAT_2, 'utf8')} drop table chartmesh_node`);
     await expect(store.open('shop', systemClock, { mustExist: true })).rejects.toThrow(
       'it has no table chartmesh_node',

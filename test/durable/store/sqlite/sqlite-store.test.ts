@@ -110,7 +110,7 @@ describeSqlite('the store in a file of SQLite', () => {
     other.close();
   });
 
-  test('a file of another kind is refused', async () => {
+  test('a file that is not a database is refused', async () => {
     writeFileSync(
       join(folder, 'text.db'),
       'no database, and long enough to have a header '.repeat(9),
@@ -129,11 +129,11 @@ describeSqlite('the store in a file of SQLite', () => {
     await expect(open('newer.db')).rejects.toMatchObject(problem);
   });
 
-  test('a write waits while another process writes, and this process goes on', {
+  test('a write waits while another process writes, without blocking this process', {
     tags: 'slow',
   }, async () => {
     let isWritten = false;
-    // The time limit of the first write does not pass, however busy the machine is.
+    // The first write never times out, however busy the machine is.
     const now = () => (isWritten ? systemClock.now() : 0);
     const session = await owned('busy.db', { ...systemClock, now });
     const database = await openDatabase(join(folder, 'busy.db'));
@@ -159,7 +159,7 @@ describeSqlite('the store in a file of SQLite', () => {
     database.close();
   });
 
-  test('a value that the driver cannot take fails its own write only', async () => {
+  test('a value that the driver cannot bind fails only its own write', async () => {
     const session = await owned('value.db');
     const { run } = Connection.prototype;
     const spy = vi.spyOn(Connection.prototype, 'run').mockImplementation(function (
@@ -206,7 +206,7 @@ describeSqlite('the store in a file of SQLite', () => {
     expect(inbox).toMatchObject([{ id: 1, once: null, body: null, event: '{"type":"pay"}' }]);
   });
 
-  test('a post to a cluster without any shard is late for those with its kind', async () => {
+  test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
     const session = await owned('stray.db');
     const database = await openDatabase(join(folder, 'stray.db'));
     database.exec(STRAY_POSTS);
@@ -244,7 +244,7 @@ describeSqlite('the store in a file of SQLite', () => {
     test.each([
       ['its process tells', 'disk.db', false],
       ['another process tells', 'disk-of-two.db', true],
-    ])('has a write before the answer, and before %s of it', async (_, file, isOther) => {
+    ])('has a write before it is confirmed, and before %s of it', async (_, file, isOther) => {
       const session = await owned(file);
       const reader = isOther ? await open(file) : session;
       const steps: string[] = [];
@@ -258,7 +258,7 @@ describeSqlite('the store in a file of SQLite', () => {
       const request = { kind: 'orders', key: 'a', shard: 3, life: LIFE, was: null };
       const looked = vi.spyOn(WalFile.prototype, 'detectCommits');
       const read = reader.read(request).then(({ tag }) => steps.push(`read ${tag !== null}`));
-      // An answer that does not wait for the disk comes in the turn of the transaction.
+      // A reply that does not wait for the disk would come in the tick of the transaction.
       await expect.poll(() => looked.mock.calls.length).toBe(1);
       await setImmediate();
       steps.push('on the disk');
@@ -292,7 +292,7 @@ describeSqlite('the store in a file of SQLite', () => {
       expect(delays.slice(-3)).toEqual([1_000, 2_000, 2_000]);
     });
 
-    test('may stand still: then nobody knows whether it has the write', {
+    test('may hang, which leaves the outcome of the write unknown', {
       tags: 'slow',
     }, async () => {
       const session = await owned('still.db');

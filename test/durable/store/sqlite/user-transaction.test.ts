@@ -41,7 +41,7 @@ describeSqlite('a post in a transaction', () => {
     expect(await tabs.deadLetters()).toEqual([]);
   });
 
-  test('throws at once for a wrong tx, which can go on', async () => {
+  test('throws at once for a wrong tx, which stays usable', async () => {
     const own = await open();
     const { tabs, cluster } = await serveTabs(sqliteStore(own));
     const post = (tx: typeof own) => () => tabs.get('a').post(add(1), { tx });
@@ -60,7 +60,7 @@ describeSqlite('a post in a transaction', () => {
     expect(own.prepare('select id from chartmesh_inbox').all({})).toEqual([]);
   });
 
-  test('tells databases in memory apart, and other kinds of stores', async () => {
+  test('is refused for another in-memory database, and for another type of store', async () => {
     const [own, other] = [await open(':memory:'), await open(':memory:')];
     await nodeOf(sqliteStore(other));
     const nodes = [await serveTabs(sqliteStore(own)), await serveTabs(memoryStore())];
@@ -74,9 +74,13 @@ describeSqlite('a post in a transaction', () => {
   test.each([
     ['SQLite', () => sqliteStore(newFile())],
     ['the memory store', () => memoryStore()],
-  ])('of a feed on %s counts only when its handler returns', { tags: 'slow' }, async (_, store) => {
-    await expectPostsOfFeed(await serveTabs(store()));
-  });
+  ])(
+    'from a feed on %s takes effect only when its handler returns',
+    { tags: 'slow' },
+    async (_, store) => {
+      await expectPostsOfFeed(await serveTabs(store()));
+    },
+  );
 
   test('as docs/posting.md shows it is stored if and when its transaction commits', {
     tags: 'slow',
@@ -93,7 +97,7 @@ describeSqlite('a post in a transaction', () => {
     await expectSettled(1);
   });
 
-  test('from plain SQL has the once of a post, also as a dead letter that is resent', {
+  test('from plain SQL shares its `once` key with a post, even as a resent dead letter', {
     tags: 'slow',
   }, async () => {
     const database = await open();

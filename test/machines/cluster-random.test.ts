@@ -98,7 +98,7 @@ describe('a cluster, after any events', () => {
     );
   });
 
-  it('cuts what is left at each end of a stop, and only then', () => {
+  it('cuts the remaining links at the end of each stop, and only then', () => {
     fc.assert(
       fc.property(steps, (steps) => {
         const test = createTestCluster();

@@ -34,7 +34,7 @@ export const optionsWith = (...seeds: readonly string[]): StartOptions => ({
   leaveTimeoutMs: 2_000,
 });
 
-/** A cluster chart on its own clock. Its effects only record their begin and end. */
+/** A cluster chart on its own clock. Its effects only record when they start and end. */
 export function createTestCluster() {
   const clock = new TestClock();
   const journal: string[] = [];

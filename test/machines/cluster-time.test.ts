@@ -37,7 +37,7 @@ describe('a cluster that starts', () => {
     expect(test.open).toEqual(['listener', 'round s1', 'round s2']);
   });
 
-  it('is stopped when the port cannot be bound, says why, and may start again', () => {
+  it('is stopped when the port cannot be bound, reports why, and may start again', () => {
     const test = begin('start', 'listener.failed');
     expect(test.state()).toBe('stopped');
     expect(test.context().failure).toEqual({
@@ -53,7 +53,7 @@ describe('a cluster that starts', () => {
     expect(test.journal).toEqual(['+listener', '-listener', '+listener']);
   });
 
-  it('takes its peers along when the port cannot be bound', () => {
+  it('stops its peers when the port cannot be bound', () => {
     const test = begin('start', 'peer.known', 'listener.failed');
     expect([test.children(), test.context().peers]).toEqual([[], []]);
     test.send(EVENTS.start, EVENTS['peer.known']);
@@ -85,7 +85,7 @@ describe('the peers of a cluster', () => {
     expect(test.children()).toContain('peer:p1');
   });
 
-  it('work under the settings they were known with', () => {
+  it('use the settings that they were spawned with', () => {
     const test = begin(...RUN, 'peer.known');
     test.tellPeer('p1', { type: 'session', session: 7 });
     test.clock.advance(499);
@@ -94,7 +94,7 @@ describe('the peers of a cluster', () => {
     expect(test.journal).toContain('close 7');
   });
 
-  it('live through the goodbye and end before the teardown begins', () => {
+  it('keep running during the goodbye and stop before the teardown begins', () => {
     const test = begin(...RUN, 'peer.known', 'stop');
     expect(test.children()).toContain('peer:p1');
     test.tellPeer('p1', { type: 'dial' });
@@ -112,7 +112,7 @@ describe('the peers of a cluster', () => {
 });
 
 describe('a cluster that stops', () => {
-  it('says goodbye while it still listens, closes, and cuts what is left', () => {
+  it('says goodbye while it still listens, closes, and cuts the remaining links', () => {
     const test = begin('start/alone', 'listener.bound', 'stop', 'goodbye.done', 'teardown.done');
     expect(test.journal).toEqual([
       '+listener',
@@ -136,7 +136,7 @@ describe('a cluster that stops', () => {
     ['running', RUN],
     ['joining', ['start', 'listener.bound']],
     ['binding', ['start']],
-  ] as const)('may stop while %s, and is through within its leave timeout', (_, names) => {
+  ] as const)('may stop while %s, and finishes within its leave timeout', (_, names) => {
     const test = begin(...names, 'peer.known');
     test.clock.advance(1_000);
     test.tellPeer('p1', { type: 'dial' });
@@ -165,7 +165,7 @@ describe('a cluster that stops', () => {
     expect(test.context().failure).toBeNull();
   });
 
-  it('is through at once with a leave timeout of 0', () => {
+  it('finishes at once with a leave timeout of 0', () => {
     const test = begin();
     test.send({ type: 'start', options: { ...optionsWith(), leaveTimeoutMs: 0 } });
     test.send(EVENTS['listener.bound'], EVENTS['peer.known'], EVENTS.stop);

@@ -76,7 +76,7 @@ it('holds a session exactly while greeting or connected, and closes each other o
   });
 });
 
-it('says up and down by turns, and unreachable at most once between two ups', {
+it('alternates up and down, and emits unreachable at most once between two ups', {
   tags: 'slow',
 }, () => {
   check((steps) => {
@@ -95,7 +95,7 @@ it('says up and down by turns, and unreachable at most once between two ups', {
   });
 });
 
-it('says suspect and fresh by turns while up, and never otherwise', () => {
+it('alternates suspect and fresh while up, and never emits them otherwise', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
@@ -106,7 +106,7 @@ it('says suspect and fresh by turns while up, and never otherwise', () => {
   });
 });
 
-it('takes no notice of the end of a session it does not hold', () => {
+it('ignores the end of a session it does not hold', () => {
   check((steps) => {
     const test = startWatched();
     for (const step of steps) test.apply(step);
@@ -119,7 +119,7 @@ it('takes no notice of the end of a session it does not hold', () => {
   });
 });
 
-it('has one dial while dialling and none otherwise, and times nothing but what it must', {
+it('has one dial while dialling and none otherwise, and only the timers of its state', {
   tags: 'slow',
 }, () => {
   const timers: Record<string, readonly number[]> = {
@@ -157,7 +157,7 @@ it('always dials after a wait, and never by itself when idle or left', () => {
   });
 });
 
-it('forgets earlier failures only after a whole T of health', () => {
+it('forgets earlier failures only after it has been healthy for T', () => {
   check((steps) => {
     const test = startWatched();
     let upSinceMs: number | null = null;

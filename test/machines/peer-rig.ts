@@ -20,7 +20,7 @@ export const PEER: PeerInput = {
   backoff: (attempt) => 100 * 2 ** attempt,
 };
 
-/** A peer chart on its own clock. Its dials only record their begin and end. */
+/** A peer chart on its own clock. Its dials only record when they start and end. */
 export function startPeer() {
   const clock = new TestClock();
   const dials = { startedAtMs: [] as number[], open: 0, peers: new Set<string>() };

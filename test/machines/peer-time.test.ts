@@ -21,7 +21,7 @@ describe('a peer that is dialled', () => {
     expect(dials.open).toBe(0);
   });
 
-  it('is redialled ever later, and reported unreachable once', () => {
+  it('is redialled with growing backoff, and reported unreachable once', () => {
     const { clock, dials, emitted, send, context } = startPeer();
     send(dial);
     for (const waitMs of [100, 200, 400]) {
@@ -45,7 +45,7 @@ describe('a peer that is dialled', () => {
     expect(context()).toMatchObject({ attempt: 1, lastFailure: 'self' });
   });
 
-  it('is dialled when it is heard of, also after it left, but not while a redial is planned', () => {
+  it('is dialled when introduced, also after it left, but not while a redial is scheduled', () => {
     const { clock, dials, send } = startPeer();
     send(introduced, failed('refused'), introduced);
     expect(dials).toMatchObject({ startedAtMs: [0], open: 0 });
@@ -54,7 +54,7 @@ describe('a peer that is dialled', () => {
     expect(dials).toMatchObject({ startedAtMs: [0, 50], open: 1 });
   });
 
-  it('is dialled at once when a user asks during a wait, and only once', () => {
+  it('is dialled at once when a user asks during a backoff, and only once', () => {
     const { clock, dials, send } = startPeer();
     send(dial, failed('refused'));
     clock.advance(50);
@@ -63,7 +63,7 @@ describe('a peer that is dialled', () => {
     expect(dials.startedAtMs).toEqual([0, 50]);
   });
 
-  it('is dialled no more once it came by itself', () => {
+  it('is not dialled again once it has connected by itself', () => {
     const { clock, dials, send, state } = startPeer();
     send(dial, failed('refused'), session(1), beat);
     clock.advance(10_000);
@@ -72,7 +72,7 @@ describe('a peer that is dialled', () => {
   });
 
   it.each<PeerEvent>([{ type: 'hangup' }, { type: 'leave' }])(
-    'aborts its dial on $type and leaves it at that',
+    'aborts its dial on $type and does not redial',
     (event) => {
       const { clock, dials, send } = startPeer();
       send(dial, event);
@@ -94,7 +94,7 @@ describe('a session that was adopted', () => {
     expect(test.context()).toMatchObject({ session: null, attempt: 1, delayMs: 100 });
   });
 
-  it('gives its successor the whole time to greet', () => {
+  it('gives its successor the full greeting timeout', () => {
     const { clock, closed, send, state } = startPeer();
     send(session(1));
     clock.advance(400);
@@ -116,7 +116,7 @@ describe('a session that was adopted', () => {
     expect(closedByChart).toEqual([]);
   });
 
-  it('may be replaced unnoticed, and its end then means nothing', () => {
+  it('may be replaced without an event, and its end is then ignored', () => {
     const test = startPeer();
     test.send(session(1), beat, session(2), closed(1));
     expect(test.state()).toBe('alive');
@@ -171,7 +171,7 @@ describe('a session that was adopted', () => {
 });
 
 describe('a peer that is up', () => {
-  it('says when it is doubted and trusted again, once each', () => {
+  it('reports once when it becomes suspect, and once when it recovers', () => {
     const { emitted, send } = startPeer();
     send(session(1), beat);
     send({ type: 'silence.suspect' }, { type: 'silence.suspect' });
@@ -192,7 +192,7 @@ describe('a peer that is up', () => {
     expect(context()).toMatchObject({ attempt: 1, delayMs: 100 });
   });
 
-  it('goes on with the longer waits when it falls before that', () => {
+  it('continues with the longer backoff when it goes down before that', () => {
     const { clock, dials, send } = startPeer();
     send(dial, failed('refused'));
     clock.advance(100);

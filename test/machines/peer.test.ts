@@ -74,7 +74,7 @@ describe('the peer chart as a function', () => {
     }
   });
 
-  it('starts out knowing nothing and doing nothing', () => {
+  it('starts idle, without a session or earlier failures', () => {
     const { snapshot, names } = reach([]);
     expect(snapshot.value).toEqual({ disconnected: 'idle' });
     expect(snapshot.context).toMatchObject({
@@ -90,7 +90,7 @@ describe('the peer chart as a function', () => {
     expect(reach([{ type: 'dial' }]).names).toEqual(['beginDial']);
   });
 
-  it('limits the greeting in time', () => {
+  it('sets a timeout for the greeting', () => {
     expect(reach([session]).actions).toMatchObject([
       { type: 'closeHeld' },
       { type: 'xstate.raise', params: { delay: 500 } },

@@ -29,7 +29,7 @@ const EVENTS: Record<SeedEvent['type'], SeedEvent> = {
   lost: { type: 'lost' },
 };
 
-/** A seed chart on its own clock. Its rounds only record their begin and end. */
+/** A seed chart on its own clock. Its rounds only record when they start and end. */
 function startSeed() {
   const clock = new TestClock();
   const rounds = { startedAtMs: [] as number[], open: 0, seeds: new Set<string>() };
@@ -120,7 +120,7 @@ describe('the seed chart as a function', () => {
 });
 
 describe('a seed in time', () => {
-  it('is tried at once, and ever later while it fails', () => {
+  it('is tried at once, and with growing backoff while it fails', () => {
     const { clock, rounds, send, context } = startSeed();
     for (const waitMs of [100, 200, 400]) {
       send('round.failed');
@@ -133,7 +133,7 @@ describe('a seed in time', () => {
     expect(context()).toMatchObject({ attempt: 3, lastFailure: 'refused', nodes: [] });
   });
 
-  it('rests while a session with a node met there exists', () => {
+  it('is not tried while a session with a node found through it exists', () => {
     const { clock, rounds, send, context } = startSeed();
     send('round.failed');
     clock.advance(100);
@@ -147,7 +147,7 @@ describe('a seed in time', () => {
     });
   });
 
-  it('is tried again after a short wait once the last session is lost', () => {
+  it('is tried again after a short backoff once the last session is lost', () => {
     const { clock, rounds, send, context } = startSeed();
     send('round.failed');
     clock.advance(100);
@@ -159,7 +159,7 @@ describe('a seed in time', () => {
     expect(rounds.startedAtMs).toEqual([0, 100, 3_200]);
   });
 
-  it('waits ever longer while its sessions do not last', () => {
+  it('backs off further while its sessions are short-lived', () => {
     const { clock, send, context } = startSeed();
     send('round.failed');
     clock.advance(100);
@@ -169,7 +169,7 @@ describe('a seed in time', () => {
     expect(context()).toMatchObject({ attempt: 2, delayMs: 200 });
   });
 
-  it('needs no round when its node comes by itself', () => {
+  it('needs no round when its node connects by itself', () => {
     const { clock, rounds, send, context } = startSeed();
     send('round.failed', 'found');
     clock.advance(1_000_000);
@@ -177,7 +177,7 @@ describe('a seed in time', () => {
     expect(context()).toMatchObject({ nodes: ['a@10.0.0.1:4369'], attempt: 0, lastFailure: null });
   });
 
-  it('looks again, ever later, where an address leads that led back to this node', () => {
+  it('retries an address that led back to this node, with growing backoff', () => {
     const { clock, rounds, send, context } = startSeed();
     for (const waitMs of [100, 200, 400]) {
       send('round.self');

@@ -13,7 +13,7 @@ test.each([
   ['localhost:4369', 'localhost', 4369],
   ['10.0.0.5:1', '10.0.0.5', 1],
   ['[2001:db8::1]:65535', '2001:db8::1', 65535],
-])('an address is read and written back: %s', (text, host, port) => {
+])('an address is parsed and formatted again: %s', (text, host, port) => {
   expect(readAddress(text)).toEqual({ host, port });
   expect(formatAddress({ host, port })).toBe(text);
 });

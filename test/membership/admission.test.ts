@@ -41,7 +41,7 @@ const refuse = (status: Refusal, knownIncarnation = 0) => ({
 });
 const challenge = (ifAlive: string) => ({ kind: 'challenge', ifAlive });
 
-it('accepts a peer never heard of', () => {
+it('accepts an unknown peer', () => {
   expect(asked({})).toEqual(accept);
 });
 
@@ -50,7 +50,7 @@ it('refuses every peer while leaving', () => {
   expect(asked({ leaving: true, sessionUid: 'new' })).toEqual(refuse('leaving'));
 });
 
-describe('whom the dialer expects', () => {
+describe('the peer that the dialer expects', () => {
   test.each([
     ['', true],
     ['me@10.0.0.1:1', true],
@@ -63,7 +63,7 @@ describe('whom the dialer expects', () => {
     ['me@10.0.0.1', false],
     ['me@10.0.0.1:11', false],
     ['@', false],
-  ])('%j leads here: %s', (expectedPeer, expected) => {
+  ])('%j matches this node: %s', (expectedPeer, expected) => {
     expect(asked({ expectedPeer })).toEqual(expected ? accept : refuse('wrongPeer'));
   });
 });
@@ -108,13 +108,13 @@ describe('with an open session', () => {
     expect(asked({ sessionUid, known: knows(known) })).toEqual(expected);
   });
 
-  it('of another life that the view has forgotten', () => {
+  it('of another run that the view has forgotten', () => {
     expect(asked({ sessionUid: 'old' })).toEqual(challenge('nameConflict'));
   });
 });
 
-describe('a node that knows as many others as it may', () => {
-  it('admits no new node, and tells it to come again', () => {
+describe('a node whose view is full', () => {
+  it('refuses a new node as busy', () => {
     expect(asked({ hasRoom: false })).toEqual(refuse('busy'));
   });
 });

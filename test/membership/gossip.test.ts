@@ -48,7 +48,7 @@ describe('the whole view', () => {
     expect(wholeView(new View(1), NOW, LIMITS, true).map(shape)).toEqual([['', null, true, []]]);
   });
 
-  it('is cut into ranges without a gap', () => {
+  it('is split into ranges without a gap', () => {
     const view = viewOf(...['e', 'b', 'a', 'd', 'c'].map((name) => entry(name)));
     expect(wholeView(view, NOW, LIMITS, true).map(shape)).toEqual([
       ['', 'b@h:1', true, ['a@h:1', 'b@h:1']],
@@ -79,7 +79,7 @@ describe('the whole view', () => {
     ]);
   });
 
-  it('keeps chunks of the longest ids below a record', () => {
+  it('keeps chunks of the longest ids smaller than a record', () => {
     const label = 'x'.repeat(61);
     const ids = Array.from({ length: 256 }, (_, index) =>
       entry('a', { id: NodeId.parse(`n${1_000 + index}@${label}.${label}.${label}.${label}:1`) }),
@@ -97,7 +97,7 @@ describe('an answer', () => {
     expect(chunk && answersTo(view, chunk, NOW, LIMITS)).toEqual([]);
   });
 
-  it('holds what is newer or missing there, and asks for nothing', () => {
+  it('contains the entries that the peer lacks or has outdated, and requests nothing', () => {
     const view = viewOf(entry('a'), entry('b', { incarnation: 2 }), entry('c'), entry('d'));
     const theirs = [entry('a'), entry('b'), entry('d', { incarnation: 2 })];
     const chunk = everything(theirs.map((item) => toGossipEntry(item, NOW)));
@@ -114,7 +114,7 @@ describe('an answer', () => {
     ]);
   });
 
-  it('stays within the range that was told', () => {
+  it('stays within the requested range', () => {
     const view = viewOf(...['a', 'b', 'c', 'd'].map((name) => entry(name)));
     const chunk = { after: 'a@h:1', upTo: 'c@h:1', pull: true, entries: [] };
     expect(answersTo(view, chunk, NOW, LIMITS).map(shape)).toEqual([
@@ -173,14 +173,14 @@ it('makes two views equal in one exchange', () => {
 });
 
 describe('conversion', () => {
-  it('turns an age into a moment of the own clock and back', () => {
+  it('converts an age to a time on the local clock and back', () => {
     const told: GossipEntry = { id: 'a@h:1', uid: 'u', incarnation: 3, state: 'down', ageMs: 40 };
     const taken = toViewEntry(told, NOW);
     expect(taken).toEqual(entry('a', { incarnation: 3, state: 'down', since: 960 }));
     expect(taken && toGossipEntry(taken, NOW + 2.5)).toEqual({ ...told, ageMs: 42 });
   });
 
-  it('knows no age of the living', () => {
+  it('ignores the age of alive nodes', () => {
     const told: GossipEntry = { id: 'a@h:1', uid: 'u', incarnation: 3, state: 'alive', ageMs: 40 };
     expect(toViewEntry(told, NOW)?.since).toBe(0);
     expect(toGossipEntry(entry('a', { since: 7 }), NOW).ageMs).toBe(0);

@@ -11,14 +11,14 @@ const times = (count: number, step: (health: Health) => Health, from: Health = H
   Array.from({ length: count }).reduce<Health>((health) => step(health), from);
 
 describe('the health score', () => {
-  it('grows with each trouble, up to eight', () => {
+  it('grows with each problem, up to eight', () => {
     expect(times(3, troubled).score).toBe(3);
     expect(times(20, troubled).score).toBe(8);
   });
 
   it('shrinks by one with each clean interval, down to zero', () => {
     const ill = times(3, troubled);
-    // The interval with the trouble does not lower the score.
+    // The interval with the problem does not lower the score.
     const scores = [1, 2, 3, 4, 5].map((count) => times(count, intervalPassed, ill).score);
     expect(scores).toEqual([3, 2, 1, 0, 0]);
   });

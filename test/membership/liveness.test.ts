@@ -36,9 +36,12 @@ test.each([
   [1, 4_999],
   [12_499.5, 2_500.5],
   [15_000, 5_000],
-])('a machine that has run for %d ms beats after %d ms', (machineMs, expected) => {
-  expect(nextBeatMs(machineMs, 5_000)).toBe(expected);
-});
+])(
+  'a machine that has run for %d ms sends the next heartbeat after %d ms',
+  (machineMs, expected) => {
+    expect(nextBeatMs(machineMs, 5_000)).toBe(expected);
+  },
+);
 
 test.each([
   [100, 100, false],
@@ -53,7 +56,7 @@ test.each([
   [15_000, 1_000],
   [2_000, 1_000],
   [300, 150],
-])('an old session has at limit %d to answer within %d ms', (limitMs, expected) => {
+])('at limit %d an old session must answer within %d ms', (limitMs, expected) => {
   expect(challengeTimeoutMs(limitMs)).toBe(expected);
 });
 
@@ -91,33 +94,33 @@ test.each([
   },
 );
 
-describe('a peer that does not hear this node', () => {
+describe('a peer that receives nothing from this node', () => {
   const judged = (reverseSilenceMs: number, silenceMs: number, intervalMs = 5_000) =>
     judge({ silenceMs, pauses: NO_PAUSES, reverseSilenceMs }, { ...HEALTHY, intervalMs });
 
-  it('is doubtful though it speaks', () => {
+  it('is doubtful although it still sends', () => {
     expect(judged(5_999, 0)).toBe('fresh');
     expect(judged(6_000, 0)).toBe('doubtful');
   });
 
-  it('has given the link up once it misses a beat itself, and T has passed for it', () => {
+  it('has given up the link once it misses a heartbeat itself, and T has passed for it', () => {
     expect(judged(9_000, 5_999)).toBe('doubtful');
     expect(judged(9_000, 6_000)).toBe('over');
     expect(judged(8_999, 6_000)).toBe('doubtful');
   });
 
-  it('has given nothing up when it would have spoken once more before T', () => {
+  it('has not given up the link if it would have sent once more before T', () => {
     expect(judged(6_500, 8_500)).toBe('doubtful');
     expect(judged(8_999, 14_999)).toBe('doubtful');
     expect(judged(8_999, 15_000)).toBe('over');
   });
 
-  it('is not blamed for what a pause here has caused', () => {
+  it('is not blamed for silence that a local pause has caused', () => {
     const pauses = { longestMs: 4_000, sumMs: 4_000 };
     expect(judge({ silenceMs: 6_000, pauses, reverseSilenceMs: 9_000 }, HEALTHY)).toBe('doubtful');
   });
 
-  it('means nothing with a threshold of one, where T is shorter than a missed beat', () => {
+  it('is only doubtful with a threshold of one, where T is shorter than a missed heartbeat', () => {
     expect(
       judge(
         { silenceMs: 900, pauses: NO_PAUSES, reverseSilenceMs: 950 },
@@ -127,7 +130,7 @@ describe('a peer that does not hear this node', () => {
   });
 });
 
-it('calls a silence plainly fresh only if every judgement agrees', () => {
+it('isPlainlyFresh accepts a silence only if every full judgement is fresh', () => {
   const rhythm = { heartbeatIntervalMs: 1_000, silenceLimitMs: 3_000 };
   const tolerance = { intervalMs: 1_000, limitMs: 3_000 };
   const grid = [0, 1, 599, 600, 1_199, 1_200, 1_999, 2_000, 2_999, 3_000, 9_000];

@@ -49,7 +49,7 @@ describe('valid ids, with name, host and port', () => {
   });
 });
 
-test('any text that can be parsed can be taken apart, and others say why not', () => {
+test('any parsable string can be split into components, and an invalid one throws', () => {
   expect(NodeId.components('app@HOST:1')).toEqual({ name: 'app', host: 'host', port: 1 });
   expect(() => NodeId.getName('app@host')).toThrow(InvalidNodeIdError);
 });
@@ -125,7 +125,7 @@ it('lower-cases the host and keeps the name', () => {
   expect(NodeId.toString(id)).toBe('App@localhost:4369');
 });
 
-it('takes a text that is not canonical as valid, but not yet as a NodeId', () => {
+it('accepts a non-canonical string as valid, but not yet as a NodeId', () => {
   expect(NodeId.isValid('a@HOST:1')).toBe(true);
   expect(isNodeId('a@HOST:1')).toBe(false);
 });

@@ -6,13 +6,13 @@ const paceAfter = (...lags: readonly number[]) =>
   lags.reduce((pace, lagMs) => paced(pace, lagMs, MAX_DIALS), fullPace(MAX_DIALS));
 
 describe('the lag of a handshake', () => {
-  it('is what a peer needs for its first answer besides the way', () => {
+  it('is the time until the first answer of a peer, minus the round trip', () => {
     expect(lagMs(1, 401, 1)).toBe(400);
     expect(lagMs(2_000, 2_400, 1)).toBe(400);
     expect(lagMs(20, 10, 1)).toBe(0);
   });
 
-  it('leaves out the way that TLS goes first', () => {
+  it('excludes the extra round trip of TLS', () => {
     expect(lagMs(600, 1_200, 2)).toBe(0);
   });
 });
@@ -32,16 +32,16 @@ describe('the pace of dials', () => {
     expect(paceAfter(900, 900, 900, 900, 900, 900).window).toBe(1);
   });
 
-  it('gives a dial twice the time that the last one needed before the next may begin', () => {
+  it('gives a dial twice the lag of the last one before the next may begin', () => {
     expect(paceAfter(400).turnMs).toBe(800);
     expect(paceAfter(400, 100).turnMs).toBe(500);
   });
 
-  it('never lets one that hangs keep the others waiting for more than a second', () => {
+  it('never lets a hanging dial block the others for more than a second', () => {
     expect(paceAfter(2_900).turnMs).toBe(1_000);
   });
 
-  it('rises by one with as many quick handshakes as it allows at once', () => {
+  it('rises by one after a full window of quick handshakes', () => {
     expect(paceAfter(501, 501, 0, 0).window).toBe(2.9);
     expect(paceAfter(501, 501, 0, 0, 0).window).toBeGreaterThan(3);
   });

@@ -34,7 +34,7 @@ describe('the limit', () => {
     expect(limitOf(steady)).toBeCloseTo(1_000 + 3_000 + 5.226 * 100, -1);
   });
 
-  it('is longer for a peer that beats unevenly', () => {
+  it('is longer for a peer with irregular heartbeats', () => {
     expect(limitOf(uneven)).toBeGreaterThan(limitOf(steady) + 2_000);
   });
 
@@ -42,11 +42,11 @@ describe('the limit', () => {
     expect(limitOf(steady, { ...PHI_DEFAULTS, threshold: 12 })).toBeGreaterThan(limitOf(steady));
   });
 
-  it('starts from the interval agreed on', () => {
+  it('starts from the agreed interval', () => {
     expect(limitOf([])).toBeCloseTo(1_000 + 3_000 + 5.226 * 250, -1);
   });
 
-  it('forgets what is long ago', () => {
+  it('forgets old samples', () => {
     expect(limitOf([...uneven, ...steady])).toBeCloseTo(limitOf(steady), 6);
   });
 });

@@ -22,14 +22,14 @@ describe('of two nodes', () => {
   });
 });
 
-describe('a node that was only heard of', () => {
+describe('a node known only by gossip', () => {
   it.each([
     [1, 8, 1],
     [8, 8, 1],
     [9, 8, 2],
     [100, 8, 13],
     [2_000, 8, 20],
-  ])('has to dial %i nodes, %i at once: it is waited for %i times as long', (...row) => {
+  ])('with %i nodes to dial, %i at once, is waited for %i times as long', (...row) => {
     const [known, maxDials, delays] = row;
     expect(hearsayDelays(known, maxDials)).toBe(delays);
   });

@@ -24,7 +24,7 @@ it('doubles up to the maximum', () => {
   expect(delays(retry.default(), 0, 8)).toEqual([100, 200, 400, 800, 1_600, 3_200, 5_000, 5_000]);
 });
 
-it('caps what full jitter may take', () => {
+it('caps the range of full jitter', () => {
   expect(delays(retry.aggressive(), ALMOST_ONE, 5)).toEqual([50, 100, 200, 400, 800]);
   expect(delays(retry.aggressive(), 0, 5)).toEqual([0, 0, 0, 0, 0]);
 });
@@ -37,7 +37,7 @@ it('stops growing at the ninth attempt and counts from the first', () => {
   expect(retry.delayMs(policy, -5)).toBe(100);
 });
 
-it('truncates what a fractional multiplier gives', () => {
+it('truncates the result of a fractional multiplier', () => {
   const policy = retry.withMultiplier(retry.withBaseDelayMs(retry.default(), 5), 1.5);
   expect(delays(policy, 0, 4)).toEqual([5, 7, 11, 16]);
 });
@@ -74,7 +74,7 @@ it('asks for randomness only when there is jitter', () => {
   expect(() => strict.delayMs(strict.defaultWithJitter(), 1)).toThrow('asked');
 });
 
-it('clamps what the builders are given', () => {
+it('clamps the arguments of the builders', () => {
   const policy = retry.default();
   expect(retry.withMaxAttempts(policy, 0).maxAttempts).toBe(1);
   expect(retry.withMaxAttempts(policy, 5).maxAttempts).toBe(5);
@@ -104,7 +104,7 @@ it('retries until the last attempt', () => {
   expect(retry.shouldRetry(retry.noRetry(), 1)).toBe(false);
 });
 
-it('calculates a delay with all that belongs to it', () => {
+it('returns a delay with its base delay, its attempt and whether it is final', () => {
   expect(at(0.5).calculateDelay(retry.defaultWithJitter(), 3)).toEqual({
     delayMs: 200,
     baseDelayMs: 400,

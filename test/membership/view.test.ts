@@ -39,7 +39,7 @@ const merged = (...lists: readonly (readonly ViewEntry[])[]) => {
 };
 
 describe('merging', () => {
-  it('does not depend on the order of news', () => {
+  it('does not depend on the order of updates', () => {
     const shuffled = arbitraryEntries.chain((list) =>
       fc.tuple(
         fc.constant(list),
@@ -63,7 +63,7 @@ describe('merging', () => {
     );
   });
 
-  it('is idempotent: news told twice change nothing', () => {
+  it('is idempotent: a repeated update changes nothing', () => {
     fc.assert(
       fc.property(arbitraryEntries, (list) => {
         const view = merged(list);
@@ -89,12 +89,12 @@ describe('merging', () => {
     expect(merged([entry(newer), entry(older)]).get(A)).toEqual(entry(newer));
   });
 
-  it('knows no age of the living', () => {
+  it('ignores the age of alive nodes', () => {
     expect(compareEntries(entry({ since: 1 }), entry({ since: 2 }))).toBe(0);
     expect(merged([entry({ since: 7 })]).get(A)).toEqual(entry({ since: 0 }));
   });
 
-  it('tells what changed', () => {
+  it('reports what changed', () => {
     const view = new View(100);
     expect(view.merge(entry({}))).toBe(true);
     const down = entry({ state: 'down', since: 5 });
@@ -102,7 +102,7 @@ describe('merging', () => {
     expect(view.merge(entry({}))).toBe(false);
   });
 
-  it('takes over a greater age without calling it a change', () => {
+  it('adopts a greater age without reporting a change', () => {
     const view = viewOf(entry({ state: 'down', since: 5 }));
     expect(view.merge(entry({ state: 'down', since: 3 }))).toBe(false);
     expect(view.get(A)?.since).toBe(3);
@@ -110,7 +110,7 @@ describe('merging', () => {
     expect(view.get(A)?.since).toBe(3);
   });
 
-  it('takes no further node when full, but news of those it has', () => {
+  it('accepts no new node when full, but accepts updates of known ones', () => {
     const view = new View(2);
     view.merge(entry({ id: A }));
     view.merge(entry({ id: B }));
@@ -123,7 +123,7 @@ describe('merging', () => {
   });
 });
 
-it('puts first-hand knowledge over any claim, and past the limit', () => {
+it('puts first-hand knowledge above any claim, and stores it beyond the limit', () => {
   const view = new View(1);
   view.merge(entry({ incarnation: 9, state: 'down' }));
   view.put(entry({ incarnation: 2 }));
@@ -140,7 +140,7 @@ it('lists by id', () => {
 });
 
 describe('digest', () => {
-  it('has known answers', () => {
+  it('matches known test vectors', () => {
     expect(new View(1).digest).toBe('0000000000000000');
     expect(viewOf(entry({}), entry({ id: B })).digest).toBe('e556f23b3deaa5c6');
   });
@@ -185,7 +185,7 @@ describe('reaping', () => {
     expect(reapedAt(now)).toEqual(expected);
   });
 
-  it('spares those to keep', () => {
+  it('spares the entries that must be kept', () => {
     expect(reapedAt(1e12, (id) => id === A)).toEqual([B]);
   });
 

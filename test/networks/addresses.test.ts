@@ -40,7 +40,7 @@ describeNetworks('a node that was killed', () => {
     speedGoal('restart on a new port: old node down', 100, downAt - killedAt);
   });
 
-  test('comes back under its name on another machine while the old one is dark', async () => {
+  test('comes back under its name on another machine while the old one is unreachable', async () => {
     const { lab, host, node, seeds } = await labOf(4, 3);
     const others = [node(0), node(1)];
     const old = node(2);
@@ -61,9 +61,9 @@ describeNetworks('a node that was killed', () => {
 });
 
 describeNetworks('an address', () => {
-  test('that swallows packets is reported as a wrong advertised one', async () => {
+  test('that drops all packets is reported as a wrong advertised address', async () => {
     const { lab, host, node, seeds } = await labOf(3, 1);
-    // Somebody has this address, and a firewall that says nothing.
+    // A host has this address, and its firewall drops packets silently.
     lab.dropAll(host(2));
     const advertised = `${host(2).address}:${PORT}`;
     const lost = await lab.start(host(1), {
@@ -86,7 +86,7 @@ describeNetworks('an address', () => {
     expect(told).toEqual([both, both].map((event) => expect.objectContaining(event)));
   });
 
-  test('behind the name of a seed that changes is used at the next dial', async () => {
+  test('that changes behind the name of a seed is used at the next dial', async () => {
     const lab = await Lab.open(3);
     const [one, two, joining] = lab.hosts;
     if (!one || !two || !joining) throw new Error('there are three');
@@ -104,7 +104,7 @@ describeNetworks('an address', () => {
     joining.names.write({ 'seed.test': two.address });
     const killedAt = first.kill();
     const up = await joiner.journal.waitForUp(second.id, 5_000);
-    // One wait of the backoff, and the dial.
+    // One backoff delay, and the dial.
     const limitMs = QUICK.reconnectMaxDelayMs + 100;
     speedGoal('seed name with a new target: node there up', limitMs, up.at - killedAt);
   });

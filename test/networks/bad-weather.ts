@@ -1,4 +1,4 @@
-/** Five nodes and a network in bad weather, by the best means that this machine has. */
+/** Five nodes on a lossy network, simulated by the best means that this machine has. */
 import { onTestFinished } from 'vitest';
 import type { ClusterConfig } from '../../src/index.ts';
 import { ChildNode } from '../support/child-node.ts';

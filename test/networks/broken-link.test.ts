@@ -26,7 +26,7 @@ async function scene(size: number, spare = 0): Promise<Scene> {
   return { lab, a, b, ofA, ofB, others: nodes.slice(2) };
 }
 
-/** How long after the fault each end has given the other up; then all is well again. */
+/** How long after the fault each end has declared the other down; then the link recovers. */
 async function partingTimes({ lab, ofA, ofB }: Scene, fault: () => void): Promise<number[]> {
   const marks = [ofA.journal.mark, ofB.journal.mark];
   const brokenAt = timeNow();
@@ -93,7 +93,7 @@ describeNetworks('a link', () => {
     expect(faults.map(({ witnesses }) => witnesses)).toEqual([ids, ids]);
     exactly('bridge partition: ends that report a fault of the link', 2, faults.length);
 
-    // A newcomer that can ask nobody but the one end is led to the other: that end keeps it alive.
+    // A new node that can query only one end finds the other, which that end keeps listed as alive.
     const [third, spare] = lab.hosts.slice(2);
     if (!third || !spare) throw new Error('there are four');
     lab.cut(third, spare);

@@ -1,13 +1,11 @@
-/**
- * What is promised about silence: from T to 1.1 T on an observer that is well, 3 T on a sick one.
- */
+/** The guaranteed detection time: T to 1.1 T on a healthy observer, 3 T on an unhealthy one. */
 import { expect } from 'vitest';
 import type { ChildNode } from '../support/child-node.ts';
 import type { Down } from '../support/journal.ts';
 import { remark, speedGoal, within } from './figures.ts';
 import { LATEST_MS, ROUNDING_MS, T } from './networks.ts';
 
-/** Whether the observer trusted itself, and did not stand still itself while it listened. */
+/** Whether the observer considered itself healthy, and was not paused during the silence. */
 function isWell({ observer: { journal }, down: { at, silenceMs } }: Verdict): boolean {
   const heardAt = at - (silenceMs ?? 0);
   const scores = journal.all((entry) =>
@@ -26,7 +24,7 @@ export interface Verdict {
   readonly down: Down;
 }
 
-/** Notes when observers that were well gave their verdicts, and checks those of the others. */
+/** Records when healthy observers gave their verdicts, and checks those of the others. */
 export function expectVerdicts(what: string, verdicts: readonly Verdict[]): void {
   const silences = (ofTheWell: boolean) =>
     verdicts

@@ -8,7 +8,7 @@ import { writeFigure } from '../support/timing.ts';
 /** The full form of a test, which `npm run campaign -- networks` asks for, takes minutes. */
 export const isFull = process.env.CHARTMESH_NETWORKS === 'full';
 
-/** How often or how long, in the gate and by command. */
+/** Picks a count or duration: `short` in the gate, `full` in the full form. */
 export function inForm<T>(short: T, full: T): T {
   return isFull ? full : short;
 }
@@ -24,7 +24,7 @@ export function remark(text: string): void {
   writeFigure({ remark: text });
 }
 
-/** A missed goal is noted first: the table is to show it. */
+/** Records the figure before it asserts, so that the table also shows a missed goal. */
 export function note(what: string, goal: string, measured: string, ok: boolean): void {
   writeFigure({ what, goal, measured, ok });
   expect(ok, `${what}: ${goal}, measured ${measured}`).toBe(true);
@@ -58,7 +58,7 @@ export function exactly(what: string, wanted: number, value: number): void {
   note(what, wanted === 0 ? 'none' : `${wanted}`, `${value}`, value === wanted);
 }
 
-/** The value that all but a hundredth of them do not exceed. */
+/** The 99th percentile. */
 export function p99(values: readonly number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.ceil(sorted.length * 0.99) - 1] ?? Number.NaN;

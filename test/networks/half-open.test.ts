@@ -22,9 +22,9 @@ function isQueued(line: string): boolean {
   return Number(line.split(/\s+/)[2]) > 0;
 }
 
-describeNetworks('a connection whose other end vanishes without a word', () => {
-  // Pings are stopped, for they hold up the exit, but not waited for: the last gets no answer.
-  test('is noticed by T, leaves no socket, and holds up nobody who exits', async () => {
+describeNetworks('a connection whose other end vanishes silently', () => {
+  // Pings are stopped, since they delay the exit, but not awaited: the last gets no answer.
+  test('is detected by T, leaves no socket, and does not delay the exit', async () => {
     const { lab, here, there, node, other } = await pairWithTraffic();
     lab.dropAll(there);
     await node.journal.waitForEvent('peer.suspect', 2 * T);
@@ -43,7 +43,7 @@ describeNetworks('a connection whose other end vanishes without a word', () => {
     speedGoal('half-open: exit of the process after stop()', EXIT_MS, performance.now() - calledAt);
   });
 
-  test('does not keep a process from exiting that stops before it notices', async () => {
+  test('does not block the exit of a process that stops before it notices', async () => {
     const { lab, here, there, node } = await pairWithTraffic();
     lab.dropAll(there);
     void node.stopPings().catch(() => {});

@@ -1,5 +1,5 @@
 // @module-tag full
-/** `examples/kubernetes`, played through: each pod is a host of its own. */
+/** Simulates `examples/kubernetes`: each pod is a host of its own. */
 import type { ChildProcess, Serializable } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -14,7 +14,7 @@ import { describeNetworks } from './networks.ts';
 
 const EXAMPLE = fileURLToPath(new URL('../../examples/kubernetes', import.meta.url));
 const CUSTOMERS = fileURLToPath(new URL('customers.mjs', import.meta.url));
-/** Kubernetes tells all its machines late that a pod ends. */
+/** The delay with which Kubernetes notifies all its machines that a pod ends. */
 const TOLD_MS = 1_000;
 const PODS = 3;
 

@@ -14,7 +14,7 @@ const MESH_TIMEOUT_MS = 30_000;
 
 const T = OPTIONS.heartbeatIntervalMs * OPTIONS.heartbeatMissThreshold;
 
-/** What one node told in a span of time. */
+/** What one node logged in a span of time. */
 function storyOf(journal: Journal, from: number, to: number): string {
   const told = journal.all((entry) => (entry.at >= from && entry.at <= to ? entry : undefined));
   return told
@@ -24,7 +24,7 @@ function storyOf(journal: Journal, from: number, to: number): string {
 
 const isDown = (entry: Entry) => (entry.type === 'down' ? entry : undefined);
 
-describe('five hosts in bad weather', () => {
+describe('five hosts on a lossy network', () => {
   test(`5 % loss, 50 ms +- 10: at most one wrong nodeDown in ${WATCHED_MS} ms (seed ${SEED})`, {
     timeout: WATCHED_MS + 90_000,
   }, async () => {
@@ -35,18 +35,18 @@ describe('five hosts in bad weather', () => {
     await waitForMesh(nodes, MESH_TIMEOUT_MS);
     const marks = nodes.map(({ journal }) => journal.mark);
     const trips = await first.roundTrips(second.id, 10);
-    // There and back; less would mean that the weather is fine.
+    // A round trip; less would mean that the network is not impaired.
     expect(Math.min(...trips)).toBeGreaterThanOrEqual(2 * (WEATHER.delayMs - WEATHER.jitterMs));
     await new Promise((resolve) => setTimeout(resolve, WATCHED_MS));
 
     const downs = nodes.flatMap(({ journal }, index) => journal.all(isDown, marks[index]));
-    // Without the story a number of wrong verdicts helps nobody.
+    // Without the log, a count of wrong verdicts cannot be diagnosed.
     for (const [index, { journal }] of nodes.entries()) {
       for (const { at } of journal.all(isDown, marks[index])) {
         console.log(storyOf(journal, at - 2 * T, at + 1));
       }
     }
-    // Whether it is the link that failed or the node, others can tell.
+    // The other nodes can determine whether the link or the node has failed.
     const faults = nodes.flatMap(({ journal }, index) =>
       journal.events('link.fault', marks[index]),
     );

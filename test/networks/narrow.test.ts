@@ -11,7 +11,7 @@ const WATCHED_MS = inForm(5_000, 30_000);
 const OPTIONS = { heartbeatIntervalMs: 1_000, heartbeatMissThreshold: 3 };
 const BITS_PER_SECOND = 256_000;
 
-/** Sends as much as the path takes, from one host to another, beside the nodes. */
+/** Saturates the path from one host to another, alongside the traffic of the nodes. */
 const SOURCE = `require('net').connect(9, process.argv[1], function () {
   const more = () => { while (this.write(Buffer.alloc(16384))); };
   this.on('drain', more);
@@ -28,7 +28,7 @@ function program(namespace: string, source: string, address: string): ChildProce
 }
 
 describeNetworks('three hosts', () => {
-  test('of which one sits behind a congested line keep each other', {
+  test('stay connected when one is behind a congested link', {
     timeout: WATCHED_MS + 30_000,
   }, async () => {
     const lab = await Lab.open(3);

@@ -1,4 +1,4 @@
-/** What the tests of real networks share: whether they can run, and nodes that notice quickly. */
+/** Shared by the tests of real networks: whether they can run, and fast failure detection. */
 import type { ClusterConfig } from '../../src/index.ts';
 import type { ChildNode } from '../support/child-node.ts';
 import { describeUnless } from '../support/describe-unless.ts';
@@ -10,7 +10,7 @@ import { inForm, isFull } from './figures.ts';
 
 const problem = namespaceProblem();
 
-/** Without namespaces skipped with the reason; in CI and by command that is a failure. */
+/** Skips with the reason if there are no namespaces; in CI and by command that is a failure. */
 export function describeNetworks(name: string, tests: () => void): void {
   describeUnless(problem, name, tests, { mustRun: Boolean(process.env.CI) || isFull });
 }

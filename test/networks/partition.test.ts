@@ -14,7 +14,7 @@ interface Side {
 }
 
 describeNetworks('five hosts', () => {
-  test(`parted 3/2 for ${PARTED_MS} ms are two stable sides, and one again after healing`, {
+  test(`partitioned 3/2 for ${PARTED_MS} ms form two stable sides, and merge after healing`, {
     timeout: PARTED_MS + 60_000,
   }, async () => {
     const lab = await Lab.open(5);

@@ -16,7 +16,7 @@ const times = (name: string, nodes: readonly ChildNode[], reason?: string) =>
 
 async function five() {
   const lab = await Lab.open(5);
-  // Newcomers' addresses are tried at once, or these dials would be taken for a storm.
+  // Addresses of new nodes are dialled back at once, or these dials would count as a storm.
   const { nodes, hosts } = await meshOn(lab, { ...QUICK, limits: { dialBackDelayMs: 1 } });
   const [first] = nodes;
   const last = nodes[4];
@@ -24,7 +24,7 @@ async function five() {
   return { lab, nodes, hosts, first, last, others: nodes.slice(0, 4) };
 }
 
-/** The others saw it down by its silence, and it comes back: how long after `at` all are meshed. */
+/** The others saw the node time out, and it returns: how long after `at` all are meshed. */
 async function reMeshedMs(
   node: ChildNode,
   others: readonly ChildNode[],
@@ -44,7 +44,7 @@ const marksOf = (nodes: readonly ChildNode[]): ReadonlyMap<ChildNode, number> =>
   new Map(nodes.map((node) => [node, node.journal.mark]));
 
 describeNetworks('of five processes', () => {
-  // Of three, and in every run, test/gate/freeze.test.ts says the same.
+  // test/gate/freeze.test.ts checks the same with three processes, in every run.
   fullTest(
     'one that is stopped for T/2 takes nobody down',
     {
@@ -80,7 +80,7 @@ describeNetworks('of five processes', () => {
     exactly('SIGSTOP of 3 T: nodes it took for dead', 0, times('', [last], 'heartbeat_timeout'));
   });
 
-  test('one whose event loop stands still for 2 T is down once and judges nobody', async () => {
+  test('one whose event loop is blocked for 2 T is down once and declares no peer down', async () => {
     const { nodes, others, last } = await five();
     const marks = marksOf(nodes);
     const blocked = last.block(2 * T);
@@ -103,7 +103,7 @@ describeNetworks('of five processes', () => {
     );
   });
 
-  test('all but one stopped come back without a storm', {
+  test('all but one are stopped, and reconnect without a dial storm', {
     timeout: 40_000,
   }, async () => {
     const { lab, nodes, hosts, first } = await five();

@@ -11,22 +11,22 @@ import { WatchedMesh } from '../support/watched-mesh.ts';
 import { atMost, exactly, fullTest, p99, speedGoal } from './figures.ts';
 
 const ROUND_TRIPS = 500;
-/** The slowest hundredth of a few is chance. */
+/** The 99th percentile of a few samples is noise. */
 const MANY_TRIPS = 2_500;
 const ROUNDS = 25;
 const MOST = 1.2;
 /** Other programs on the machine only add to a time, so the quietest of several series counts. */
 const LOOKS = 3;
 const MEBIBYTE = 1_048_576;
-/** Buffers of sockets and of the collector's own, whatever the queue. */
+/** Buffers of sockets and of the garbage collector, independent of the queue. */
 const SLACK_MIB = 1;
-/** A question about this node, which nobody knows, is answered with as many bytes as it has. */
+/** A request about this unknown node gets an answer of the same size. */
 const QUESTION = {
   type: 'contactAsked',
   id: `nobody@${Array(4).fill('a'.repeat(60)).join('.')}:4369`,
   uid: '00'.repeat(16),
 } as const;
-/** Questions every 5 ms: so many that what the kernel holds for a connection is soon used up. */
+/** Requests every 5 ms: enough to fill the kernel buffers of a connection soon. */
 const QUESTIONS = 50;
 const FLOOD_MS = 300;
 const ASK_INTERVAL_MS = 5;
@@ -35,12 +35,12 @@ const READ_INTERVAL_MS = 1_000;
 const SAMPLE_INTERVAL_MS = 50;
 
 interface Asking {
-  /** The node has given it up, or it has left. */
+  /** The node has closed the session, or the member has left. */
   readonly closed: Promise<EventOf<'session.closed'>>;
   readonly leave: () => void;
 }
 
-/** A member that asks all the time; a slow one takes the answers as if its line were very bad. */
+/** A member that sends requests nonstop; a slow one reads the answers as over a very bad link. */
 async function askingMember(mesh: WatchedMesh, isSlow: boolean): Promise<Asking> {
   const member = await Insider.join(mesh.victim.port);
   const { socket } = member.stranger;
@@ -75,18 +75,20 @@ async function mostHeapBytes(mesh: WatchedMesh, until: Promise<unknown>): Promis
   let most = 0;
   do {
     most = Math.max(most, (await mesh.victim.memory()).heapBytes);
-    // Collections are dear: between them the node is to work.
+    // Garbage collections are expensive, so the node needs time to work between them.
     await Promise.race([over, new Promise((resolve) => setTimeout(resolve, SAMPLE_INTERVAL_MS))]);
   } while (!isOver);
   await over;
   return most;
 }
 
-describe('a member that does not take its answers', () => {
-  // T is longer than the tests: what ends a session is to be the full queue, not the stall.
+describe('a member that does not read its answers', () => {
+  // T is longer than the tests, so that the full queue ends a session, not the stall.
   const start = () => WatchedMesh.start(onTestFinished, { heartbeatMissThreshold: 300 });
 
-  test('costs no more than its queue, and nobody else goes down', { timeout: 90_000 }, async () => {
+  test('costs no more memory than its queue, and no other node goes down', {
+    timeout: 90_000,
+  }, async () => {
     const mesh = await start();
     const [peer] = mesh.others;
     const brisk = await askingMember(mesh, false);
@@ -117,7 +119,7 @@ describe('a member that does not take its answers', () => {
     const here = await ChildNode.start({ nodeName: 'here', seeds: [slow.id], ...settings });
     const other = await ChildNode.start({ nodeName: 'other', seeds: [here.id], ...settings });
     await waitForMesh([slow, here, other], 10_000);
-    /** Not the first ones after so much was sent, or thrown away: the collector is at work. */
+    /** Skips the first round trips after heavy traffic, when the garbage collector is busy. */
     const settled = async () => {
       await here.roundTrips(other.id, MANY_TRIPS);
       return here.roundTrips(other.id, MANY_TRIPS);
@@ -126,13 +128,13 @@ describe('a member that does not take its answers', () => {
     await here.stress('flood', slow.id, 0, 1);
     /** Round trips beside a full queue, as a multiple of those without. */
     const slowdown = async () => {
-      // One of both for each round: what disturbs the machine for a moment is to disturb both.
+      // Each round measures both, so that a short disturbance of the machine affects both.
       const [before, beside]: [number[], number[]] = [[], []];
       for (let round = 0; round < ROUNDS; round += 1) {
         before.push(p99(await settled()));
         proxy.bytesPerSecond = READ_BYTES;
         const flood = () => here.stress<{ sent: number }>('flood', slow.id, 60_000, FLOOD_MS);
-        // The kernels take megabytes, too: until nothing moves any more.
+        // The kernel buffers hold megabytes, too, so wait until no more data moves.
         while ((await flood()).sent > 0);
         const isFull = () => here.stress<boolean>('isBusy', slow.id);
         beside.push(p99(await settled()));

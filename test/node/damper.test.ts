@@ -33,14 +33,14 @@ function damper(isOn = true) {
 }
 
 describe('the damper', () => {
-  it('lets normal life through', () => {
+  it('passes on a normal up and down', () => {
     const { all, told } = damper();
     all.up(B);
     all.down(B, 'graceful_shutdown');
     expect(told).toEqual(['up', 'graceful_shutdown']);
   });
 
-  it('holds the up of a flapping node, and tells it if the node lasts', () => {
+  it('holds the up of a flapping node, and emits it if the node stays up', () => {
     const { all, told, clock, flap } = damper();
     flap(3);
     all.up(B);
@@ -53,7 +53,7 @@ describe('the damper', () => {
     expect(told.at(-1)).toBe('heartbeat_timeout');
   });
 
-  it('tells nothing of an up that did not last', () => {
+  it('emits nothing for an up that did not last', () => {
     const { all, told, clock, flap } = damper();
     flap(3);
     all.up(B);

@@ -14,13 +14,13 @@ function holds(transitions: number, everyMs: number): number[] {
 }
 
 describe('a node that comes and goes', () => {
-  it('is announced at once five times a minute, then ever later, up to a minute', () => {
+  it('is announced at once five times a minute, then with growing delay, up to a minute', () => {
     expect(holds(22, 1_000)).toEqual([
       0, 0, 0, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 60_000, 60_000,
     ]);
   });
 
-  it('is never held when it does so slowly', () => {
+  it('is never held when it flaps slowly', () => {
     expect(holds(40, 12_001).every((holdMs) => holdMs === 0)).toBe(true);
   });
 
@@ -32,7 +32,7 @@ describe('a node that comes and goes', () => {
     expect(flapped(state, 60_009, true).holdMs).toBe(0);
   });
 
-  it('is remembered by a few numbers however much it flaps', () => {
+  it('takes only a few numbers of state, however much it flaps', () => {
     let state = STEADY;
     for (let at = 0; at < 1_000; at += 1) state = flapped(state, at, at % 2 === 0);
     expect(state.at).toHaveLength(6);

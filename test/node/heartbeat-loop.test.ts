@@ -75,7 +75,7 @@ function loop(phase = 0) {
   return { ...pair, all, session, seen, beats, lags, scores, sweeps, hear, spend };
 }
 
-/** Makes each heartbeat and the next look take time, as the work of a real node does. */
+/** Makes each heartbeat and the next check take time, as the work of a real node does. */
 function takingTime(clock: Pick<Clock, 'now' | 'afterPoll'>) {
   const now = clock.now.bind(clock);
   const afterPoll = clock.afterPoll.bind(clock);
@@ -112,26 +112,23 @@ describe('the heartbeat loop', () => {
     });
   });
 
-  it.each([0, 0.3, 0.7])(
-    'suspects after 1.2 beats and calls silence over at T (phase %d)',
-    (phase) => {
-      const { clock, hear, seen } = loop(phase);
-      clock.advance(437);
-      hear();
-      clock.advance(T + 400);
-      expect(seen.map(([what]) => what)).toEqual(['suspect', 'doubtful', 'silent']);
-      const [suspectMs, doubtfulMs, silentMs] = seen.map(([, silenceMs]) => silenceMs);
-      expect(suspectMs).toBeGreaterThanOrEqual(1_200);
-      expect(suspectMs).toBeLessThanOrEqual(1_300);
-      // The last third of the time is for asking other nodes.
-      expect(doubtfulMs).toBeGreaterThanOrEqual(2_000);
-      expect(doubtfulMs).toBeLessThanOrEqual(2_100);
-      expect(silentMs).toBeGreaterThanOrEqual(T);
-      expect(silentMs).toBeLessThanOrEqual(T + 1);
-    },
-  );
+  it.each([0, 0.3, 0.7])('suspects after 1.2 intervals and times out at T (phase %d)', (phase) => {
+    const { clock, hear, seen } = loop(phase);
+    clock.advance(437);
+    hear();
+    clock.advance(T + 400);
+    expect(seen.map(([what]) => what)).toEqual(['suspect', 'doubtful', 'silent']);
+    const [suspectMs, doubtfulMs, silentMs] = seen.map(([, silenceMs]) => silenceMs);
+    expect(suspectMs).toBeGreaterThanOrEqual(1_200);
+    expect(suspectMs).toBeLessThanOrEqual(1_300);
+    // The last third of the time is for asking other nodes.
+    expect(doubtfulMs).toBeGreaterThanOrEqual(2_000);
+    expect(doubtfulMs).toBeLessThanOrEqual(2_100);
+    expect(silentMs).toBeGreaterThanOrEqual(T);
+    expect(silentMs).toBeLessThanOrEqual(T + 1);
+  });
 
-  it('takes a suspicion back at the first sign of life', () => {
+  it('clears a suspicion at the first sign of life', () => {
     const { clock, hear, seen } = loop();
     clock.advance(1_500);
     hear();
@@ -139,7 +136,7 @@ describe('the heartbeat loop', () => {
     expect(seen.map(([what]) => what)).toEqual(['suspect', 'fresh']);
   });
 
-  it('never judges a pause of its own: what was waiting is heard first', () => {
+  it('never blames a peer for a local pause: pending input is read first', () => {
     const { clock, a, b, session, seen, lags } = loop();
     clock.advance(500);
     a.clock.freeze();
@@ -154,10 +151,10 @@ describe('the heartbeat loop', () => {
     expect(session.isOpen).toBe(true);
   });
 
-  it('hears first what came while other code kept the process busy before the look', () => {
+  it('first reads what arrived while other code blocked the process before the check', () => {
     const { clock, a, b, seen, session, lags } = loop();
     clock.advance(2_850);
-    // From the turn of the timer until long after the planned look.
+    // From the tick of the timer until long after the scheduled check.
     const { afterPoll } = a.clock;
     a.clock.afterPoll = (run) => {
       a.clock.afterPoll = afterPoll;
@@ -175,7 +172,7 @@ describe('the heartbeat loop', () => {
     expect(lags[0]).toBeGreaterThan(4_900);
   });
 
-  it('takes neither its own speaking nor its reading for a pause, unless one of them is that long', () => {
+  it('counts neither its own sending nor its reading as a pause, unless one alone is that long', () => {
     const { clock, beats, lags, spend } = loop();
     clock.advance(1_990);
     spend.speakingMs = 200;
@@ -228,7 +225,7 @@ describe('the heartbeat loop', () => {
     expect(seen.at(-1)?.[1]).toBeLessThanOrEqual(3 * T + 450);
   });
 
-  it('trusts itself less after each late tick, and more after each clean beat', () => {
+  it('raises its health score after each late tick, and lowers it after each clean interval', () => {
     const { clock, a, hear, scores } = loop();
     for (let pause = 0; pause < 3; pause += 1) {
       a.clock.freeze();
@@ -244,7 +241,7 @@ describe('the heartbeat loop', () => {
     expect(scores).toEqual([1, 2, 3, 2, 1, 0]);
   });
 
-  it('takes no point back before a whole interval without trouble, however long it stood still', () => {
+  it('lowers its score only after a whole clean interval, however long it was paused', () => {
     const { clock, a, hear, scores } = loop();
     for (let pause = 0; pause < 3; pause += 1) {
       a.clock.freeze();
@@ -253,7 +250,7 @@ describe('the heartbeat loop', () => {
       hear();
       clock.advance(699);
     }
-    // The last pause ended at 5,600 ms and troubles the interval up to 6,000 ms.
+    // The last pause ended at 5,600 ms and counts against the interval up to 6,000 ms.
     expect(scores).toEqual([1, 2, 3]);
     clock.advance(690);
     expect(scores).toEqual([1, 2, 3]);
@@ -261,7 +258,7 @@ describe('the heartbeat loop', () => {
     expect(scores).toEqual([1, 2, 3, 2]);
   });
 
-  it('waits longer while it doubts itself', () => {
+  it('waits longer while its health score is raised', () => {
     const { clock, hear, seen, all } = loop();
     hear();
     // Refuted again in every interval: the score stays.
@@ -276,7 +273,7 @@ describe('the heartbeat loop', () => {
     expect(silenceMs).toBeLessThanOrEqual(3 * T);
   });
 
-  it('does not make up for beats missed in a pause', () => {
+  it('does not make up for heartbeats missed in a pause', () => {
     const { clock, a, hear, beats } = loop();
     a.clock.freeze();
     clock.advance(5_400);
@@ -288,7 +285,7 @@ describe('the heartbeat loop', () => {
     expect(beats.at(-1)).toBe(6_000);
   });
 
-  it('gives up a peer that takes nothing for T, though it speaks', () => {
+  it('gives up a peer that reads nothing for T, though it still sends', () => {
     const { clock, network, a, seen, session } = loop();
     network.cutOneWay(A, B);
     // More than the receive window of the peer, so some bytes stay queued here.

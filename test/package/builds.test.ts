@@ -106,7 +106,7 @@ test('a machine, its kind and errors work across two copies', async () => {
   expect(await run(folder, 'main.js')).toEqual(['100', '100', 'true true false']);
 });
 
-test('what needs one copy is refused at once, with the setting to change', async () => {
+test('mixing two copies where one is required fails at once, and names the setting to change', async () => {
   const main = `
     import { Cluster } from 'chartmesh';
     import { defineKind, entities, memoryStore } from 'chartmesh/durable';

@@ -45,7 +45,7 @@ beforeAll(() => {
 }, COMMANDS_LIMIT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-/** Its browser only notes the address. */
+/** Its browser only records the address. */
 function project(files: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries({ ...files, opened: '' })) {
     writeFileSync(join(folder, name), text);

@@ -4,8 +4,8 @@ import { dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 
 /**
- * Creates somebody's project for one test, and returns its folder. No folder above has packages
- * that the project could find by accident.
+ * Creates a user's project for one test, and returns its folder. No parent folder has packages that
+ * the project could find by accident.
  */
 export function emptyProject(files: Readonly<Record<string, string>> = {}): string {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-project-'));

@@ -30,7 +30,7 @@ test('a node loads no native addon', async () => {
   expect(loaded.filter((path) => path.endsWith('.node'))).toEqual([]);
 });
 
-// The files of a dependency lie elsewhere in each installation.
+// The files of a dependency are at a different path in each installation.
 test('source maps name only files of the package', () => {
   const folder = join(ENTRY, '../chunks');
   const sources = readdirSync(folder)
@@ -41,7 +41,7 @@ test('source maps name only files of the package', () => {
   expect(sources.filter((path) => !existsSync(join(folder, path)))).toEqual([]);
 });
 
-test('the code imports its libraries by their public names, so that their updates count', () => {
+test('the code imports its libraries by their public names, so that their updates take effect', () => {
   const folder = join(ENTRY, '../chunks');
   const files = readdirSync(folder).filter((name) => name.endsWith('.js'));
   const code = files.map((name) => readFileSync(join(folder, name), 'utf8')).join('\n');

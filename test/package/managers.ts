@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from './packed.ts';
 
-/** Kept between runs. Outside the dependencies of the checkout, which need one manager alone. */
+/** Kept between runs. Not among the checkout's dependencies, which need only one manager. */
 const FOLDER = join(ROOT, '.tmp/package-managers');
 const VERSIONS = { pnpm: '12.30.1', yarn: '1.22.22', '@yarnpkg/cli-dist': '4.18.1' };
 
@@ -71,7 +71,7 @@ export const yarnClassic: Manager = {
 export function yarn(linker: 'node-modules' | 'pnp'): Manager {
   return {
     add: (folder, packages) => {
-      // It reads no .npmrc, and asks for a name where a package is a file.
+      // It reads no .npmrc, and needs a name for a package that is given as a file.
       const named = packages.map((each) =>
         each.startsWith('/') ? `chartmesh@file:${each}` : each,
       );
@@ -82,7 +82,7 @@ export function yarn(linker: 'node-modules' | 'pnp'): Manager {
         YARN_NPM_REGISTRY_SERVER: registry.trim(),
       });
     },
-    // A lockfile of its own says that the folder is a project, whatever is above it.
+    // Its own lockfile marks the folder as a project, whatever the parent folders contain.
     files: { 'yarn.lock': '' },
     nodeOptions: linker === 'pnp' ? PNP_OPTIONS : [],
   };

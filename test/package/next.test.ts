@@ -20,7 +20,7 @@ const NEXT = 'node_modules/next/dist/bin/next';
 /** The first test installs Next.js. */
 const LONG = { timeout: 900_000 };
 
-/** `next dev` asks the registry for its latest version, and has no setting against that. */
+/** `next dev` asks the registry for its latest version, and no setting disables that. */
 const OFFLINE = `
   const { fetch } = globalThis;
   globalThis.fetch = (target, options) =>

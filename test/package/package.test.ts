@@ -53,7 +53,7 @@ describe('the tarball', () => {
     );
   });
 
-  test('holds the types of each source, and none left from before', () => {
+  test('holds the types of each source, and no stale ones', () => {
     const sources = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
       .filter((path) => path.endsWith('.ts'))
       .map((path) => `dist/${path.replaceAll('\\', '/').replace(/\.ts$/, '.d.ts')}`);
@@ -110,7 +110,7 @@ console.log(JSON.stringify([
 ]));
 `;
 
-/** Without the client of NATS, which only some need. */
+/** Without the NATS client, which only some users need. */
 const WITHOUT_NATS = `
 import { ClusterError } from 'chartmesh';
 import { natsTransport } from 'chartmesh/sharding';
@@ -245,13 +245,13 @@ describe.each([
     expect(files.filter((file) => !existsSync(file))).toEqual([]);
   });
 
-  test('its program runs, and says how it is called', () => {
+  test('its program runs, and prints its usage', () => {
     const { status, stdout, stderr } = consumer.node('node_modules/chartmesh/dist/cli/main.js');
     expect({ status, stdout }).toEqual({ status: 2, stdout: '' });
     expect(stderr).toBe('chartmesh: name a command, such as members\nSee chartmesh --help.\n');
   });
 
-  test('the client of NATS is asked for by whoever needs it', () => {
+  test('a missing NATS client gives an error with the install command', () => {
     consumer.write('nats.mjs', WITHOUT_NATS);
     const { status, stdout, stderr } = consumer.node('nats.mjs');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -277,7 +277,7 @@ describe.each([
       JSON.stringify({ compilerOptions: COMPILER_OPTIONS, files: ['main.ts'] }),
     );
     expect(compile(TYPED)).toEqual([]);
-    // The compiler did look: one mistake is found, and only that.
+    // Proves that the compiler checked: it finds this one mistake, and only that.
     expect(compile(`${TYPED}Cluster.start({ port: 1 });`)).toEqual([
       expect.stringMatching(
         /^main\.ts\(\d+,15\): error TS2345: .* 'ClusterConfig \| StoreClusterConfig'/,

@@ -28,7 +28,7 @@ export interface Tarball {
 /** Packs what was built, as `npm publish` would. */
 export function packTarball(): Tarball {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pack-'));
-  // `npm test` has just built it, and others start nodes from it at the moment.
+  // `npm test` has just built it, and other tests are starting nodes from it.
   const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
   execFileSync('npm', args, { cwd: ROOT });
   const [name = ''] = readdirSync(folder);
@@ -71,13 +71,13 @@ export interface Consumer {
   node(file: string, ...options: readonly string[]): Run;
   /** Makes one file of it and all that it imports, except these packages. */
   bundle(file: string, into: string, external: readonly string[]): void;
-  /** Compiles it; one line a diagnostic. */
+  /** Compiles it; returns one line per diagnostic. */
   tsc(compiler?: string): readonly string[];
   remove(): void;
 }
 
 /**
- * Somebody's project with the package installed: unpacked, not linked, because a link would let the
+ * A user's project with the package installed: unpacked, not linked, because a link would let the
  * package find this repository's node_modules and hide a dependency it does not declare. `peers`:
  * the folder with its xstate and rxjs.
  */
@@ -105,7 +105,7 @@ export function installConsumer(
   return {
     folder,
     write,
-    // Node 20 calls `require` of an ES module experimental, which is not ours to say.
+    // Node 20 warns that `require` of an ES module is experimental; that is not our output.
     node: (file, ...options) => run('--disable-warning=ExperimentalWarning', ...options, file),
     bundle: (file, into, external) => {
       buildSync({

@@ -1,4 +1,4 @@
-/** docs/reference/ is what the comments of the source give, and has every export. */
+/** docs/reference/ matches the comments of the source, and has every export. */
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { Program } from '../support/program.ts';

@@ -10,7 +10,7 @@ import { Program } from '../support/program.ts';
 import { type Consumer, installConsumer, packTarball, ROOT, type Tarball } from './packed.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
-/** `.ci/run` installs both here. Neither may download anything, or report to its makers. */
+/** `.ci/run` installs both here. Neither may download anything, or send telemetry. */
 const FOLDER = join(ROOT, '.tmp/runtimes/node_modules');
 const env = { ...process.env, DO_NOT_TRACK: '1', DENO_NO_UPDATE_CHECK: '1', NO_COLOR: '1' };
 const RUNTIMES = [

@@ -109,7 +109,7 @@ async function followTutorial(folder: string, terminal: Terminal) {
   };
   const [variable = ''] = steps.pay.split('\n');
   const withStore = (command: string) => `${variable}\n${command}`;
-  /** Starts a server beside a loop, by which its own shell can be made to run the next command. */
+  /** Starts a server in the background, and a loop that lets its shell run the next command. */
   const serve = async (command: string) => {
     const next = 'until [ -e next ]; do sleep 0.05; done; mv next now; . ./now; wait';
     const shell = terminal.start(`${command.trim()} &\n${next}`);

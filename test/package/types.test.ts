@@ -1,4 +1,4 @@
-/** The types of each entry, for all ways in which the compiler looks for packages. */
+/** The types of each entry, for each module resolution mode of the compiler. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -32,7 +32,7 @@ function compile(moduleResolution: string, names: readonly string[], compiler?: 
 
 test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry', (resolution) => {
   expect(entries).toContain('./sharding/testing');
-  // The compiler did look: it finds the one mistake, and only that.
+  // Proves that the compiler checked: it finds the one mistake, and only that.
   expect(compile(resolution, [...entries, './missing'])).toEqual([
     expect.stringMatching(/^main\.ts\(10,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
   ]);
@@ -67,7 +67,7 @@ test.each([
     consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
     expect(files).toContain('kinds.ts');
     for (const file of files) {
-      // The compiler did look: it finds this mistake, too.
+      // Proves that the compiler checked: it finds this mistake, too.
       consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
       expect(consumer.tsc(compiler()), file).toEqual([expect.stringContaining("'unknownName'")]);
     }

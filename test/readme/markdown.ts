@@ -16,13 +16,13 @@ export function fences(page: string): readonly Fence[] {
   }));
 }
 
-/** What stands below a heading, up to the next one of any level. */
+/** The text below a heading, up to the next one of any level. */
 export function section(page: string, heading: string): string {
   const [, after = ''] = page.split(new RegExp(`^#+ ${heading}$`, 'm'));
   return after.split(/^#+ /m)[0] ?? '';
 }
 
-/** The cells of each row of a table, without its head. */
+/** The cells of each row of a table, without its header. */
 export function tableRows(text: string): readonly (readonly string[])[] {
   const rows = text.split('\n').filter((line) => line.startsWith('|'));
   return rows.slice(2).map((row) =>

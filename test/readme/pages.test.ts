@@ -75,7 +75,7 @@ test('ARCHITECTURE.md names folders, files and classes that exist', () => {
   expect(named.filter((name) => !known.has(name))).toEqual([]);
 });
 
-test('SECURITY.md says how much a node reads before the proof', () => {
+test('SECURITY.md says how much a node reads before authentication', () => {
   const bytes = FIXED.maxPreAuthFrameBytes.toLocaleString('en');
   expect(read('SECURITY.md').replace(/\s+/g, ' ')).toContain(`at most ${bytes} bytes each`);
 });

@@ -73,7 +73,7 @@ test('docs/membership.md has every member of a cluster, and no other', () => {
   );
 });
 
-test('docs/membership.md has every reason of a ConnectError, and says which pass by waiting', () => {
+test('docs/membership.md has every reason of a ConnectError, and says which are temporary', () => {
   const reasons: Record<ConnectReason, true> = {
     timeout: true,
     refused: true,
@@ -200,7 +200,7 @@ function constantName(option: string): string {
   return option.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase();
 }
 
-/** A string or a number as it is written in code; anything else stays text. */
+/** A string or a number as it is written in code; anything else stays a string. */
 function literal(text = ''): string | number {
   const quoted = /^'(.*)'$/.exec(text)?.[1];
   return quoted ?? (/^[\d_]+$/.test(text) ? Number(text.replaceAll('_', '')) : text);

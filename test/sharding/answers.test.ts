@@ -145,7 +145,7 @@ test('late, double and foreign answers, cancels and closing at any point: each r
       const transport = new CarriedTransport(puppet, { clock });
       const ledger = new Ledger();
       for (const step of planned) await take(step, { clock, puppet, transport, ledger });
-      // Longer than all time limits, because closing the transport would empty the table.
+      // Longer than all timeouts, because closing the transport would empty the table.
       await clock.pass(200);
       expect(transport.load()).toMatchObject({ pending: 0, working: 0, waiting: 0 });
       await transport.close();
@@ -191,7 +191,7 @@ async function take(step: Step, { clock, puppet, transport, ledger }: Stage): Pr
   }
 }
 
-test('an answer to a later request does not reach an earlier one that used the same place', async () => {
+test('a late answer does not reach a later request that reuses the same slot', async () => {
   const clock = new PatientClock();
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet, { clock });
@@ -207,7 +207,7 @@ test('an answer to a later request does not reach an earlier one that used the s
   await transport.close();
 });
 
-test('what a carrier does not take fails at once, and is not waited for', async () => {
+test('a message that the carrier refuses fails at once, and does not stay pending', async () => {
   const clock = new PatientClock();
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet, { clock });
@@ -224,7 +224,7 @@ test('what a carrier does not take fails at once, and is not waited for', async 
   await transport.close();
 });
 
-test('an answer to a notify that does not say what it is about is dropped', async () => {
+test('an answer to a notify that does not identify the notify is dropped', async () => {
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet);
   const failures: NotifyFailure[] = [];
@@ -237,7 +237,7 @@ test('an answer to a notify that does not say what it is about is dropped', asyn
   await transport.close();
 });
 
-test('closing waits for the answers that are to come, and no longer', async () => {
+test('closing waits for the pending answers, and no longer', async () => {
   const clock = new PatientClock();
   const puppet = new Puppet();
   const transport = new CarriedTransport(puppet, { clock });
@@ -254,7 +254,7 @@ test('closing waits for the answers that are to come, and no longer', async () =
   expect(clock.pending).toBe(0);
 });
 
-test('a request whose TTL has ended waits half a second for the reason', async () => {
+test('a request whose TTL has expired waits half a second for the reason', async () => {
   const clock = new PatientClock();
   const carrier = new Puppet();
   const transport = new CarriedTransport(carrier, { clock });
@@ -274,7 +274,7 @@ test('a request whose TTL has ended waits half a second for the reason', async (
     'ENVELOPE_EXPIRED 50',
     'REQUEST_TIMEOUT 550',
     'REQUEST_TIMEOUT 70',
-    // Without a TTL, or with a longer one, the other side may only notice the time limit first.
+    // Without a TTL, or with a longer one, the other side may only notice the timeout first.
     'REQUEST_TIMEOUT 50',
     'REQUEST_TIMEOUT 50',
   ]);
@@ -295,7 +295,7 @@ test.each([
   await transport.close();
 });
 
-test('the first failed notify is a warning when nobody listens', async () => {
+test('the first failed notify is a warning when there is no listener', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const carrier = new Puppet();
@@ -316,7 +316,7 @@ test('the first failed notify is a warning when nobody listens', async () => {
   await transport.close();
 });
 
-test('answers that come when the time is over, or after a cancel, are counted, and nobody gets them', async () => {
+test('answers that arrive after a timeout or a cancel are counted and dropped', async () => {
   const clock = new PatientClock();
   const carrier = new Puppet();
   const transport = new CarriedTransport(carrier, { clock });

@@ -49,7 +49,7 @@ test.each<readonly [string, (...values: never[]) => unknown, readonly unknown[]]
   expect(refused).toBe(reason);
 });
 
-test('a transport refuses a signal, a context or a time limit that is none', async () => {
+test('a transport refuses an invalid signal, context or timeout', async () => {
   const transport = createMemoryTransport(onTestFinished);
   let handled = 0;
   await transport.subscribeShard(0, () => {

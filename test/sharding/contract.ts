@@ -43,7 +43,7 @@ export interface CarrierWorld {
   readonly clock: Clock;
   /** Lets time pass, with all events due by then. */
   pass(ms: number): Promise<void>;
-  /** Waits for a condition, without a time limit. */
+  /** Waits for a condition, without a timeout. */
   until(condition: () => boolean): Promise<void>;
   dispose(): Promise<void>;
 }
@@ -107,7 +107,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(Buffer.from(await ask()).toString()).toBe(text);
     });
 
-    test('runs in no context, whoever has opened the transport and whoever asks', async () => {
+    test('runs in no async context of the code that opened the transport or sent the request', async () => {
       const user = new AsyncLocalStorage<string>();
       const seen: unknown[] = [];
       const see = async (_request: Envelope, { signal }: HandlerContext) => {
@@ -141,7 +141,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(failure).toMatchObject({ of: 'answer', bytes: 4_194_305, delivered: 'yes' });
     });
 
-    test('keeps what was sent, whatever becomes of the original', async () => {
+    test('keeps what was sent, even if the original is mutated', async () => {
       const answers = [Buffer.from('given')];
       const { ask } = await serving(async ({ data }) => {
         const text = Buffer.from(data).toString();
@@ -163,7 +163,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(handled).toHaveLength(10);
     });
 
-    test('is told apart from others that are under way', async () => {
+    test('is not confused with others that are in flight', async () => {
       const { ask } = await serving(async ({ data }) => data);
       const asked = Array.from({ length: 200 }, (_, index) => ask({ data: `${index}` }));
       const answers = (await Promise.all(asked)).map((data) => Number(Buffer.from(data)));
@@ -222,7 +222,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       }
     });
 
-    test('of a request that the handler has made says that the handler was reached', async () => {
+    test('of a nested request says that the outer handler was reached', async () => {
       const { ask } = await serving(({ type }) => (type === 'inner' ? 'x' : ask({ shard: 8 })));
       const failure = await shardingFailureOf(ask());
       expect(failure).toBeInstanceOf(HandlerError);
@@ -242,7 +242,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(failure.cause).toBeInstanceOf(ReservedHeaderError);
     });
 
-    test('is told at once when nobody has the shard, or not any more', async () => {
+    test('is reported at once when the shard has no subscriber, or has lost it', async () => {
       const { ask, subscription } = await serving(() => 'x');
       const failure = await failureOf(ask({ shard: 8 }));
       expect(failure).toBeInstanceOf(NoShardSubscriberError);
@@ -349,8 +349,8 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
     });
   });
 
-  describe(`over ${name}, the time`, () => {
-    test('of a handler is limited, and it is told so', async () => {
+  describe(`over ${name}, the timeout`, () => {
+    test('of a handler fails the request and aborts the handler', async () => {
       const contexts: HandlerContext[] = [];
       const handler: ServerHandler = (_request, context) => {
         contexts.push(context);
@@ -367,7 +367,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(contexts[0]?.signal.reason).toBeInstanceOf(HandlerTimeoutError);
     });
 
-    test('of a requester is limited, and the handler is told so', async () => {
+    test('of a requester fails the request and aborts the handler', async () => {
       const contexts: HandlerContext[] = [];
       const { ask, pass, until } = await serving((_request, context) => {
         contexts.push(context);
@@ -383,7 +383,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await until(() => contexts[0]?.signal.aborted === true);
     });
 
-    test('of a handler is also that of the requests it makes, which end with it', async () => {
+    test('of a handler also applies to its nested requests, which end with it', async () => {
       const inner: HandlerContext[] = [];
       const innerFailures: unknown[] = [];
       const world = await serving(async ({ type }, context) => {
@@ -404,21 +404,21 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(innerFailures[0]).toBeInstanceOf(RequestCancelledError);
     });
 
-    test('of an envelope is the limit of the requester, too', async () => {
+    test('of an envelope also limits the requester', async () => {
       const { ask, pass } = await serving((_request, context) => aborted(context));
       const failed = failureOf(ask({ ttlMs: 80 }));
       await pass(120);
       expect(await failed).toBeInstanceOf(RequestTimeoutError);
     });
 
-    test.each([0, -1, Number.NaN])('is refused as %s', async (timeoutMs) => {
+    test.each([0, -1, Number.NaN])('is refused if it is %s', async (timeoutMs) => {
       const { ask } = await serving(() => 'x');
       expect(await failureOf(ask({}, { timeoutMs }))).toMatchObject({
         code: 'INVALID_SHARDING_OPTION',
       });
     });
 
-    test('of a late answer is over: it is counted, and nobody is disturbed', async () => {
+    test('makes an answer late: it is counted, and does no harm', async () => {
       const late = new Gate();
       const { near, ask, pass, until } = await serving(async ({ type }) => {
         if (type === 'late') await late.opened;
@@ -434,7 +434,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, a signal`, () => {
-    test('that was aborted before keeps the request from leaving', async () => {
+    test('that is already aborted keeps the request from being sent', async () => {
       const handled: string[] = [];
       const { ask } = await serving(({ type }) => void handled.push(type));
       const failure = await failureOf(ask({}, { signal: AbortSignal.abort('why') }));
@@ -444,7 +444,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(handled).toEqual(['next']);
     });
 
-    test('cancels the request, and the handler is told so', async () => {
+    test('cancels the request, and the handler is notified', async () => {
       const contexts: HandlerContext[] = [];
       const { ask, until } = await serving((_request, context) => {
         contexts.push(context);
@@ -475,7 +475,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await until(() => contexts[0]?.signal.aborted === true);
     });
 
-    test('is let go of once the answer is there', async () => {
+    test('is released once the answer has arrived', async () => {
       const { ask } = await serving(() => 'x');
       const { signal, listeners } = countedSignal();
       await ask({}, { signal });
@@ -484,7 +484,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, handlers`, () => {
-    test('never work in greater number than they may, and all are answered', async () => {
+    test('never exceed their concurrency limit, and all requests are answered', async () => {
       let [working, most] = [0, 0];
       const handler: ServerHandler = async () => {
         working += 1;
@@ -499,7 +499,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(most).toBe(2);
     });
 
-    test('count until they have really ended, whoever waits for them', async () => {
+    test('count against the limit until they have really ended, even after a timeout', async () => {
       const gates = [new Gate(), new Gate()];
       const begun: number[] = [];
       const handler: ServerHandler = async ({ data }) => {
@@ -522,7 +522,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await world.until(() => world.far.load().working === 0);
     });
 
-    test('are waited for by so many and no more; the others are refused at once', async () => {
+    test('have a bounded queue of requests; further ones are refused at once', async () => {
       const gate = new Gate();
       const handler: ServerHandler = async ({ data }) => {
         await gate.opened;
@@ -544,7 +544,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(answers).toEqual(['a', 'b', 'c']);
     });
 
-    test('of one shard work in no greater number than they may, and other shards go on', async () => {
+    test('of one shard never exceed their concurrency limit, and other shards go on', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ shard, type }) => {
@@ -567,7 +567,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first', 'of another shard', 'second', 'third']);
     });
 
-    test('let others work while they wait for a request of their own, which would wait for them', async () => {
+    test('release their slot while they wait for a nested request, which would otherwise deadlock', async () => {
       const limits = { maxConcurrentHandlers: 1, maxConcurrentPerShard: 1 };
       const world = await open(limits);
       const { near, far } = world;
@@ -590,7 +590,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await world.until(() => near.load().working + far.load().working === 0);
     });
 
-    test('are waited for by so many bytes and no more', async () => {
+    test('have a queue that is bounded in bytes', async () => {
       const gate = new Gate();
       const limits = { maxConcurrentHandlers: 1, maxWaitingBytes: 1_000 };
       const { ask, far, until } = await serving(() => gate.opened, limits);
@@ -607,7 +607,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       await Promise.all(kept);
     });
 
-    test('are not begun for whoever has given up waiting', async () => {
+    test('are not started for a requester that has given up', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ type }) => {
@@ -633,7 +633,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first', 'last']);
     });
 
-    test('are not asked by more requests than may wait for an answer', async () => {
+    test('get no more requests than the limit of pending requests allows', async () => {
       const gate = new Gate();
       const { ask } = await serving(() => gate.opened, { maxPendingRequests: 2 });
       const kept = [ask(), ask()];
@@ -647,7 +647,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, a notify`, () => {
-    test('is over before its handler begins, and its handler knows', async () => {
+    test('returns before its handler runs, and its handler knows that it is a notify', async () => {
       const gate = new Gate();
       const handled: string[] = [];
       const world = await serving(async ({ data }, { isNotify }) => {
@@ -661,7 +661,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(handled).toEqual(['news true']);
     });
 
-    test('that comes to nothing is told as a failure, with no more of it than its type', async () => {
+    test('that fails is reported with its type, but without its data', async () => {
       const world = await serving(() => {
         throw new Error('no room');
       });
@@ -693,7 +693,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
     });
   });
 
-  describe(`over ${name}, what becomes of a request is told`, () => {
+  describe(`over ${name}, the outcome of a request is reported`, () => {
     test('on both sides, with its type, its time and its failure', async () => {
       const told: RequestOutcome[] = [];
       const handler: ServerHandler = async ({ type }, context) => {
@@ -731,7 +731,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       for (const tookMs of times) expect(tookMs).toSatisfy(between(79, 121));
     });
 
-    test('also when nobody answers in time, and when nobody is there', async () => {
+    test('also after a timeout, and when there is no subscriber', async () => {
       const told: RequestOutcome[] = [];
       const onOutcome = (outcome: RequestOutcome) => told.push(outcome);
       const world = await serving((_request, context) => aborted(context), { onOutcome });
@@ -779,7 +779,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
     });
   });
 
-  describe(`over ${name}, when nothing is said`, () => {
+  describe(`over ${name}, by default`, () => {
     test('a requester waits 5 s', async () => {
       const { ask, pass } = await serving((_request, context) => aborted(context));
       const failed = failureOf(ask());
@@ -820,7 +820,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(await failureOf(ask({ shard: 9 }))).toBeInstanceOf(NoShardSubscriberError);
     });
 
-    test('that ends begins nothing that waits, and another node may be asked', async () => {
+    test('that ends starts no queued request, and another node may be asked', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ type }) => {
@@ -846,7 +846,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first', 'of another shard']);
     });
 
-    test('ends when its transport is closed, and its owner is told', async () => {
+    test('ends when its transport is closed, and its owner is notified', async () => {
       const { far, subscription } = await serving(() => 'x');
       const ended: string[] = [];
       await far.subscribeShard(9, () => 'x', { onEnd: () => ended.push('nine') });
@@ -868,7 +868,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
   });
 
   describe(`over ${name}, closing`, () => {
-    test('waits for the handler that works, and its answer arrives', async () => {
+    test('waits for a running handler, and its answer arrives', async () => {
       const gate = new Gate();
       const { far, ask, until } = await serving(async () => {
         await gate.opened;
@@ -888,7 +888,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(far.load().working).toBe(0);
     });
 
-    test('refuses whatever is new, and does not begin what waits', async () => {
+    test('refuses new requests, and does not start queued ones', async () => {
       const gate = new Gate();
       const begun: string[] = [];
       const handler: ServerHandler = async ({ type }) => {
@@ -919,7 +919,7 @@ export function transportContract(name: string, makeWorld: MakeWorld): void {
       expect(begun).toEqual(['first']);
     });
 
-    test('ends in its time, whatever the handlers do', async () => {
+    test('ends within its timeout, whatever the handlers do', async () => {
       const contexts: HandlerContext[] = [];
       const { near, far, ask, pass, until } = await serving((_request, context) => {
         contexts.push(context);

@@ -57,7 +57,7 @@ test.each(Object.entries(RECIPES))('%s streams, refuses and stops', async (name,
   }
   expect((await post('ask', '{"kind":')).status).toBe(400);
 
-  // A caller has 20 streams, so those of readers that have left must be free again.
+  // A caller may have 20 streams, so those of disconnected readers must have been released.
   for (let left = 0; left < 25; left += 1) {
     const leaving = new AbortController();
     const response = await post('watch', '{"entities":[]}', leaving.signal);
@@ -65,7 +65,7 @@ test.each(Object.entries(RECIPES))('%s streams, refuses and stops', async (name,
     leaving.abort();
   }
 
-  // The reader still tries to come back, over a connection that it keeps alive.
+  // The reader still tries to reconnect, over a keep-alive connection.
   server.child.kill('SIGTERM');
   expect(await server.exit(), server.log).toBe(0);
 });

@@ -1,11 +1,11 @@
-/** A proxy that gives each request to the next process, dead or not, and fails when it is told. */
+/** A round-robin proxy that also routes to dead processes, and injects faults on demand. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, request, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 /**
- * `down` answers 502 itself. `lose` drops the answer of the process. `buffer` passes an answer on
- * when it is whole, and `hold` at `release`. `cors` allows the pages of every origin.
+ * `down` responds with 502 itself. `lose` drops the response of the process. `buffer` forwards a
+ * response when it is complete, and `hold` at `release`. `cors` allows pages of every origin.
  */
 export type Fault = 'down' | 'lose' | 'buffer' | 'hold' | 'cors';
 
@@ -21,9 +21,9 @@ export class Gateway {
   url = '';
   /** The paths of all requests. */
   requests: string[] = [];
-  /** The status of each answer of a process, with the origin of the page that asked. */
+  /** The status of each response of a process, with the origin of the requesting page. */
   readonly #answers: { readonly origin: string | undefined; readonly status: number }[] = [];
-  /** All that the processes have answered. */
+  /** Everything that the processes have sent in responses. */
   text = '';
   /** Runs for each request, with the port of its process. */
   fault: (path: string, port: number) => Fault | false | undefined = () => undefined;
@@ -54,7 +54,7 @@ export class Gateway {
     return [...this.#open].flatMap(({ path, answer }) => (path.endsWith(action) ? [answer] : []));
   }
 
-  /** By origin, since a page that has just been closed may still get an answer. */
+  /** By origin, since a page that has just been closed may still get a response. */
   statusesFor(origin: string): number[] {
     return this.#answers.filter((each) => each.origin === origin).map(({ status }) => status);
   }
@@ -65,7 +65,7 @@ export class Gateway {
 
   release(): void {
     this.fault = () => undefined;
-    // A destroyed answer would still pass on what it has buffered.
+    // A destroyed response would still forward what it has buffered.
     for (const { answer } of this.#open) if (!answer.destroyed) answer.resume();
   }
 

@@ -1,4 +1,4 @@
-/** Runs in each page before its own scripts. It notes all that a client shows. */
+/** Runs in each page before its own scripts. It records everything that a client shows. */
 import { type ConnectOptions, connect } from '../../../src/client/index.ts';
 import type { Api } from './server.ts';
 

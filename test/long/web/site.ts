@@ -54,7 +54,7 @@ export class Server {
 
 export type Site = Awaited<ReturnType<typeof openSite>>;
 
-/** `onEnd` gets each thing to undo, as soon as it exists. */
+/** `onEnd` gets a cleanup function for each resource, as soon as the resource exists. */
 export async function openSite(onEnd: (undo: () => unknown) => void) {
   // Inside the checkout, where the bundle finds its packages.
   mkdirSync(pathOf('../../../.tmp'), { recursive: true });
@@ -87,7 +87,7 @@ export async function openSite(onEnd: (undo: () => unknown) => void) {
 
   const logIn = (profile: BrowserContext, user: string) =>
     profile.addCookies([{ name: 'user', value: user, url: gateway.url, sameSite: 'Lax' }]);
-  /** An order as a program has it, which goes past the gateway and its faults. */
+  /** A direct client for an order, which bypasses the gateway and its faults. */
   const direct = (key: string, user = 'ann') =>
     connect<Api>(`${servers[0].url}/api`, { headers: () => ({ token: user }) }).entity(
       'orders',

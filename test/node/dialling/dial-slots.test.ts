@@ -9,7 +9,7 @@ function slots(max: number) {
 }
 
 describe('dial slots', () => {
-  it('let so many go at once, the others in their order', () => {
+  it('admit a limited number at once, and the others in order', () => {
     const { went, take } = slots(2);
     const [a, b] = [take('a'), take('b')];
     take('c');
@@ -21,7 +21,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('let those go last who yield, but not for ever', () => {
+  it('let yielding dials go last, but do not starve them', () => {
     const { all, went, take } = slots(1);
     const backs: (() => void)[] = [take('first')];
     all.take((giveBack) => {
@@ -48,7 +48,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['first', 'last']);
   });
 
-  it('take a place back once', () => {
+  it('release a slot only once', () => {
     const { went, take } = slots(1);
     const a = take('a');
     take('b');
@@ -68,7 +68,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'c']);
   });
 
-  it('hand on the place of a dial that had to wait for it', () => {
+  it('pass on the slot of a dial that had to wait for it', () => {
     const { went, take } = slots(1);
     const a = take('a');
     const b = take('b');
@@ -81,7 +81,7 @@ describe('dial slots', () => {
   it('survive a dial that is over before it has begun', () => {
     const { all, went, take } = slots(1);
     const a = take('a');
-    // Gives up its place during its own turn, as a dial to the own address does.
+    // Releases its slot inside its own callback, as a dial to the node's own address does.
     const give: (() => void)[] = [];
     give.push(
       all.take(() => {
@@ -94,7 +94,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b', 'c']);
   });
 
-  it('hand no place on while there are fewer, and several once there are more', () => {
+  it('pass on no slot after the limit shrinks, and several after it grows', () => {
     let max = 2;
     const all = new DialSlots(() => max);
     const went: string[] = [];
@@ -109,7 +109,7 @@ describe('dial slots', () => {
     expect(went).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('hand a place on through thousands who do not want it any more', () => {
+  it('pass a slot through thousands of dials that release it at once', () => {
     const { all, went, take } = slots(1);
     const first = take('first');
     for (let count = 0; count < 20_000; count += 1) all.take((giveBack) => giveBack());

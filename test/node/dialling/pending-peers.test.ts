@@ -42,7 +42,7 @@ function introductions() {
 }
 
 describe('nodes known by hearsay', () => {
-  it('are introduced at the end of the turn, each once, if one of the reports is urgent', () => {
+  it('are introduced at the end of the tick, each once, if one of the reports is urgent', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     all.add(id(2), true);
@@ -56,7 +56,7 @@ describe('nodes known by hearsay', () => {
     ]);
   });
 
-  it('have a while to dial first if it is not urgent, however often they are heard of', () => {
+  it('get time to dial first if no report is urgent, however often they are reported', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(DIAL_DELAY_MS - 1);
@@ -67,7 +67,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([[DIAL_DELAY_MS, '1']]);
   });
 
-  it('are not waited for any more once it is urgent', () => {
+  it('are not waited for any more once a report is urgent', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(100);
@@ -76,7 +76,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([[100, '1!']]);
   });
 
-  it('are not introduced when they have come by themselves', () => {
+  it('are not introduced when they have connected by themselves', () => {
     const { clock, introduced, all } = introductions();
     all.add(id(1), false);
     clock.advance(100);
@@ -85,7 +85,7 @@ describe('nodes known by hearsay', () => {
     expect(introduced).toEqual([]);
   });
 
-  it('come eight at a time, and none is left out', () => {
+  it('are introduced eight at a time, and none is left out', () => {
     const { clock, introduced, all } = introductions();
     for (let port = 1; port <= 20; port += 1) all.add(id(port), true);
     clock.settle();
@@ -96,7 +96,7 @@ describe('nodes known by hearsay', () => {
     expect(ports).toEqual(Array.from({ length: 20 }, (_, index) => `${index + 1}!`));
   });
 
-  it('take turns also when their time is up all at once', () => {
+  it('are spread over ticks also when all their delays expire at once', () => {
     const clock = new TestClock();
     const turns: number[] = [];
     let inTurn = 0;

@@ -76,7 +76,7 @@ const failed = (
 ): DialResult => ({ ok: false, failure, detail: `${failure} it is`, peer });
 
 describe('reach', () => {
-  it('gives the place to the next as soon as the dial has had its turn, however long the rest takes', () => {
+  it('passes the slot on as soon as a dial yields, before that dial has ended', () => {
     const { dials, resolveTo } = reaching({ maxDials: 1 });
     resolveTo('10.0.0.2', '10.0.0.3');
     expect(dials).toHaveLength(1);
@@ -84,13 +84,13 @@ describe('reach', () => {
     expect(dials.map(({ request }) => request.endpoint.host)).toEqual(['10.0.0.2', '10.0.0.3']);
   });
 
-  it('does not wait when it must not wait', () => {
+  it('dials all addresses at once when there is no limit', () => {
     const { dials, resolveTo } = reaching({ maxDials: null });
     resolveTo(...Array.from({ length: 20 }, (_, index) => `10.0.1.${index}`));
     expect(dials).toHaveLength(20);
   });
 
-  it('dials every address behind the name, by what was named', () => {
+  it('dials every address behind the name, with the peer and address that were named', () => {
     const { dials, resolveTo } = reaching();
     resolveTo('10.0.0.2', 'fd00::2');
     expect(dials.map(({ request }) => request)).toMatchObject(
@@ -128,7 +128,7 @@ describe('reach', () => {
     expect(results[0]?.met).toEqual([B, C]);
   });
 
-  it('does not dial itself, and tells which failures are its own addresses', () => {
+  it('does not dial itself, and reports which failures are its own addresses', () => {
     const { dials, results, resolveTo } = reaching({ own: '10.0.0.9' });
     resolveTo('10.0.0.9', '10.0.0.8');
     expect(dials).toHaveLength(1);
@@ -141,7 +141,7 @@ describe('reach', () => {
     ]);
   });
 
-  it('is over without a dial when all addresses are its own', () => {
+  it('ends without a dial when all addresses are its own', () => {
     const { dials, results, resolveTo } = reaching({ own: '10.0.0.9' });
     resolveTo('10.0.0.9');
     expect(dials).toEqual([]);
@@ -151,13 +151,13 @@ describe('reach', () => {
   it.each([
     [{ ok: true, addresses: [] }, 'seed.example has no address'],
     [{ ok: false, error: new Error('ENOTFOUND') }, 'ENOTFOUND'],
-  ] as const)('is unreachable when the name leads nowhere', (answer, detail) => {
+  ] as const)('is unreachable when the name does not resolve', (answer, detail) => {
     const { results, resolved } = reaching();
     resolved(answer);
     expect(results).toEqual([{ met: [], failures: ['unreachable'], details: [detail] }]);
   });
 
-  it('dials some at a time', () => {
+  it('dials a limited number at a time', () => {
     const { dials, results, resolveTo } = reaching({ maxDials: 1 });
     resolveTo('10.0.0.2', '10.0.0.3');
     expect(dials).toHaveLength(1);
@@ -167,7 +167,7 @@ describe('reach', () => {
     expect(results[0]?.met).toEqual([C]);
   });
 
-  it('aborted ends what is under way and says nothing', () => {
+  it('when aborted, ends the dials in progress and reports nothing', () => {
     const { dials, results, abort, resolveTo, isCancelled } = reaching();
     resolveTo('10.0.0.2', '10.0.0.3');
     dials[0]?.answer(met(B));
@@ -178,7 +178,7 @@ describe('reach', () => {
     expect(results).toEqual([]);
   });
 
-  it('does not dial in its turn who is not wanted any more, and gives the place on', () => {
+  it('skips a queued dial that is not wanted any more, and releases its slot', () => {
     let isWanted = true;
     const { dials, results, resolveTo } = reaching({ maxDials: 1, isWanted: () => isWanted });
     resolveTo('10.0.0.2', '10.0.0.3');
@@ -188,7 +188,7 @@ describe('reach', () => {
     expect(results).toMatchObject([{ met: [], failures: ['refused', 'unreachable'] }]);
   });
 
-  it('aborted before the name is resolved dials no address', () => {
+  it('when aborted before the name is resolved, dials no address', () => {
     const { dials, abort, resolveTo } = reaching();
     abort();
     resolveTo('10.0.0.2');

@@ -1,4 +1,4 @@
-/** A seed hears of its node only at the next sweep. Until then it must not add dials. */
+/** A seed is notified of its node only at the next sweep. Until then it must not add dials. */
 import { expect, test } from 'vitest';
 import type { SeedContext, SeedEvent } from '../../../src/machines/seed.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';

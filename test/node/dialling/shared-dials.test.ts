@@ -52,7 +52,7 @@ const failure = (reason: 'refused' | 'wrong_peer'): DialResult => ({
 });
 
 describe('two dials of one address', () => {
-  it('are one, and both hear who was met', () => {
+  it('are shared, and both callers learn which node was met', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     expect(dials).toHaveLength(1);
@@ -64,7 +64,7 @@ describe('two dials of one address', () => {
     ]);
   });
 
-  it('are one, and both callers hear that no node listens', () => {
+  it('are shared, and both callers learn that no node listens', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     dials[0]?.end(failure('refused'));
@@ -73,7 +73,7 @@ describe('two dials of one address', () => {
     expect(dials).toHaveLength(1);
   });
 
-  it('become two when the first failed for a reason of its own', () => {
+  it('are separate when the first failed for a reason of its own', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     dials[0]?.end(failure('wrong_peer'));
@@ -83,13 +83,13 @@ describe('two dials of one address', () => {
     expect(heard.at(-1)).toEqual(['seed', met]);
   });
 
-  it('are two when they name the address differently', () => {
+  it('are separate when they name the address differently', () => {
     dial(BY_PEER, 'peer');
     dial(request('', 'b.example:4369'), 'seed');
     expect(dials).toHaveLength(2);
   });
 
-  it('follow each other as they like once the first is over', () => {
+  it('are separate when the second starts after the first has ended', () => {
     dial(BY_PEER, 'peer');
     dials[0]?.end(met);
     dial(BY_SEED, 'seed');
@@ -109,7 +109,7 @@ describe('when the first is aborted', () => {
     expect(heard).toEqual([['seed', met]]);
   });
 
-  it('the second hears of the session that was the reason', () => {
+  it('the second learns of the session that caused the abort', () => {
     const abort = dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed');
     connected = B;
@@ -119,7 +119,7 @@ describe('when the first is aborted', () => {
     expect(heard).toMatchObject([['seed', { failure: 'already_connected', peer: B }]]);
   });
 
-  it('after the end of the dial aborts no other caller', () => {
+  it('after its dial has ended, no other caller is aborted', () => {
     const abort = dial(BY_PEER, 'peer');
     dials[0]?.end(met);
     dial(BY_SEED, 'seed');
@@ -131,7 +131,7 @@ describe('when the first is aborted', () => {
 });
 
 describe('the second, aborted,', () => {
-  it('hears nothing, and the first goes on', () => {
+  it('gets no result, and the first goes on', () => {
     dial(BY_PEER, 'peer');
     dial(BY_SEED, 'seed')();
     dials[0]?.end(met);
@@ -140,7 +140,7 @@ describe('the second, aborted,', () => {
     expect(dials[0]?.isAborted).toBe(false);
   });
 
-  it('hears nothing either when it was about to, or dials for itself', () => {
+  it('gets no result either when one was about to arrive, or when it dials for itself', () => {
     const abortFirst = dial(BY_PEER, 'peer');
     const abortSecond = dial(BY_SEED, 'seed');
     abortFirst();
@@ -155,7 +155,7 @@ describe('the second, aborted,', () => {
     expect(heard).toEqual([['peer', met]]);
   });
 
-  it('dials no more when all are aborted one after the other, as by a node that stops', () => {
+  it('does not dial when all are aborted one after the other, as when a node stops', () => {
     const aborts = [dial(BY_PEER, 'peer'), dial(BY_SEED, 'seed')];
     for (const abort of aborts) abort();
     clock.advance(0);

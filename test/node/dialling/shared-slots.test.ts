@@ -6,7 +6,7 @@ import { SharedDials } from '../../../src/node/dialling/shared-dials.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { givenParts } from '../given-parts.ts';
 
-it('a caller that waits for the dial of another leaves its place to the next', () => {
+it('a caller that waits for a shared dial releases its slot to the next', () => {
   const dialled: string[] = [];
   const parts = givenParts<BaseParts>({ clock: new TestClock().node() });
   const shared = new SharedDials({

@@ -31,7 +31,7 @@ function gate(limits: Partial<typeof ROOMY>) {
     if (place) all.proven(place);
     leave(place);
   };
-  /** Leaves when asked to, and records it. */
+  /** Yields its slot when asked to, and records it. */
   const yielding = (place: HandshakeSlot | undefined): { readonly hasYielded: boolean } => {
     const seen = { hasYielded: false };
     if (place) {
@@ -49,7 +49,7 @@ describe('the gate', () => {
   it.each([
     ['fail', 50],
     ['succeed', 100],
-  ])('lets in, of handshakes from new addresses that %s, %i in ten seconds', (outcome, count) => {
+  ])('admits, of handshakes from new addresses that %s, %i in ten seconds', (outcome, count) => {
     const { clock, all, admitted, leave } = gate({ acceptsPerSecond: 10 });
     let address = 0;
     const knock = () => {
@@ -70,7 +70,7 @@ describe('the gate', () => {
     expect(total).toBe(count);
   });
 
-  it('bounds handshakes under way from everywhere', () => {
+  it('limits the pending handshakes of all addresses together', () => {
     const { all, admitted, leave } = gate({ maxPendingHandshakes: 3 });
     const places = ['x', 'y', 'z', 'w'].flatMap((host) => admitted(host, 1));
     expect(places).toHaveLength(3);
@@ -79,7 +79,7 @@ describe('the gate', () => {
     expect(all.admit('v')).toBeNull();
   });
 
-  it('bounds those of one address, and only those', () => {
+  it('limits the pending handshakes of one address, without affecting others', () => {
     const { all, admitted, leave } = gate({ maxPendingPerAddress: 2 });
     const places = admitted('x', 5);
     expect(places).toHaveLength(2);
@@ -88,7 +88,7 @@ describe('the gate', () => {
     expect(all.admit('x')).not.toBeNull();
   });
 
-  it('takes a place back once, however often it is given', () => {
+  it('releases a slot once, however often it is returned', () => {
     const { all, admitted, leave } = gate({ maxPendingPerAddress: 2 });
     const [first] = admitted('x', 2);
     leave(first);
@@ -97,7 +97,7 @@ describe('the gate', () => {
     expect(all.admit('x')).toBeNull();
   });
 
-  it('lets a burst in, then so many a second', () => {
+  it('admits a burst, then a fixed rate per second', () => {
     const { clock, admitted, proven } = gate({ acceptBurst: 6 });
     proven('x');
     expect(admitted('x', 20)).toHaveLength(5);
@@ -109,7 +109,7 @@ describe('the gate', () => {
     expect(admitted('x', 5)).toHaveLength(3);
   });
 
-  it('never saves up more than a burst', () => {
+  it('never accumulates more than a burst', () => {
     const { all, clock, admitted } = gate({ acceptBurst: 5 });
     all.met('x');
     clock.advance(3_600_000);
@@ -138,34 +138,34 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('x', 5)).toHaveLength(1);
   });
 
-  it('has the fewer handshakes under way the more have failed', () => {
+  it('may have one pending handshake fewer for each failure', () => {
     const { admitted, failed } = gate({ maxFailuresPerAddress: 5 });
     failed('x', 2);
     expect(admitted('x', 9)).toHaveLength(3);
   });
 
-  it('is as good as any other once all is forgiven', () => {
+  it('is treated like any other once all failures are forgiven', () => {
     const { clock, admitted, failed } = gate({ maxFailuresPerAddress: 3 });
     failed('x', 3);
     clock.advance(3_000);
     expect(admitted('x', 9)).toHaveLength(9);
   });
 
-  it('is cleared by a proof', () => {
+  it('is cleared by a successful authentication', () => {
     const { admitted, failed, proven } = gate({ maxFailuresPerAddress: 3 });
     failed('x', 2);
     proven('x');
     expect(admitted('x', 9)).toHaveLength(9);
   });
 
-  it('is not barred when a member has proven itself from there', () => {
+  it('is not blocked when a member has authenticated from there', () => {
     const { admitted, failed, proven } = gate({ maxFailuresPerAddress: 3 });
     proven('x');
     failed('x', 10);
     expect(admitted('x', 9)).toHaveLength(9);
   });
 
-  it('leaves the lower half of the burst to those who have not failed', () => {
+  it('leaves the lower half of the burst to addresses without failures', () => {
     const { admitted, failed, proven } = gate({ acceptBurst: 20 });
     proven('known');
     failed('x', 1);
@@ -175,7 +175,7 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('new', 20)).toHaveLength(5);
   });
 
-  it('cannot use up what is kept for members, however often it changes', () => {
+  it('cannot use up the reserve for members, however often it changes', () => {
     const { all, admitted } = gate({ acceptBurst: 20 });
     all.met('member');
     const strangers = Array.from({ length: 50 }, (_, n) => admitted(`x${n}`, 1)).flat();
@@ -183,7 +183,7 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('member', 20)).toHaveLength(5);
   });
 
-  it('is the whole network when it is of IPv6', () => {
+  it('stands for its whole network if it is IPv6', () => {
     const { admitted, failed } = gate({ maxFailuresPerAddress: 1 });
     failed('2001:db8::1', 1);
     expect(admitted('2001:db8::2', 1)).toHaveLength(0);
@@ -192,17 +192,17 @@ describe('an address whose handshakes fail', () => {
     expect(admitted('::1', 1)).toHaveLength(1);
   });
 
-  it('has so many handshakes under way in all, if it is of IPv6', () => {
+  it('shares its limit of pending handshakes with its network if it is IPv6', () => {
     const { admitted } = gate({ maxPendingPerAddress: 2 });
     const hosts = ['2001:db8::1', '2001:db8::2', '2001:db8::3'];
     expect(hosts.flatMap((host) => admitted(host, 1))).toHaveLength(2);
   });
 });
 
-describe('when places are short', () => {
+describe('when slots are scarce', () => {
   const FULL = { maxPendingHandshakes: 2 };
 
-  it('the one that has waited longest gives way, but not before it had its time', () => {
+  it('the oldest handshake is evicted, but not before its grace period has passed', () => {
     const { clock, all, admitted, yielding } = gate(FULL);
     const [old] = admitted('x', 1);
     const oldest = yielding(old);
@@ -216,7 +216,7 @@ describe('when places are short', () => {
     expect([oldest.hasYielded, youngest.hasYielded]).toEqual([true, false]);
   });
 
-  it('those of an address give way to each other', () => {
+  it('an address at its limit evicts its own handshake', () => {
     const { clock, all, admitted, yielding } = gate({ maxPendingPerAddress: 1 });
     const [other] = admitted('x', 1);
     const [own] = admitted('y', 1);
@@ -226,7 +226,7 @@ describe('when places are short', () => {
     expect(seen.map(({ hasYielded }) => hasYielded)).toEqual([false, true]);
   });
 
-  it('who has proven the secret keeps its place', () => {
+  it('a peer that has proven the secret keeps its slot', () => {
     const { clock, all, admitted, yielding } = gate(FULL);
     const seen = admitted('x', 2).map((place) => {
       all.proven(place);

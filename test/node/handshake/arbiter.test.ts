@@ -75,7 +75,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['first goes', 'second goes']);
   });
 
-  it('lets a proof that has waited long enough go before a dial that has proven nothing', () => {
+  it('lets an authenticated accept that has waited long enough displace an unproven dial', () => {
     const { clock, calls, enter, leave } = contest(SMALL);
     const dial = enter('dial', 'dial');
     enter('accept', 'accept');
@@ -87,7 +87,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['dial goes', 'dial expired', 'accept goes']);
   });
 
-  it('lets no proof wait longer than the limit', () => {
+  it('lets no authenticated handshake wait longer than the limit', () => {
     const { clock, calls, enter } = contest(SMALL);
     enter('accept', 'accept');
     enter('accept', 'accept');
@@ -97,7 +97,7 @@ describe('the arbiter', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('forgets who leaves while waiting, and its timer', () => {
+  it('forgets a handshake that ends while waiting, and its timer', () => {
     const { clock, calls, enter, leave } = contest(SMALL);
     const dial = enter('dial', 'dial');
     const accept = enter('accept', 'accept');
@@ -120,7 +120,7 @@ describe('the arbiter', () => {
     expect(calls).toEqual(['slow dial goes', 'accept goes', 'second dial lost']);
   });
 
-  it('judges each peer by itself', () => {
+  it('treats each peer independently', () => {
     const { arbiter, calls, enter } = contest(SMALL);
     enter('dial', 'dial');
     const other = NodeId.parse('c@10.0.0.3:4369');

@@ -16,11 +16,11 @@ describe('the pace of a node', () => {
     expect(paceAfter(800).pace.now).toEqual({ window: 4, turnMs: 1_000, isSlow: true });
   });
 
-  it('is no longer slow after one quick handshake, though it does not yet dial as fast', () => {
+  it('is not marked slow after one quick handshake, though its window is still smaller', () => {
     expect(paceAfter(900, 1).pace.now).toMatchObject({ window: 4.25, isSlow: false });
   });
 
-  it('forgets after ten seconds without a handshake', () => {
+  it('resets after ten seconds without a handshake', () => {
     const { clock, pace } = paceAfter(800);
     clock.advance(10_000);
     expect(pace.now.window).toBe(4);

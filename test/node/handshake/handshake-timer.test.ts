@@ -9,7 +9,7 @@ function patience() {
   return { clock, node, patience: new HandshakeTimer(node) };
 }
 
-it('is over after its time, once', () => {
+it('expires once, after its timeout', () => {
   const { clock, patience: waiting } = patience();
   let overs = 0;
   waiting.renew(100, () => (overs += 1));
@@ -19,7 +19,7 @@ it('is over after its time, once', () => {
   expect(overs).toBe(1);
 });
 
-it('starts anew when it is renewed, and ends when it is ended', () => {
+it('restarts when it is renewed, and stops when it is ended', () => {
   const { clock, node, patience: waiting } = patience();
   const overs: string[] = [];
   waiting.renew(100, () => overs.push('first'));
@@ -36,7 +36,7 @@ it('starts anew when it is renewed, and ends when it is ended', () => {
   expect(overs).toEqual(['second']);
 });
 
-it('hears what came during a pause of the process before it is lost', () => {
+it('lets data that arrived during a process pause be read before it expires', () => {
   const { clock, node, patience: waiting } = patience();
   const told: string[] = [];
   waiting.renew(100, () => told.push('over'));
@@ -51,7 +51,7 @@ it('hears what came during a pause of the process before it is lost', () => {
   expect(told).toEqual(['the answer']);
 });
 
-it('waits longer in a process that hardly gets to run, but not for ever', () => {
+it('waits longer in a process that is starved of CPU, but not for ever', () => {
   const { clock, node, patience: waiting } = patience();
   const start = clock.now();
   const overs: number[] = [];

@@ -23,7 +23,7 @@ describe('a ring of secrets', () => {
     ]);
   });
 
-  it('names them without telling them', () => {
+  it('identifies them without revealing them', () => {
     const [first, second] = [idAt(ring('new', 'old'), 0), idAt(ring('new', 'old'), 1)];
     expect(first).toMatch(/^[0-9a-f]{16}$/);
     expect(second).not.toBe(first);
@@ -41,7 +41,7 @@ describe('a ring of secrets', () => {
     expect([both.isPreferred(fresh), both.isPreferred(stale)]).toEqual([true, false]);
   });
 
-  it('after a change judges by the new ones', () => {
+  it('uses the new ones after a change', () => {
     const all = ring('old');
     const stale = idAt(all, 0);
     all.replace([bytes('new'), bytes('old')]);
@@ -50,14 +50,14 @@ describe('a ring of secrets', () => {
     expect(all.accepts(stale)).toBe(false);
   });
 
-  it('without any accepts only what needed none', () => {
+  it('when empty, accepts only sessions without a secret', () => {
     const open = ring();
     expect([open.accepts(null), open.isPreferred(null)]).toEqual([true, true]);
     expect(ring('some').accepts(null)).toBe(false);
     expect(open.accepts(idAt(ring('some'), 0))).toBe(false);
   });
 
-  it('counts the sessions that each has proven, and those on retired ones', () => {
+  it('counts the sessions that each has authenticated, and those on retired ones', () => {
     const both = ring('new', 'old');
     const [fresh, stale] = [idAt(both, 0), idAt(both, 1)];
     const sessions = [fresh, stale, fresh].map((secretId) => ({ secretId }));

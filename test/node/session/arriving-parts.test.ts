@@ -1,4 +1,4 @@
-/** The parts of a large message go to their place as they arrive, and count only once verified. */
+/** Parts of a large message are copied into place on arrival, and count only once verified. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
@@ -25,7 +25,7 @@ function frames(): Uint8Array[] {
   ];
 }
 
-/** Gives the stream to a session, cut at these places. */
+/** Feeds the stream to a session, split at these offsets. */
 function heard(stream: Uint8Array, cuts: readonly number[], maxMessageBytes = 1_048_576) {
   const { clock, a, b } = sessionPair({ maxMessageBytes });
   const bodies: Buffer[][] = [];
@@ -47,13 +47,13 @@ function heard(stream: Uint8Array, cuts: readonly number[], maxMessageBytes = 1_
 
 const STREAM = Buffer.concat(frames());
 const borders = frames().map((_, at, all) => Buffer.concat(all.slice(0, at + 1)).length);
-/** Places in and around headers, tags and the length of the byte string. */
+/** Offsets in and around headers, tags and the length of the byte string. */
 const place = fc
   .tuple(fc.constantFrom(...borders), fc.integer({ min: -40, max: 20 }))
   .map(([border, by]) => Math.min(border + by, STREAM.length - 1));
 const cuts = fc.array(fc.oneof(place, fc.nat(STREAM.length)), { maxLength: 12 });
 
-test('a message arrives with its byte string apart, wherever the stream is cut', {
+test('a message arrives with its byte string as a separate piece, wherever the stream is cut', {
   tags: 'slow',
 }, () => {
   fc.assert(

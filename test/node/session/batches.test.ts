@@ -5,7 +5,7 @@ import type { ControlMessage } from '../../../src/wire/messages.ts';
 const view: ControlMessage = { type: 'view', after: '', upTo: null, pull: false, entries: [] };
 const ping = (nonce: number): ControlMessage => ({ type: 'ping', nonce });
 
-describe('the messages of a turn', () => {
+describe('the messages of one tick', () => {
   it('travel in one record when they are small', () => {
     expect(batches([ping(1), ping(2), ping(3)])).toEqual([[ping(1), ping(2), ping(3)]]);
   });

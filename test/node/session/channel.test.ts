@@ -38,7 +38,7 @@ class Mute implements Link {
 
 const counters = { probe: null, add: () => {}, get: () => 0 };
 
-test('a fault of this node at the end of a link is told, and costs no more than that link', () => {
+test('a local error while a link closes is reported, and affects only that link', () => {
   const told: unknown[] = [];
   const link = new Mute();
   const bug = new Error('a bug');
@@ -57,7 +57,7 @@ test('a fault of this node at the end of a link is told, and costs no more than 
   expect(told).toEqual([bug]);
 });
 
-test('a handshake may keep its frames, though the network uses its memory again', () => {
+test('a handshake may keep its frames, though the network reuses its buffer', () => {
   const link = new Mute();
   const host = {
     ...{ clock: new TestClock().node(), counters, links: new LinkSet(), closeTimeoutMs: 1_000 },
@@ -74,7 +74,7 @@ test('a handshake may keep its frames, though the network uses its memory again'
   expect(bodies.map((body) => Buffer.from(body).toString('hex'))).toEqual(['aa', 'bbcc', 'ddee']);
 });
 
-test('what came in while this process stood still is read before a link is given up that ends', () => {
+test('data that arrived during a process pause is read before a closing link is destroyed', () => {
   const clock = new TestClock();
   const node = clock.node();
   const link = new Mute();

@@ -4,7 +4,7 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { Fifo } from '../../../src/node/session/fifo.ts';
 
-test('gives what was put in, in order, however it is mixed', () => {
+test('returns items in order, however adding and removing are interleaved', () => {
   const fifo = new Fifo<number>();
   const given: (number | undefined)[] = [];
   let put = 0;
@@ -18,7 +18,7 @@ test('gives what was put in, in order, however it is mixed', () => {
   expect([fifo.length, fifo.first, fifo.shift()]).toEqual([0, undefined, undefined]);
 });
 
-test('lets go of an item as soon as it has left', { tags: 'slow' }, async () => {
+test('releases an item as soon as it is removed', { tags: 'slow' }, async () => {
   const fifo = new Fifo<object>();
   fifo.push({ name: 'left' });
   fifo.push({ name: 'waits' });

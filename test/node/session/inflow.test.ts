@@ -19,7 +19,7 @@ function written(value: unknown): Uint8Array {
   return writer.finish(0);
 }
 
-/** Gives the parts as a link does: in one buffer, which changes after each call. */
+/** Delivers the parts as a link does: in one buffer, which changes after each call. */
 function flow<T>(inflow: Inflow, message: Uint8Array, read: (whole: Bytes) => T) {
   const buffer = new Uint8Array(PART_BYTES);
   for (let at = 0; ; at += PART_BYTES) {
@@ -58,7 +58,7 @@ test.each<[string, (bytes: Uint8Array) => unknown, (value: never) => unknown]>([
   expect.assertions(3);
 });
 
-test('the length of one byte string is no mark for the next message', () => {
+test('the length of one byte string does not affect how the next message is split', () => {
   const inflow = new Inflow(1_048_576);
   const lengths = (whole: Bytes) => piecesOf(whole).map(({ length }) => length);
   flow(inflow, written(counting(0x01_c6_00)), lengths);
@@ -66,7 +66,7 @@ test('the length of one byte string is no mark for the next message', () => {
   expect(flow(inflow, next, lengths)).toEqual([8, 200_000]);
 });
 
-test('each message arrives as it was sent, and stays so, whatever looks like a long byte string', {
+test('each message arrives intact and stays so, even if parts look like a long byte string', {
   tags: 'slow',
 }, () => {
   const decoy = fc.integer({ min: 60_000, max: 300_000 }).map((length) => {
@@ -123,7 +123,7 @@ test('a long byte string counts against the limit', () => {
   expect(flow(new Inflow(100_000), message, lengthOf)).toBe('too_large');
 });
 
-test('a handler that takes memory does not get that of the message', () => {
+test('a handler that allocates memory does not get the memory of the message', () => {
   const text = 'x'.repeat(100_000);
   const read = (whole: Bytes) => {
     Slab.take(131_072).bytes.fill(0);

@@ -1,4 +1,4 @@
-// Written messages lie in memory that later messages use again.
+// Written messages are stored in memory that later messages reuse.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Outbox } from '../../../src/node/session/outbox.ts';
@@ -167,7 +167,7 @@ test('a former link still sends its part of a message that another link has take
   expect(former.waitingBytes).toEqual([1, 1, 1, 1]);
 });
 
-test('a link that takes all it gets, in the middle of messages, lets their memory serve again', () => {
+test('a link that drains in the middle of messages lets their memory be reused', () => {
   let isHeld = false;
   const slabs = new Set<ArrayBufferLike>();
   const host = {
@@ -192,7 +192,7 @@ test('a link that takes all it gets, in the middle of messages, lets their memor
 });
 
 test.each([200, 1_000, 40_000, 60_000, 66_000])(
-  'waiting messages of %i bytes take at most half as much memory again',
+  'queued messages of %i bytes have a memory overhead of at most 50 percent',
   (length) => {
     const link = new LateLink();
     for (let bytes = 0; bytes < 2_000_000; bytes += length) link.send(length, 1);
@@ -202,7 +202,7 @@ test.each([200, 1_000, 40_000, 60_000, 66_000])(
   },
 );
 
-/** Sends 25 turns of 16 messages, and returns the bytes of new memory in the last 20 turns. */
+/** Sends 16 messages in each of 25 ticks. Returns the bytes allocated in the last 20 ticks. */
 function newMemory(length: number): number {
   const link = new LateLink();
   const known = new Set<ArrayBufferLike>();

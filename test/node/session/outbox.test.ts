@@ -49,7 +49,7 @@ class Host {
     return this.outbox.close(target, isLetter) ? 'ok' : 'too_large';
   }
 
-  /** Bytes as text, since comparing arrays takes a second. */
+  /** Bytes as a string, since comparing arrays takes a second. */
   get texts(): unknown[] {
     return this.payloads.map((it) => (it instanceof Uint8Array ? textOf(it) : it));
   }
@@ -79,7 +79,7 @@ class Host {
   }
 }
 
-test('the messages of a turn are one record, planned once', () => {
+test('the messages of one tick form one record, with one scheduled flush', () => {
   const host = new Host();
   for (const payload of ['a', 'b', 'c']) host.put(payload);
   expect(host.plans).toBe(1);
@@ -90,7 +90,7 @@ test('the messages of a turn are one record, planned once', () => {
   expect(host.outbox.isEmpty).toBe(true);
 });
 
-test('the messages of the next turn are planned again', () => {
+test('the messages of the next tick schedule another flush', () => {
   const host = new Host();
   host.put('a');
   host.outbox.flush();
@@ -106,7 +106,7 @@ test('more than 64 KiB make more than one record, in order, cut between messages
   expect(host.payloads.map((text) => String(text).at(-1))).toEqual(['0', '1', '2', '3', '4']);
 });
 
-test('a message that is taken back leaves the others as they were', () => {
+test('a message that is rolled back leaves the others unchanged', () => {
   const host = new Host();
   host.put('a');
   const writer = host.outbox.open();
@@ -119,7 +119,7 @@ test('a message that is taken back leaves the others as they were', () => {
   expect(host.payloads).toEqual(['a', 'b']);
 });
 
-test('a turn in which everything was taken back leaves no record', () => {
+test('a tick in which everything was rolled back leaves no record', () => {
   const host = new Host();
   host.outbox.open()?.number(DATA.send);
   host.outbox.undo();
@@ -194,7 +194,7 @@ test('a message above a limit that is smaller than a record is refused, too', ()
 describe('while a large message is on its way', () => {
   const LARGE = new Uint8Array(190_000).fill(7);
 
-  test('messages to other actors leave between its parts, and answers', () => {
+  test('messages to other actors, and replies, are sent between its parts', () => {
     const host = new Host();
     host.put(LARGE, false, 1);
     for (let i = 0; i < 4; i += 1) host.put(`${i}`.padEnd(40_000), false, 2);
@@ -223,7 +223,7 @@ describe('while a large message is on its way', () => {
     expect(host.texts).toEqual([early, early, 'to another', textOf(LARGE), late, 'later']);
   });
 
-  test('it leaves behind all records that came before it, however many', () => {
+  test('it is sent after all records that came before it, however many', () => {
     const host = new Host();
     const early = [0, 1, 2, 3].map((n) => `${n}`.padEnd(60_000));
     for (const text of early) host.put(text, false, 1);
@@ -237,7 +237,7 @@ describe('while a large message is on its way', () => {
     ]);
   });
 
-  test('what is meant for the node itself keeps its place among all', () => {
+  test('a message to the node itself keeps its order relative to all others', () => {
     const host = new Host();
     host.queued = 300_000;
     host.put(LARGE, false, 1);
@@ -264,7 +264,7 @@ describe('while a large message is on its way', () => {
   });
 });
 
-describe('a link that does not take more', () => {
+describe('a link under backpressure', () => {
   test('gets no more than 256 KiB ahead, and the rest as it drains', () => {
     const host = new Host();
     for (let i = 0; i < 20; i += 1) host.put(`${i}`.padEnd(40_000));
@@ -281,7 +281,7 @@ describe('a link that does not take more', () => {
     expect(host.payloads.map((text) => Number(text))).toEqual([...new Array(20).keys()]);
   });
 
-  test('a message in parts goes on where it was', () => {
+  test('resumes a message in parts where it stopped', () => {
     const host = new Host();
     host.queued = 200_000;
     host.put(new Uint8Array(300_000).fill(1));
@@ -293,7 +293,7 @@ describe('a link that does not take more', () => {
     expect(host.texts).toEqual([textOf(new Uint8Array(300_000).fill(1))]);
   });
 
-  test('is refused more than the limit of the queue', () => {
+  test('has messages refused beyond the limit of the queue', () => {
     const host = new Host();
     host.queued = 300_000;
     let taken = 0;
@@ -305,7 +305,7 @@ describe('a link that does not take more', () => {
     expect(host.outbox.queuedBytes).toBeLessThan(1_040_024);
   });
 
-  test('is refused tiny messages, too, before they cost more than the limit to keep', () => {
+  test('has tiny messages refused, too, before their overhead exceeds the limit', () => {
     const host = new Host();
     host.queued = 300_000;
     let taken = 0;
@@ -318,7 +318,7 @@ describe('a link that does not take more', () => {
     expect(host.payloads).toEqual([...new Array(taken).keys()]);
   });
 
-  test('is refused more than the limit in one turn, too', () => {
+  test('has messages refused beyond the limit within one tick, too', () => {
     const host = new Host();
     let taken = 0;
     while (taken < 2_000 && host.put('x'.repeat(1_000)) === 'ok') taken += 1;
@@ -326,7 +326,7 @@ describe('a link that does not take more', () => {
     expect(host.outbox.queuedBytes).toBeLessThan(1_000_000 + 65_536);
   });
 
-  test('gets all of it at the end', () => {
+  test('gets everything at the final flush', () => {
     const host = new Host();
     for (let i = 0; i < 20; i += 1) host.put('x'.repeat(40_000));
     host.queued = 300_000;
@@ -336,7 +336,7 @@ describe('a link that does not take more', () => {
   });
 });
 
-test('what was sent is not changed by what happens to the message later', () => {
+test('mutating a message after sending does not change what was sent', () => {
   const host = new Host();
   const message = { state: 'when it was sent' };
   host.put(message);
@@ -345,7 +345,7 @@ test('what was sent is not changed by what happens to the message later', () => 
   expect(host.payloads).toEqual([{ state: 'when it was sent' }]);
 });
 
-test('what was not written goes over another link, a message in parts from its beginning', () => {
+test('unwritten messages go over another link, a message in parts from its beginning', () => {
   const [former, next] = [new Host(), new Host()];
   const bytes = new Uint8Array(150_000).fill(1);
   former.queued = 200_000;
@@ -360,8 +360,8 @@ test('what was not written goes over another link, a message in parts from its b
   expect(next.texts).toEqual([textOf(bytes), 'after']);
 });
 
-describe('of what is abandoned', () => {
-  test('letters are counted, be they in the present record, in one that waits, or in parts', () => {
+describe('when the outbox is abandoned', () => {
+  test('dead letters are counted in the current record, in queued records and in parts', () => {
     const host = new Host();
     host.queued = 200_000;
     const put = (text: string, times: number) => {
@@ -379,7 +379,7 @@ describe('of what is abandoned', () => {
     expect(host.outbox.abandon()).toBe(0);
   });
 
-  test('those that were written are none, nor those that were refused or taken back', () => {
+  test('written, refused and rolled-back messages are not counted', () => {
     const host = new Host();
     host.put('x', true);
     host.put(new Uint8Array(150_000), true);
@@ -390,7 +390,7 @@ describe('of what is abandoned', () => {
     expect(host.outbox.abandon()).toBe(0);
   });
 
-  test('those that are being written are none, even if that is when all is abandoned', () => {
+  test('messages that are being written are not counted, even if it happens during the write', () => {
     let lost = -1;
     const outbox: Outbox = new Outbox(
       {
@@ -412,7 +412,7 @@ describe('of what is abandoned', () => {
     expect(lost).toBe(1);
   });
 
-  test('those that went over to another link are counted there', () => {
+  test('messages that moved to another link are counted there', () => {
     const [former, next] = [new Host(), new Host()];
     former.put('x', true);
     former.put('y', true);
@@ -421,7 +421,7 @@ describe('of what is abandoned', () => {
   });
 });
 
-test('who is busy over one link hears over the next one when that keeps up', () => {
+test('a busy state from one link is cleared when the next link keeps up', () => {
   const [former, next] = [new Host(), new Host()];
   const told: boolean[] = [];
   former.outbox.onBusy = (isBusy) => told.push(isBusy);
@@ -436,7 +436,7 @@ test('who is busy over one link hears over the next one when that keeps up', () 
   expect(told).toEqual([true, false]);
 });
 
-test('however much a turn writes, no more waits than the limit and one record', () => {
+test('however much one tick writes, at most the limit plus one record is queued', () => {
   const host = new Host();
   const outcomes = Array.from({ length: 2_000 }, () => host.put('x'.repeat(1_000)));
   expect(outcomes.indexOf('full')).toBeGreaterThan(900);
@@ -446,8 +446,8 @@ test('however much a turn writes, no more waits than the limit and one record', 
   expect(host.payloads).toHaveLength(outcomes.indexOf('full'));
 });
 
-describe('who waits until nothing is left', () => {
-  /** Two links to the same life. 400 kB wait for the first link, which takes 256 KiB. */
+describe('a caller that waits for the outbox to drain', () => {
+  /** Two links to the same run. 400 kB wait for the first link, which takes 256 KiB. */
   function waiting() {
     const [host, next] = [new Host(), new Host()];
     const told: string[] = [];
@@ -458,7 +458,7 @@ describe('who waits until nothing is left', () => {
     return { host, next, told };
   }
 
-  test('hears of it once, when the last of it was written', () => {
+  test('is notified once, when the last message was written', () => {
     const { host, told } = waiting();
     host.queued = 0;
     host.outbox.flush();
@@ -468,7 +468,7 @@ describe('who waits until nothing is left', () => {
     expect(told).toEqual(['empty']);
   });
 
-  test('hears of it from the link that takes over', () => {
+  test('is notified by the link that takes over', () => {
     const { host, next, told } = waiting();
     host.outbox.handOver(next.outbox);
     host.outbox.flush();
@@ -477,7 +477,7 @@ describe('who waits until nothing is left', () => {
     expect(told).toEqual(['empty']);
   });
 
-  test('hears of it when the rest is given up', () => {
+  test('is notified when the rest is abandoned', () => {
     const { host, told } = waiting();
     host.outbox.abandon();
     expect(told).toEqual(['empty']);

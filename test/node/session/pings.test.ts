@@ -27,14 +27,14 @@ describe('pings', () => {
     expect(answers).toEqual([40, 45]);
   });
 
-  it('take no answer from another session', () => {
+  it('accept no answer from another session', () => {
     const { all, b, answers, send } = pings();
     send();
     all.answered(b.session, 1);
     expect(answers).toEqual([]);
   });
 
-  it('end with null at their time limit', () => {
+  it('end with null at their timeout', () => {
     const { clock, answers, send } = pings();
     send(100);
     clock.advance(99);
@@ -60,14 +60,14 @@ describe('pings', () => {
     expect(a.clock.pending).toBe(0);
   });
 
-  it('are bounded, and a place is free after an answer', () => {
+  it('are bounded, and an answer frees a slot', () => {
     const { a, all, send } = pings(2);
     expect([send(), send(), send()]).toEqual([true, true, false]);
     all.answered(a.session, 1);
     expect(send()).toBe(true);
   });
 
-  it('may be sent from the end of another one', () => {
+  it('may be sent from the callback of another one', () => {
     const { a, all, answers } = pings(1);
     all.send(a.session, 100, () => {
       expect(all.send(a.session, 100, (ms) => answers.push(ms))).toBe(true);

@@ -6,7 +6,7 @@ import { A, B, KEYS, sessionPair } from '../session-pair.ts';
 const ping = (nonce: number) => ({ type: 'ping', nonce }) as const;
 
 describe('a session', () => {
-  it('joins the messages of a turn into one record, in order', () => {
+  it('joins the messages of one tick into one record, in order', () => {
     const { clock, a, b } = sessionPair();
     for (const nonce of [1, 2, 3]) a.session.send(ping(nonce));
     expect(a.counters.get('records.out')).toBe(0);
@@ -41,7 +41,7 @@ describe('a session', () => {
     expect(b.ends).toEqual([]);
   });
 
-  it('notes each sign of life, and forgets the credit', () => {
+  it('records each sign of life, which resets the pause credit', () => {
     const { clock, a, b } = sessionPair();
     clock.advance(500);
     b.session.paused(100);
@@ -53,7 +53,7 @@ describe('a session', () => {
     expect(b.session.liveness.silenceMs(clock.now())).toBe(500);
   });
 
-  it('changes its keys when they are old, without losing a message', () => {
+  it('rotates its keys when they are old, without losing a message', () => {
     const { clock, a, b } = sessionPair({ rekeyIntervalMs: 1_000 });
     for (let nonce = 0; nonce < 5; nonce += 1) {
       a.session.send(ping(nonce));
@@ -62,11 +62,11 @@ describe('a session', () => {
     }
     expect(b.messages).toEqual([0, 1, 2, 3, 4].map(ping));
     expect(a.messages).toHaveLength(5);
-    // Five messages, and a change of keys before each of the last four.
+    // Five messages, and a key rotation before each of the last four.
     expect(b.counters.get('records.in')).toBe(9);
   });
 
-  it('changes its keys after so many records', () => {
+  it('rotates its keys after a set number of records', () => {
     const { clock, a, b } = sessionPair({ recordsPerKey: 2 });
     for (let nonce = 0; nonce < 6; nonce += 1) {
       a.session.send(ping(nonce));
@@ -97,7 +97,7 @@ describe('a session', () => {
     [1, ['tampered']],
     [65_535, ['tampered']],
     [65_536, []],
-  ])('takes a part of %d bytes only if it could not be larger', (bytes, ends) => {
+  ])('accepts a part of %d bytes only if it has the maximum size', (bytes, ends) => {
     const { clock, a, b } = sessionPair();
     a.session.send(ping(1));
     clock.advance(5);
@@ -110,7 +110,7 @@ describe('a session', () => {
     expect(b.ends).toEqual(ends);
   });
 
-  it('ends once when the network takes the link away', () => {
+  it('ends once when the network drops the link', () => {
     const { clock, network, a, b } = sessionPair();
     network.crash(B);
     clock.advance(5);
@@ -121,7 +121,7 @@ describe('a session', () => {
     expect(a.ends).toEqual(['closed']);
   });
 
-  it('closed here sends its last words and is silent to its owner', () => {
+  it('when closed locally, sends its queued messages and does not notify its owner', () => {
     const { clock, a, b } = sessionPair();
     a.session.send(ping(1));
     a.session.close();
@@ -132,7 +132,7 @@ describe('a session', () => {
     expect([a.ends, b.ends]).toEqual([[], ['closed']]);
   });
 
-  it('cut here loses what was queued', () => {
+  it('when cut locally, loses its queued messages', () => {
     const { clock, a, b } = sessionPair();
     a.session.send(ping(1));
     a.session.cut();
@@ -150,7 +150,7 @@ describe('a session', () => {
     expect(b.messages).toEqual([ping(1)]);
   });
 
-  it('counts how long a peer takes nothing, and gives up on too much', () => {
+  it('tracks how long a peer reads nothing, and ends as stalled when too much is queued', () => {
     const { clock, network, a } = sessionPair({ maxControlQueueBytes: 1_000 });
     network.cut(A, B);
     const startedAt = clock.now();

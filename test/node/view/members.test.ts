@@ -58,7 +58,7 @@ function members({ maxNodes = 100 } = {}) {
   );
   const hear = (...entries: GossipEntry[]) =>
     all.receive({ after: '', upTo: null, pull: false, entries });
-  /** A proven session with the life `b` of a node. */
+  /** An authenticated session with the run `b` of a node. */
   const connect = (id: NodeId, incarnation = 100) => {
     all.proven(id, uid('b'), incarnation);
     sessions.set(id, uid('b'));
@@ -67,7 +67,7 @@ function members({ maxNodes = 100 } = {}) {
 }
 
 describe('hearsay', () => {
-  it('yields a node to dial, once per news', () => {
+  it('yields a node to dial, once per new claim', () => {
     const { all, told, hear } = members();
     hear(claim(B));
     hear(claim(B));
@@ -120,7 +120,7 @@ describe('hearsay', () => {
 
 describe('hearsay about a connected node', () => {
   it.each(['down', 'left'] as const)(
-    'that says %s changes nothing and goes to the accused',
+    'that says %s changes nothing and is forwarded to that node',
     (state) => {
       const { all, told, hear, connect } = members();
       connect(B);
@@ -130,14 +130,14 @@ describe('hearsay about a connected node', () => {
     },
   );
 
-  it('of an older incarnation is not even passed on', () => {
+  it('of an older incarnation is not even forwarded', () => {
     const { told, hear, connect } = members();
     connect(B);
     hear(claim(B, { state: 'down', incarnation: 99 }));
     expect(told).toEqual([]);
   });
 
-  it('that names another life goes to the connected one', () => {
+  it('that names another run is forwarded to the connected one', () => {
     const { all, told, hear, connect } = members();
     connect(B);
     hear(claim(B, { uid: uid('c'), incarnation: 300 }));
@@ -155,28 +155,31 @@ describe('hearsay about a connected node', () => {
 });
 
 describe('hearsay about this node', () => {
-  it.each(['down', 'left'] as const)('that says %s is outlived', (state) => {
-    const { all, told, hear } = members();
-    hear(claim(SELF, { uid: uid('a'), state, incarnation: 50 }));
-    expect(all.self.incarnation).toBe(51);
-    expect(all.view.get(SELF)).toMatchObject({ state: 'alive', incarnation: 51 });
-    expect(told).toEqual(['refuted']);
-  });
+  it.each(['down', 'left'] as const)(
+    'that says %s is refuted with a higher incarnation',
+    (state) => {
+      const { all, told, hear } = members();
+      hear(claim(SELF, { uid: uid('a'), state, incarnation: 50 }));
+      expect(all.self.incarnation).toBe(51);
+      expect(all.view.get(SELF)).toMatchObject({ state: 'alive', incarnation: 51 });
+      expect(told).toEqual(['refuted']);
+    },
+  );
 
-  it('of an older incarnation is left alone', () => {
+  it('of an older incarnation is ignored', () => {
     const { all, hear } = members();
     hear(claim(SELF, { uid: uid('a'), state: 'down', incarnation: 49 }));
     expect(all.self.incarnation).toBe(50);
   });
 
-  it('as another life is a conflict, never answered by a higher incarnation', () => {
+  it('as another run is a conflict, never answered by a higher incarnation', () => {
     const { all, told, hear } = members();
     hear(claim(SELF, { uid: uid('c'), incarnation: 500 }));
     expect(told).toEqual([`conflict ${SELF}`]);
     expect(all.self.incarnation).toBe(50);
   });
 
-  it('as an earlier life is no news', () => {
+  it('as an earlier run is ignored', () => {
     const { told, hear } = members();
     hear(claim(SELF, { uid: uid('c'), incarnation: 49 }));
     expect(told).toEqual([]);
@@ -184,7 +187,7 @@ describe('hearsay about this node', () => {
 });
 
 describe('what is known first hand', () => {
-  it('outdoes every claim', () => {
+  it('overrides every claim', () => {
     const { all, hear, connect } = members();
     hear(claim(B, { state: 'left', incarnation: 900 }));
     connect(B, 100);
@@ -199,7 +202,7 @@ describe('what is known first hand', () => {
     expect(all.view.get(B)?.incarnation).toBe(105);
   });
 
-  it('becomes a tombstone of now when the session ends', () => {
+  it('becomes a tombstone with the current time when the session ends', () => {
     const { clock, all, sessions, connect } = members();
     connect(B);
     clock.advance(700);
@@ -210,7 +213,7 @@ describe('what is known first hand', () => {
     expect(all.view.get(C)).toBeUndefined();
   });
 
-  it('names what a peer must exceed, unless it is known alive as this very life', () => {
+  it('gives the incarnation that a peer must exceed, unless that same run is known alive', () => {
     const { all, hear } = members();
     hear(claim(B));
     expect(all.heldAgainst(B, uid('b'))).toBe(0);
@@ -220,7 +223,7 @@ describe('what is known first hand', () => {
     expect(all.heldAgainst(C, uid('c'))).toBe(0);
   });
 
-  it('is not believed when it is from a distant future, and can be outlived when it is', () => {
+  it('ignores an incarnation from the distant future, and can exceed any that it accepts', () => {
     const { clock, all, hear, told } = members();
     const tenYears = Math.max(clock.wallNow(), Date.UTC(2026, 0)) + 10 * 31_557_600_000;
     hear(claim(B, { incarnation: tenYears + 1 }));
@@ -231,7 +234,7 @@ describe('what is known first hand', () => {
     expect(all.self.incarnation).toBe(tenYears + 1);
   });
 
-  it('tells only changes, not repetitions', () => {
+  it('reports only changes, not duplicates', () => {
     const { all, connect, changes } = members();
     connect(B);
     const before = changes();
@@ -262,7 +265,7 @@ describe('tombstones', () => {
     expect(all.others()).toEqual([]);
   });
 
-  it('do not change the digest, which compares the living', () => {
+  it('do not change the digest, which covers only alive nodes', () => {
     const { all, hear } = members();
     const before = all.view.digest;
     hear(claim(B, { state: 'down' }), claim(C, { state: 'left' }));
@@ -273,7 +276,7 @@ describe('tombstones', () => {
 });
 
 describe('a pull', () => {
-  it('is answered with what is newer here, and with nothing when there is no such thing', () => {
+  it('is answered with the entries that are newer here, or with nothing if there are none', () => {
     const { all, hear } = members();
     hear(claim(B));
     const ask = (entries: readonly GossipEntry[]) =>
@@ -289,7 +292,7 @@ describe('a pull', () => {
 describe('a node that is alive by hearsay alone', () => {
   const doubted = (all: Members) => all.doubtful(1_000).map(({ id }) => id);
 
-  it('is doubted after a while, so that its ghost is not told of for ever', () => {
+  it('is doubted after a while, so that a stale entry is not gossiped for ever', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(999);
@@ -298,7 +301,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([B]);
   });
 
-  it('is believed for as long again when a peer has heard the node', () => {
+  it('is believed for another full period when a peer has heard from the node', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(1_000);
@@ -309,7 +312,7 @@ describe('a node that is alive by hearsay alone', () => {
     expect(doubted(all)).toEqual([B]);
   });
 
-  it('is believed again when it outlives its tombstone, and the time starts anew', () => {
+  it('is believed again when it supersedes its tombstone, and the period restarts', () => {
     const { all, hear, clock } = members();
     hear(claim(B));
     clock.advance(1_000);
@@ -348,7 +351,7 @@ describe('a node that is alive by hearsay alone', () => {
 });
 
 describe('a full view', () => {
-  it('makes so much room at once, and no more: to look for it takes time', () => {
+  it('evicts a limited number of entries at once, since finding them takes time', () => {
     const ids = (letter: string) =>
       Array.from({ length: 50 }, (_, at) => NodeId.parse(`${letter}${at}@10.0.0.9:1`));
     const { clock, all, hear } = members({ maxNodes: 51 });
@@ -362,7 +365,7 @@ describe('a full view', () => {
     expect(known()).toBe(50);
   });
 
-  it('gives the place of its oldest tombstone to a node that is met', () => {
+  it('evicts its oldest tombstone for a node that is met', () => {
     const { all, told, connect, clock } = members({ maxNodes: 3 });
     connect(B);
     all.lost(B, 'left');
@@ -375,7 +378,7 @@ describe('a full view', () => {
     expect([all.view.get(B), all.view.get(C)?.state]).toEqual([undefined, 'down']);
   });
 
-  it('gives the place of its oldest tombstone to a living node it hears of', () => {
+  it('evicts its oldest tombstone for an alive node known by hearsay', () => {
     const { all, told, hear } = members({ maxNodes: 3 });
     hear(claim(B), claim(C));
     hear(claim(B, { state: 'down' }), claim(C, { state: 'left' }));
@@ -385,7 +388,7 @@ describe('a full view', () => {
     expect(all.view.get(newcomer)?.state).toBe('alive');
   });
 
-  it('gives the place of a node known by hearsay to one that is met, not to more hearsay', () => {
+  it('evicts a node known by hearsay for one that is met, but not for more hearsay', () => {
     const { clock, all, told, hear, connect } = members({ maxNodes: 4 });
     connect(B);
     all.met(B);
@@ -400,7 +403,7 @@ describe('a full view', () => {
     expect([all.view.get(C), all.view.get(B)?.state]).toEqual([undefined, 'alive']);
   });
 
-  it('gives up names that it has never met before nodes that are out of reach for a while', () => {
+  it('evicts nodes that it has never met before nodes that are temporarily unreachable', () => {
     const { clock, all, told, kept, hear, connect } = members({ maxNodes: 3 });
     connect(B);
     all.met(B);
@@ -417,7 +420,7 @@ describe('a full view', () => {
     expect(told.at(-1)).toBe(`evicted ${B}`);
   });
 
-  it('keeps the tombstones it is told to keep, and those who live', () => {
+  it('keeps the tombstones that it must keep, and alive nodes', () => {
     const { all, kept, connect } = members({ maxNodes: 3 });
     connect(B);
     all.met(B);

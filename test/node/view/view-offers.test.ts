@@ -23,7 +23,7 @@ describe('offers of the whole view', () => {
     expect(rounds(20, [['a', 'b'], ['a']])).toEqual([['a', 'b'], ['a']]);
   });
 
-  it('go to each once per round, however often it is heard', () => {
+  it('go to each peer once per round, however often it reports a digest', () => {
     const offers = new ViewOffers(500, 80);
     const told: (string | null)[] = [];
     for (const now of [0, 100, 200, 499, 500]) {
@@ -51,7 +51,7 @@ describe('offers of the whole view', () => {
     expect(rounds(20, [['a', 'b']], OWN.digest)).toEqual([[]]);
   });
 
-  it('keep no turn for peers that have gone, in any number', () => {
+  it('skip peers that have gone, however many', () => {
     const offers = new ViewOffers(500, 10);
     for (let index = 0; index < 10_000; index += 1) {
       offers.want(0, `gone${index}` as NodeId, 'another');

@@ -31,7 +31,7 @@ transportContract('memory', makeWorld);
 shardingPrograms('memory', makeWorld);
 shardingStorm('memory', makeWorld, inGate(60, 15));
 
-test('a request that is cancelled before it has left, or within its handler, is not worked on', async () => {
+test('a request can be cancelled before it is sent, or from within its handler', async () => {
   const transport = memoryTransport();
   const [before, within] = [new AbortController(), new AbortController()];
   const contexts: HandlerContext[] = [];
@@ -55,7 +55,7 @@ test('a request that is cancelled before it has left, or within its handler, is 
   expect(transport.load()).toEqual({ pending: 0, working: 0, waiting: 0, lateAnswers: 0 });
 });
 
-test('what has waited too long behind a handler that held up the process is not worked on', async () => {
+test('a request that has expired behind a blocking handler is not handled', async () => {
   const time = { ms: 1_000 };
   const clock = { ...systemClock, now: () => time.ms, wallNow: () => time.ms };
   const transport = memoryTransport({ clock });
@@ -91,7 +91,7 @@ test('20,000 messages may be handed over at once, and no more', { tags: 'slow' }
   await transport.close();
 });
 
-test('closing without an end of handlers takes 5 s', async () => {
+test('closing takes 5 s when a handler never ends', async () => {
   const clock = new PatientClock();
   const transport = memoryTransport({ clock });
   await transport.subscribeShard(7, () => new Promise<undefined>(() => {}));

@@ -13,7 +13,7 @@ import { shardingPrograms } from '../programs.ts';
  */
 const ROUNDS = 2;
 
-/** The time of two nodes with real sockets. Stands still while messages are under way. */
+/** The clock of two nodes with real sockets. It is paused while messages are in flight. */
 class CrossingClock extends PatientClock {
   override async quiet(): Promise<void> {
     await super.quiet();

@@ -51,7 +51,7 @@ describe('a client', () => {
     expect(client.shardOf('user-123')).toBe(5);
   });
 
-  test('refuses a key that no envelope can carry, before it looks at the text', async () => {
+  test('refuses a key that is too long for an envelope, before it hashes the key', async () => {
     const { client } = await recording();
     // Half of a surrogate pair cannot be hashed.
     const key = `${'x'.repeat(10_000)}\ud800`;
@@ -116,7 +116,7 @@ describe('a client', () => {
     expect(headers).toEqual(Array.from({ length: 50 }, (_, index) => [`T${index}`, `${index}`]));
   });
 
-  test('does not send to one key what is said to be for another', async () => {
+  test('refuses a key header in a call by key, but allows it in a call by shard', async () => {
     const { client, seen } = await recording();
     const other = withHeader('x-clstr-key', 'other');
     expect(await failureOf(client.requestKey('k', 'T', '', other))).toBeInstanceOf(
@@ -130,7 +130,7 @@ describe('a client', () => {
     expect(seen[0]?.getHeader('x-clstr-key')).toBe('other');
   });
 
-  test('goes where it is told to, whatever an option makes of the rest', async () => {
+  test('keeps the shard of the call, even if an option changes the envelope', async () => {
     const { client, seen } = await recording();
     await client.requestShard(3, 'T', 'x', (init) => ({ ...init, shard: 4, type: 'U', data: 'y' }));
     expect(seen[0]).toMatchObject({ shard: 3, type: 'U', data: Uint8Array.of(0x79) });
@@ -149,7 +149,7 @@ describe('a client', () => {
     expect({ ...seen[0]?.headers }).toEqual({ a: 'b', 'x-clstr-key': 'user-123' });
   });
 
-  test('tells of notifies that came to nothing', async () => {
+  test('reports failed notifies', async () => {
     const { client, clock } = await setUp(() => {
       throw new Error('no');
     });
@@ -166,7 +166,7 @@ describe('a client', () => {
     expect(failures).toHaveLength(1);
   });
 
-  test('waits 5 s for an answer unless it is told otherwise', async () => {
+  test('waits 5 s for an answer by default', async () => {
     const never: ServerHandler = () => new Promise<undefined>(() => {});
     const limits: readonly (readonly [Partial<ClientOptions>, RequestOptions, number])[] = [
       [{}, {}, 5_000],
@@ -192,7 +192,7 @@ describe('a client', () => {
     }
   });
 
-  test('gives up with a signal', async () => {
+  test('cancels a request with a signal', async () => {
     const { client, clock } = await setUp(({ type }) =>
       type === 'T' ? new Promise<undefined>(() => {}) : 'x',
     );
@@ -208,7 +208,7 @@ describe('a client', () => {
     await clock.pass(30_000);
   });
 
-  test('gives up with the handler that makes the request, and has no more time', async () => {
+  test('ends a nested request with its handler, whose deadline it inherits', async () => {
     let inner: HandlerContext | null = null;
     let innerFailure: Promise<unknown> = Promise.resolve();
     const { client, clock } = await setUp(({ type }, context) => {
@@ -232,7 +232,7 @@ describe('a client', () => {
     await clock.pass(60_000);
   });
 
-  test('does not begin what a handler asks whose time is over', async () => {
+  test('does not send a request from a handler that has timed out', async () => {
     const contexts: HandlerContext[] = [];
     const { client, clock } = await setUp((_envelope, context) => {
       contexts.push(context);
@@ -248,7 +248,7 @@ describe('a client', () => {
     expect(contexts).toHaveLength(1);
   });
 
-  test('refuses what is no information of a node', async () => {
+  test('refuses malformed node information', async () => {
     for (const text of ['{', '5', '{"node_id":1,"shards":[]}', '{"node_id":"a","shards":["1"]}']) {
       const transport = createMemoryTransport(onTestFinished);
       await transport.subscribeShard(0, () => text);
@@ -259,7 +259,7 @@ describe('a client', () => {
     }
   });
 
-  test('refuses keys and shards that there are not', async () => {
+  test('refuses invalid keys and shards', async () => {
     const { client } = await recording();
     expect(await failureOf(client.requestKey('', 'T'))).toBeInstanceOf(KeyRequiredError);
     expect(await failureOf(client.requestKey('\ud800', 'T'))).toBeInstanceOf(UnhashableTextError);
@@ -274,13 +274,13 @@ describe('a client', () => {
     }
   });
 
-  test('is told at once when nobody has the shard', async () => {
+  test('fails at once when the shard has no subscriber', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const client = new Client({ transport, numShards: 16 });
     expect(await failureOf(client.requestKey('k', 'T'))).toBeInstanceOf(NoShardSubscriberError);
   });
 
-  test('refuses options of calls that there are not', async () => {
+  test('refuses unknown call options', async () => {
     const { client } = await recording();
     const misspelt: object = { timeout: 5 };
     const failure = await failureOf(client.requestKey('k', 'T', '', misspelt));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cancels } from '../../../../src/sharding/carriers/mesh/incoming-requests.ts';
 
-test('stations for which nothing is worked on are forgotten, however many a node names', () => {
+test('stations without a running request are forgotten, however many a node names', () => {
   const cancels = new Cancels();
   const cancelled: string[] = [];
   cancels.set(1, 7, () => cancelled.push('first'));

@@ -7,7 +7,7 @@ const frame = (shard: number, bytes = 0, ttlMs = 0) => ({
   ...{ ttlMs, timeoutMs: 0 },
 });
 
-test('1,000 requests wait, of 64 MiB together', { tags: 'slow' }, () => {
+test('at most 1,000 requests wait, with at most 64 MiB in total', { tags: 'slow' }, () => {
   const small = new EarlyRequests(new TestClock());
   const large = new EarlyRequests(new TestClock());
   const put = (early: EarlyRequests, bytes: number, count: number) =>
@@ -18,7 +18,7 @@ test('1,000 requests wait, of 64 MiB together', { tags: 'slow' }, () => {
   expect(put(large, 4_194_304, 17)).toBe(16);
 });
 
-test('they leave in their order, with what is left of their times', () => {
+test('they are sent in order, with their remaining time', () => {
   const clock = new TestClock();
   const early = new EarlyRequests(clock);
   for (const [shard, ttlMs] of [[1, 500] as const, [2, 0] as const, [1, 100] as const]) {

@@ -11,7 +11,7 @@ import { failureOf } from '../../failure-of.ts';
 const STATION = 1;
 const FIRST = 131_072;
 
-test('answers of a node that was not asked are dropped and counted, like whatever is no message', {
+test('answers from a node that was not asked are dropped and counted, like malformed messages', {
   tags: 'slow',
 }, async () => {
   const far = await startEnd('far');
@@ -60,7 +60,7 @@ test('answers of a node that was not asked are dropped and counted, like whateve
   expect(Buffer.from(await answered).toString()).toBe('true');
 });
 
-test('a node that says it takes very many shards is believed for 262,144 of them', {
+test('at most 262,144 shards are accepted from a node that announces more', {
   tags: 'slow',
 }, async () => {
   const near = await startEnd('near');

@@ -4,7 +4,7 @@ import { OutgoingRequests } from '../../../../src/sharding/carriers/mesh/outgoin
 import { systemClock } from '../../../../src/system/clock.ts';
 import { startPair } from '../../../actors/actor-pair.ts';
 
-test('what waited until somebody takes its shard arrives before what is asked later', async () => {
+test('a request that waited for a subscriber of its shard arrives before later requests', async () => {
   const { here, there } = await startPair();
   const types: unknown[] = [];
   const keeper: EndpointHandler = {

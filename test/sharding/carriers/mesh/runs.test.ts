@@ -27,7 +27,7 @@ test('the first request of a node that has just joined finds the owner', async (
   expect(Buffer.from(answer).toString()).toBe('found');
 });
 
-test('what was sent just before the end arrives, although nobody was known to take it', async () => {
+test('a notify sent just before closing arrives, although no subscriber was known yet', async () => {
   const far = await LocalNode.start({ nodeName: 'far' });
   const types: string[] = [];
   await meshTransport(far.cluster).subscribeShard(7, ({ type }) => void types.push(type));
@@ -40,7 +40,7 @@ test('what was sent just before the end arrives, although nobody was known to ta
   expect(types).toEqual(['ask']);
 });
 
-test('a request fails at once when the node that works on it is lost', async () => {
+test('a request fails at once when the node that handles it is lost', async () => {
   const { near, far } = await pair();
   const transport = meshTransport(near.cluster);
   const working = meshTransport(far.cluster);
@@ -56,7 +56,7 @@ test('a request fails at once when the node that works on it is lost', async () 
   });
 });
 
-test('stopping the cluster ends what is subscribed and asked; started anew it carries again', async () => {
+test('stopping the cluster ends subscriptions and requests; after a restart it works again', async () => {
   const { near, far } = await pair();
   const transport = meshTransport(near.cluster);
   await meshTransport(far.cluster).subscribeShard(7, never);
@@ -81,7 +81,7 @@ test('stopping the cluster ends what is subscribed and asked; started anew it ca
   await transport.close();
 });
 
-test('transports of one name share their shards, also on one node; others are apart', async () => {
+test('transports of one name share their shards, also on one node; others are separate', async () => {
   const { near, far } = await pair();
   const orders = { name: 'orders' };
   const answer = async (cluster: LocalCluster, options: MeshTransportOptions, text: string) => {
@@ -97,7 +97,7 @@ test('transports of one name share their shards, also on one node; others are ap
   }
 });
 
-test('of several nodes that take a shard all clients ask the same', async () => {
+test('when several nodes subscribe to a shard, all clients ask the same one', async () => {
   const { near, far } = await pair();
   for (const { cluster, id } of [near, far]) {
     await meshTransport(cluster).subscribeShard(7, () => id);
@@ -127,7 +127,7 @@ test('two nodes with the same shard handle each message once', async () => {
   expect(handled.sort()).toEqual([...all, 'last'].sort());
 });
 
-test('what a node cannot take any more is refused at once', async () => {
+test('a request is refused at once when the send queue is full', async () => {
   const { near, far } = await pair({ limits: { maxDataQueueBytes: 65_536 } });
   const transport = meshTransport(near.cluster);
   await meshTransport(far.cluster).subscribeShard(7, () => 'x');
@@ -140,7 +140,7 @@ test('what a node cannot take any more is refused at once', async () => {
   });
 });
 
-test('what is cancelled while too much waits is no dead letter', async () => {
+test('cancelling while the send queue is full causes no dead letter', async () => {
   const { near, far } = await pair({ limits: { maxDataQueueBytes: 65_536 } });
   const letters: unknown[] = [];
   near.cluster.actors.deadLetters$.subscribe((letter) => letters.push(letter));
@@ -171,7 +171,7 @@ test('requests and answers of any size pass a cluster with the smallest messages
   }
 });
 
-test('4,096 shards are taken at once, and use up no names', { tags: 'slow' }, async () => {
+test('4,096 shards are subscribed at once, and use up no names', { tags: 'slow' }, async () => {
   const { near, far } = await pair({ limits: { maxNames: 1 } });
   const shards = Array.from({ length: 4_096 }, (_, shard) => shard);
   const node = new Node({ transport: meshTransport(far.cluster), shards, handler: () => 'x' });
@@ -194,7 +194,7 @@ test.each([
   });
 });
 
-test('a cluster is told from whatever looks like one', () => {
+test('a cluster is distinguished from objects that look like one', () => {
   const { cluster } = new LocalNode({ nodeName: 'idle' });
   const forged = Object.create(cluster.actors);
   expect(thrownBy(() => meshTransport({ actors: forged }))).toMatchObject({

@@ -27,7 +27,7 @@ async function open(options: Parameters<typeof natsTransport>[0]) {
 }
 
 describeNats('a transport with several servers', () => {
-  test('finds those again that were down at its start', { tags: 'slow' }, async () => {
+  test('reconnects to servers that were down at its start', { tags: 'slow' }, async () => {
     const all = await Promise.all([startServer(), startServer(), startServer(), startServer()]);
     const [up, ...down] = all.map(({ server }) => server);
     await Promise.all(down.map((server) => server.kill()));

@@ -9,7 +9,7 @@ import {
 
 const text = fc.string({ unit: 'binary', maxLength: 80 });
 
-test('every request comes out as it went in', () => {
+test('every request survives a round trip', () => {
   const frame = fc.record({
     exchange: fc.constantFrom(0, 1),
     shard: fc.constant(7),
@@ -30,7 +30,7 @@ test('every request comes out as it went in', () => {
   );
 });
 
-test('the bytes of a request are these', () => {
+test('a request is encoded as exactly these bytes', () => {
   const frame = { exchange: 5, shard: 7, type: 'Get', data: Buffer.from('!'), ttlMs: 0 };
   const written = writeRequest({ ...frame, timeoutMs: 2, headers: { a: 'é' } });
   expect(written.toString('hex')).toBe(
@@ -38,7 +38,7 @@ test('the bytes of a request are these', () => {
   );
 });
 
-test('what is cut off is no request, and any bytes are read without a failure', () => {
+test('a truncated request is rejected, and no bytes make the decoder throw', () => {
   const headers = { name: 'value' };
   const common = { exchange: 1, shard: 7, type: 'Get', ttlMs: 0, timeoutMs: 5 };
   const written = writeRequest({ ...common, data: Buffer.alloc(0), headers });
@@ -54,7 +54,7 @@ test('what is cut off is no request, and any bytes are read without a failure', 
   );
 });
 
-test('the time that a request took to become whole is taken from its limits', () => {
+test('the time that a request took to be reassembled is deducted from its limits', () => {
   const frame = { exchange: 1, shard: 7, type: 'x', data: Buffer.alloc(0), headers: {} };
   const written = writeRequest({ ...frame, ttlMs: 100, timeoutMs: 0 });
   expect(readRequest(7, written, 30)).toMatchObject({ ttlMs: 70, timeoutMs: 0 });

@@ -9,7 +9,7 @@ import { openNatsWorld } from './world.ts';
 /** The largest payload. */
 const data = Buffer.alloc(4_194_304, 'x');
 
-describeNats('messages that are larger than NATS takes at once', () => {
+describeNats('messages above the maximum payload of NATS', () => {
   let server: NatsServer;
   beforeAll(async () => {
     server = await NatsServer.start();
@@ -26,7 +26,7 @@ describeNats('messages that are larger than NATS takes at once', () => {
       nearAt: turns,
       farAt: turns,
     });
-    /** Time stands still, so a wait for a timer would never end. */
+    /** The clock is paused, so a wait for a timer would never end. */
     const after = async (count: number, what: () => unknown) => {
       for (let turn = 0; turn < count; turn += 1) await setImmediate();
       await what();

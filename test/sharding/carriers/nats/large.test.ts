@@ -16,7 +16,7 @@ const data = Buffer.alloc(4_194_304, 'x');
 
 const textOf = (answer: Uint8Array) => Buffer.from(answer).toString();
 
-describeNats('messages that are larger than NATS takes at once', () => {
+describeNats('messages above the maximum payload of NATS', () => {
   let server: NatsServer;
   beforeAll(async () => {
     server = await NatsServer.start();
@@ -29,7 +29,7 @@ describeNats('messages that are larger than NATS takes at once', () => {
     return transport;
   }
 
-  test('leave no room taken when they are given up before anybody has taken them', {
+  test('free their buffer space when they are cancelled before a subscriber has taken them', {
     tags: 'slow',
   }, async () => {
     const [near, far] = [await open(), await open()];
@@ -44,7 +44,7 @@ describeNats('messages that are larger than NATS takes at once', () => {
     expect(textOf(await near.request(envelope))).toBe('4194304');
   });
 
-  test('leave no room taken when nobody wants them', async () => {
+  test('free their buffer space when they are refused', async () => {
     const [near, stranger] = [await open(), await connect({ servers: server.url })];
     onTestFinished(() => stranger.close());
     const failure = writeFailure(new NoShardSubscriberError(7));
@@ -58,7 +58,7 @@ describeNats('messages that are larger than NATS takes at once', () => {
     }
   });
 
-  test('leave no room taken when the server is lost while they are on their way', {
+  test('free their buffer space when the server is lost while they are in flight', {
     tags: 'slow',
   }, async () => {
     const own = await NatsServer.start();
@@ -91,7 +91,7 @@ describeNats('messages that are larger than NATS takes at once', () => {
     expect(clock.pending).toBe(0);
   });
 
-  test('arrive also when nobody waits for an answer and the transport is closed at once', async () => {
+  test('arrive also when no answer is expected and the transport is closed at once', async () => {
     const [near, far] = [await open(), await open()];
     const handled: number[] = [];
     await far.subscribeShard(7, ({ data }) => void handled.push(data.length));

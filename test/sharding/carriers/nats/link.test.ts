@@ -64,7 +64,7 @@ class StagedConnection implements NatsConnection {
   getServer = () => 'staged';
 }
 
-test('an answer that is given while there is no connection leaves when there is one', async () => {
+test('an answer that is given while disconnected is sent after reconnecting', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   let answer: (text: string) => void = () => {};
@@ -82,7 +82,7 @@ test('an answer that is given while there is no connection leaves when there is 
   await transport.close();
 });
 
-test('whoever has sent parts while the connection was lost is told that they did not arrive', async () => {
+test('a sender of parts is notified that they did not arrive when the connection was lost', async () => {
   const connection = new StagedConnection();
   const transport = await natsTransport({ connection });
   await transport.subscribeShard(7, () => 'x');
@@ -131,7 +131,7 @@ test('64 MiB may wait for a server that does not read, and no more', async () =>
   await transport.close();
 });
 
-test('answers wait for a server that does not read up to the same limit; what is more is dropped', {
+test('answers wait for a server that does not read up to the same limit; the rest is dropped', {
   tags: 'slow',
 }, async () => {
   const connection = new StagedConnection();
@@ -171,7 +171,7 @@ test('a connection that closes right after it has confirmed a subscription ends 
   const connection = new StagedConnection();
   let isLast = false;
   const endOfTurn = (run: () => void) => {
-    // The transport waits for the end of the turn in which the server has confirmed.
+    // The transport waits for the end of the tick in which the server has confirmed.
     if (isLast) void connection.close();
     systemClock.endOfTurn(run);
   };

@@ -59,7 +59,7 @@ async function load(client: Client, name: string, outcomes: Outcome[], signal: A
   }
 }
 
-describeNats('when the NATS server goes away', () => {
+describeNats('when the NATS server is unavailable', () => {
   test('two clients and three nodes fail fast, go on afterwards, and do nothing twice', {
     tags: 'slow',
   }, async () => {
@@ -115,7 +115,7 @@ describeNats('when the NATS server goes away', () => {
     expect(neverLeft.filter(({ id }) => runs.has(id))).toEqual([]);
   });
 
-  test('a node that dies is missed by what it worked on, and by nothing after that', {
+  test('when a node dies, its running request times out, and later ones find no subscriber', {
     tags: 'slow',
   }, async () => {
     const { url } = await startServer();
@@ -174,7 +174,7 @@ describeNats('when the NATS server goes away', () => {
     expect(Buffer.from(eight).toString()).toBe('eight');
   });
 
-  test('and nobody has ever met it, that is told at once', async () => {
+  test('and was never reached, opening a transport fails at once', async () => {
     const port = await freePort();
     const failure = await shardingFailureOf(natsTransport({ servers: `127.0.0.1:${port}` }));
     expect(failure).toBeInstanceOf(TransportDownError);
@@ -185,8 +185,8 @@ describeNats('when the NATS server goes away', () => {
   });
 });
 
-describeNats('a NATS connection that was given', () => {
-  test('stays when the transport is closed, with no subscription of it', async () => {
+describeNats('a NATS connection that the caller has provided', () => {
+  test('stays open when the transport is closed, without the subscriptions of the transport', async () => {
     const server = await startServer();
     const connection = await connect({ servers: server.url });
     const transport = await open({ connection, prefix: 'given' });

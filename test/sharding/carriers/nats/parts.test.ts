@@ -5,7 +5,7 @@ import { TestClock } from '../../../../src/testing/clock/clock.ts';
 
 const PART = 5;
 
-test('a whole travels in parts that are no larger than they may be', () => {
+test('a message is split into parts within the size limit', () => {
   const whole = Buffer.from('0123456789');
   const sent = [...partsOf(whole, PART, 13)];
   expect(sent.map((part) => [part.length, part[0]])).toEqual([
@@ -20,7 +20,7 @@ test('a whole travels in parts that are no larger than they may be', () => {
   expect([wholes, parts.size]).toEqual([['0123456789'], 0]);
 });
 
-test('a whole that lacks a part, or whose parts are mixed up, is forgotten', () => {
+test('a message with a missing part, or with parts out of order, is dropped', () => {
   const [first, second, third] = partsOf(Buffer.from('0123456789'), PART, 13);
   if (!first || !second || !third) throw new Error('there are three parts');
   const parts = new Parts(new TestClock());
@@ -33,13 +33,13 @@ test('a whole that lacks a part, or whose parts are mixed up, is forgotten', () 
   expect(wholes).toEqual(['0123456789']);
 });
 
-test('what was not expected begins nothing where only expected parts are taken', () => {
+test('unexpected parts start no message where only expected parts are accepted', () => {
   const parts = new Parts(new TestClock());
   for (const part of partsOf(Buffer.from('0123456789'), PART, 13)) parts.add('a', part, null);
   expect(parts.size).toBe(0);
 });
 
-test('16 wholes of the largest size may be incomplete, for 10 s after their last part', () => {
+test('16 messages of the largest size may be incomplete, for 10 s after their last part', () => {
   const clock = new TestClock();
   const parts = new Parts(clock);
   const expectOne = (name: number, bytes = 4_259_840) => parts.expect(`${name}`, bytes, () => {});
@@ -60,7 +60,7 @@ test('16 wholes of the largest size may be incomplete, for 10 s after their last
   expect(clock.pending).toBe(0);
 });
 
-test('whoever waits for what is not whole at the end is told, and nobody else', () => {
+test('stopping notifies only the callers that wait for an incomplete message', () => {
   const parts = new Parts(new TestClock());
   const abandoned: string[] = [];
   for (const name of ['whole', 'part', 'dropped']) {
@@ -77,13 +77,13 @@ test('whoever waits for what is not whole at the end is told, and nobody else', 
   expect(abandoned).toEqual(['part']);
 });
 
-test('10,000 wholes may be incomplete, however small they say they are', () => {
+test('10,000 messages may be incomplete, however small they claim to be', () => {
   const parts = new Parts(new TestClock());
   const taken = Array.from({ length: 10_001 }, (_, name) => parts.expect(`${name}`, 0, () => {}));
   expect([taken.indexOf(false), parts.size]).toEqual([10_000, 10_000]);
 });
 
-test('what is kept under a name gives way to what comes later', () => {
+test('a value in an expiring map is replaced by a later one with the same key', () => {
   const kept = new ExpiringMap<string>(new TestClock(), 10, 1_000);
   expect([kept.put('a', 8, 'first'), kept.put('a', 9, 'second'), kept.put('b', 2, 'b')]).toEqual([
     ...[true, true, false],

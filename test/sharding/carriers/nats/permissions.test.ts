@@ -50,8 +50,8 @@ async function startServer(denied: string) {
 
 const LARGE = 'x'.repeat(1_500_000);
 
-describeNats('a NATS user who may not take the requests of a shard any more', () => {
-  test('is told so, and keeps the others', async () => {
+describeNats('a NATS user who loses the permission to subscribe to a shard', () => {
+  test('is notified, and keeps the other shards', async () => {
     const { open, deny } = await startServer('nothing');
     const [bound, free] = [await open('bound'), await open('free')];
     const ended: string[] = [];
@@ -116,7 +116,7 @@ describeNats('a NATS user who may not answer', () => {
 });
 
 describeNats('a NATS user who may not listen to the inbox', () => {
-  test('is told so at once, and has others', async () => {
+  test('fails at once, and can use another inbox prefix', async () => {
     const { open } = await startServer('_INBOX.>');
     expect(await failureOf(open('bound'))).toMatchObject({
       ...{ code: 'TRANSPORT_DOWN', delivered: 'no' },
@@ -128,7 +128,7 @@ describeNats('a NATS user who may not listen to the inbox', () => {
     expect(Buffer.from(answer).toString()).toBe('seven');
   });
 
-  test('any more fails at once, nothing is executed in vain, and all goes on once he may again', {
+  test('any more fails at once, runs no request in vain, and recovers when permitted again', {
     tags: 'slow',
   }, async () => {
     const { open, deny } = await startServer('nothing');

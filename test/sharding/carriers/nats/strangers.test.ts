@@ -40,7 +40,7 @@ describeNats('over a NATS server that others use, too,', () => {
       .request(new Envelope({ shard: 7, type: 'x', data }))
       .then((answer) => Buffer.from(answer).toString());
 
-  test('answers that come late, twice or from nowhere disturb nobody', async () => {
+  test('late, duplicate and unsolicited answers do no harm', async () => {
     const { stranger, heard } = await eavesdrop();
     const [near, far] = [await open(), await open()];
     await far.subscribeShard(7, ({ data }) => data);
@@ -59,7 +59,7 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(near.load().lateAnswers).toBeGreaterThan(0);
   });
 
-  test('bytes that are no request reach no handler, and whoever waits is told', {
+  test('malformed requests reach no handler, and a waiting sender is notified', {
     tags: 'slow',
   }, async () => {
     const { stranger } = await eavesdrop();
@@ -124,7 +124,7 @@ describeNats('over a NATS server that others use, too,', () => {
     expect(handled.sort()).toEqual(['', ...all].sort());
   });
 
-  test('a slow handler keeps nobody else of its shard waiting', async () => {
+  test('a slow handler does not block other requests of its shard', async () => {
     const [near, far] = [await open(), await open({ maxConcurrentHandlers: 50 })];
     let open50: (text: string) => void = () => {};
     const all = new Promise<string>((resolve) => {

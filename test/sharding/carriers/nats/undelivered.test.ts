@@ -18,7 +18,7 @@ import { PatientClock } from '../../patient-clock.ts';
 
 const news = new Envelope({ shard: 7, type: 'news', data: Buffer.alloc(2_000_000) });
 
-/** A transport without passing time, and a foreign client with the offers to shard 7. */
+/** A transport with a paused clock, and a foreign client that gets the offers to shard 7. */
 async function setUp() {
   const server = await NatsServer.start();
   const clock = new PatientClock();
@@ -54,8 +54,8 @@ async function offering(stranger: NatsConnection, bytes: number) {
   return { heard, subject: readTake(heard[0] ?? new Uint8Array(0)) };
 }
 
-describeNats('what is too large for one message of NATS, and does not arrive,', () => {
-  test('is told when nobody has taken it for 10 s, also to whoever waits for an answer', async () => {
+describeNats('a message that exceeds the maximum payload of NATS, and does not arrive,', () => {
+  test('is reported when no subscriber has taken it for 10 s, also to a waiting requester', async () => {
     const { near, clock, failures, offered } = await setUp();
     near.notify(news);
     await offered();
@@ -67,7 +67,7 @@ describeNats('what is too large for one message of NATS, and does not arrive,', 
     expect(await failure).toMatchObject({ code: 'NO_SHARD_SUBSCRIBER' });
   });
 
-  test('is told once when the connection is lost before', { tags: 'slow' }, async () => {
+  test('is reported once when the connection is lost first', { tags: 'slow' }, async () => {
     const { server, near, stranger, failures, offered } = await setUp();
     near.notify(news);
     const offer = await offered();
@@ -83,7 +83,7 @@ describeNats('what is too large for one message of NATS, and does not arrive,', 
     expect(failures).toEqual(['7 news TRANSPORT_DOWN no']);
   });
 
-  test('is told when the transport has waited for it in vain while it closed', async () => {
+  test('is reported when the transport has waited for it in vain while closing', async () => {
     const { near, clock, failures, offered } = await setUp();
     near.notify(news);
     await offered();
@@ -93,7 +93,7 @@ describeNats('what is too large for one message of NATS, and does not arrive,', 
     expect(failures).toEqual(['7 news TRANSPORT_CLOSED no']);
   });
 
-  test('is told when its parts cannot be sent to where they are wanted', async () => {
+  test('is reported when its parts cannot be sent to the requested subject', async () => {
     const { near, failures, offered } = await setUp();
     near.notify(news);
     const offer = await offered();

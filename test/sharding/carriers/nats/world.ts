@@ -8,7 +8,7 @@ import { PatientClock } from '../../patient-clock.ts';
 /** Number of crossings over the server: request, offer, parts and answer. */
 const ROUNDS = 4;
 
-/** Time stands still while messages are under way over the server. */
+/** The clock is paused while messages are in flight over the server. */
 class CrossingClock extends PatientClock {
   readonly #connections: readonly NatsConnection[];
 

@@ -17,7 +17,7 @@ import { detachedBytes } from './detached.ts';
 import { failureOf } from './failure-of.ts';
 import { PatientClock } from './patient-clock.ts';
 
-/** Delivers the requests of the test, and keeps the answers. */
+/** A carrier that delivers the requests of the test and records the replies. */
 class Puppet implements Carrier {
   readonly replies: (readonly [exchange: number, outcome: string])[] = [];
   #deliver: Deliver | null = null;
@@ -76,8 +76,8 @@ class Gate {
   });
 }
 
-describe('what is delivered', () => {
-  test('is answered once, whatever the handler does after its time', async () => {
+describe('a delivered request', () => {
+  test('is answered once, whatever the handler does after its timeout', async () => {
     for (const end of ['gives', 'throws']) {
       const gate = new Gate();
       const handler: ServerHandler = async () => {
@@ -94,7 +94,7 @@ describe('what is delivered', () => {
     }
   });
 
-  test('is not answered when nobody waits any more, and its handler is told so', async () => {
+  test('is not answered once the caller stops waiting, and its signal is aborted', async () => {
     const contexts: HandlerContext[] = [];
     const gate = new Gate();
     const { puppet, clock, transport } = await setUp((_envelope, context) => {
@@ -113,7 +113,7 @@ describe('what is delivered', () => {
     expect([puppet.replies, transport.load().working]).toEqual([[], 0]);
   });
 
-  test('does not wait for a handler longer than the requester, or than its own time', async () => {
+  test('expires in the queue at the timeout of its caller, or at its TTL', async () => {
     const gate = new Gate();
     const begun: string[] = [];
     const handler: ServerHandler = ({ type }) => {
@@ -145,14 +145,17 @@ describe('what is delivered', () => {
     ['a reserved header', { headers: { 'X-Clstr-A': '' } }, 'RESERVED_HEADER'],
     ['no type', { type: '' }, 'INVALID_ENVELOPE'],
     ['too much data', { data: new Uint8Array(4_194_305) }, 'PAYLOAD_TOO_LARGE'],
-  ])('with %s is refused here, too: the sender may not have looked', async (_name, frame, code) => {
-    const handled: string[] = [];
-    const { puppet } = await setUp(({ type }) => void handled.push(type));
-    expect(puppet.deliver(frame)).toBe(null);
-    expect([puppet.replies, handled]).toEqual([[[1, code]], []]);
-  });
+  ])(
+    'with %s is refused here, too: the sender may not have validated it',
+    async (_name, frame, code) => {
+      const handled: string[] = [];
+      const { puppet } = await setUp(({ type }) => void handled.push(type));
+      expect(puppet.deliver(frame)).toBe(null);
+      expect([puppet.replies, handled]).toEqual([[[1, code]], []]);
+    },
+  );
 
-  test('after the end of the subscription, or of the transport, is refused', async () => {
+  test('is refused after the subscription has ended or the transport has closed', async () => {
     const handled: string[] = [];
     const { puppet, subscription, transport } = await setUp(({ type }) => void handled.push(type));
     await subscription.unsubscribe();
@@ -193,19 +196,22 @@ describe('what is delivered', () => {
       async () => classless(),
       'HANDLER_FAILED',
     ],
-  ])('is answered once by %s, and its slot is free again', async (_name, handler, outcome) => {
-    const { puppet, transport, clock } = await setUp(handler);
-    const node = new Node({ transport, shards: [7], handler: keyHandler(() => handler) });
-    void node.run();
-    await node.started;
-    puppet.deliver({ headers: { 'x-clstr-key': 'a' } });
-    await clock.quiet();
-    expect(puppet.replies).toEqual([[1, outcome]]);
-    expect(transport.load()).toMatchObject({ working: 0, waiting: 0 });
-    await node.stop();
-  });
+  ])(
+    'is answered once when the handler yields %s, and frees its slot',
+    async (_name, handler, outcome) => {
+      const { puppet, transport, clock } = await setUp(handler);
+      const node = new Node({ transport, shards: [7], handler: keyHandler(() => handler) });
+      void node.run();
+      await node.started;
+      puppet.deliver({ headers: { 'x-clstr-key': 'a' } });
+      await clock.quiet();
+      expect(puppet.replies).toEqual([[1, outcome]]);
+      expect(transport.load()).toMatchObject({ working: 0, waiting: 0 });
+      await node.stop();
+    },
+  );
 
-  test('does not come any more when the carrier has lost the subscription', async () => {
+  test('is refused after the carrier has lost the subscription', async () => {
     const { puppet, transport } = await setUp(() => 'x');
     const ended: string[] = [];
     const { signal } = new AbortController();
@@ -222,7 +228,7 @@ describe('what is delivered', () => {
     ]);
   });
 
-  test('does not come when the carrier refuses to subscribe', async () => {
+  test('has no subscription to reach when the carrier refuses to subscribe', async () => {
     const { transport } = await setUp(() => 'x');
     const { signal } = new AbortController();
     expect(await failureOf(transport.subscribeShard(13, () => 'x', { signal }))).toMatchObject({
@@ -231,7 +237,7 @@ describe('what is delivered', () => {
     await transport.close();
   });
 
-  test('never comes to a subscription that begins while the transport closes', async () => {
+  test('has no subscription to reach if it was made while the transport closed', async () => {
     const { puppet, transport } = await setUp(() => 'x');
     const subscribed = transport.subscribeShard(8, () => 'x').catch((error: unknown) => error);
     await transport.close();
@@ -239,7 +245,7 @@ describe('what is delivered', () => {
     expect(puppet.left).toBe(2);
   });
 
-  test('is closed in spite of subscribers and carriers that throw', async () => {
+  test('has its transport close even if subscribers and carriers throw', async () => {
     const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const { puppet, transport } = await setUp(() => 'x');
     puppet.stays = true;
@@ -254,13 +260,13 @@ describe('what is delivered', () => {
     warned.mockRestore();
   });
 
-  test('is known to be over when it has been answered within the call', async () => {
+  test('returns no cancel function when it is answered synchronously', async () => {
     const { puppet } = await setUp(() => 'now');
     expect(puppet.deliver({})).toBe(null);
     expect(puppet.replies).toEqual([[1, 'now']]);
   });
 
-  test('of a notify takes no longer than its TTL', async () => {
+  test('that is a notify times out at its TTL', async () => {
     const { puppet, clock } = await setUp(() => new Promise<undefined>(() => {}));
     puppet.deliver({ exchange: 0, ttlMs: 200, timeoutMs: 0 });
     await clock.pass(199);
@@ -269,7 +275,7 @@ describe('what is delivered', () => {
     expect(puppet.replies).toEqual([[0, 'HANDLER_TIMEOUT']]);
   });
 
-  test('of a notify is only answered by a failure, which says what it is about', async () => {
+  test('that is a notify gets a reply only if it fails', async () => {
     const { puppet } = await setUp(({ type }) => {
       if (type === 'bad') throw new Error('no');
     });

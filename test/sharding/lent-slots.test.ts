@@ -12,7 +12,7 @@ import type { HandlerContext } from '../../src/sharding/transport/transport.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { PatientClock } from './patient-clock.ts';
 
-test('a handler whose request is refused at once lets nobody else begin', async () => {
+test('a handler whose nested request is refused at once does not let another handler start', async () => {
   const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
   const closed = createMemoryTransport(onTestFinished);
   await closed.close();
@@ -59,17 +59,14 @@ test.each([
   { maxConcurrentHandlers: 1 },
   { maxConcurrentHandlers: 4 },
   { maxConcurrentPerShard: 1 },
-])(
-  'messages that wait for the turn of their key keep no other key waiting: %o',
-  async (options) => {
-    const { transport, ask } = await asking(options);
-    const asked = Array.from({ length: 20 }, () => ask('a'));
-    expect(await Promise.all(asked)).toEqual(Array(20).fill('b'));
-    expect(transport.load()).toMatchObject({ working: 0, waiting: 0 });
-  },
-);
+])('messages queued for a serial key do not block other keys: %o', async (options) => {
+  const { transport, ask } = await asking(options);
+  const asked = Array.from({ length: 20 }, () => ask('a'));
+  expect(await Promise.all(asked)).toEqual(Array(20).fill('b'));
+  expect(transport.load()).toMatchObject({ working: 0, waiting: 0 });
+});
 
-test('servers, too, keep nobody waiting when their keys take one message at a time', async () => {
+test('messages queued for a serial server do not block other keys either', async () => {
   const transport = createMemoryTransport(onTestFinished, { maxConcurrentHandlers: 1 });
   const client = new Client({ transport, numShards: 1 });
   const server: Server<null, { readonly key: string; readonly context: HandlerContext }> = {
@@ -91,14 +88,14 @@ test('servers, too, keep nobody waiting when their keys take one message at a ti
   await handler.close();
 });
 
-test('no more work at once than may, though the turns of many keys come at the same time', async () => {
+test('the concurrency limit holds when many serial keys become ready at once', async () => {
   const { ask, most } = await asking({ maxConcurrentHandlers: 3 });
   const keys = Array.from({ length: 200 }, (_, index) => `${index % 20}`);
   expect(await Promise.all(keys.map((key) => ask(key)))).toEqual(keys);
   expect(most()).toBe(3);
 });
 
-test('messages that wait for the turn of their key are as many as may wait, with as many bytes', async () => {
+test('messages queued for a serial key count against the limits on waiting requests and bytes', async () => {
   const limits = { maxConcurrentHandlers: 2, maxWaitingRequests: 5, maxWaitingBytes: 1_000 };
   for (const [bytes, waiting] of [
     [10, 5],
@@ -115,7 +112,7 @@ test('messages that wait for the turn of their key are as many as may wait, with
   }
 });
 
-test('a message has the whole time of a handler from its turn on, and its requester does not wait longer', async () => {
+test('the handler timeout starts when a message leaves the queue, but the request timeout runs on', async () => {
   const clock = new PatientClock();
   const limits = { clock, handlerTimeoutMs: 100 };
   const transport = createMemoryTransport(onTestFinished, limits);
@@ -141,7 +138,7 @@ test('a message has the whole time of a handler from its turn on, and its reques
   expect(begun).toEqual(['0 100', '1 100', '3 100']);
 });
 
-test('messages that wait for their turn when their node stops do not begin, which is no failure of it', async () => {
+test('queued messages are refused when their node stops, and the node reports no failure', async () => {
   const clock = new PatientClock();
   const transport = createMemoryTransport(onTestFinished, { clock });
   const client = new Client({ transport, numShards: 1, clock });
@@ -169,7 +166,7 @@ test('messages that wait for their turn when their node stops do not begin, whic
   expect([begun, failures]).toEqual([['one'], []]);
 });
 
-test('whatever is cancelled whenever, all slots are free again afterwards', {
+test('all slots are free again after any sequence of cancellations', {
   tags: 'slow',
 }, async () => {
   const message = fc.record({

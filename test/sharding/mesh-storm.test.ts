@@ -14,7 +14,7 @@ const request = fc.record({
 
 const end = fc.constantFrom('close near', 'close far', 'stop near', 'stop far', 'kill far', 'cut');
 
-test('whatever ends while requests are under way, all settle and nothing is left', {
+test('all requests settle and none leaks after any close, stop, kill or partition', {
   tags: 'slow',
 }, async () => {
   const plan = fc.record({
@@ -81,7 +81,7 @@ test('whatever ends while requests are under way, all settle and nothing is left
   );
 });
 
-test('a request to a handler that never ends fails after 5 s, unless it says otherwise', async () => {
+test('a request to a handler that never returns times out after 5 s by default', async () => {
   const sim = createSimulation({ seed: 1, nodes: 2 });
   sim.start();
   await sim.waitForConvergence();

@@ -72,7 +72,7 @@ describe('the type of a message', () => {
     ['a static method', new WithMethods(), 'A'],
     ['a method that looks at the value', { kind: 'K', messageType: kindOf }, 'K'],
     ['one it inherits', new (class Special extends GetUser {})('1'), 'GetUser'],
-  ])('is told by %s', (_name, payload, type) => {
+  ])('is taken from %s', (_name, payload, type) => {
     expect(messageTypeOf(payload)).toBe(type);
   });
 
@@ -86,13 +86,13 @@ describe('the type of a message', () => {
     ['an empty type', { messageType: () => '' }],
     ['text', 'GetUser'],
     ['nothing', null],
-  ])('of %s is not known', (_name, payload) => {
+  ])('cannot be determined for %s', (_name, payload) => {
     expect(thrownBy(() => messageTypeOf(payload))).toBeInstanceOf(MessageTypeError);
   });
 });
 
 describe('a scoped client', () => {
-  test('sends a value under its type, and gives the bytes of the answer', async () => {
+  test('sends a value under its type, and returns the bytes of the answer', async () => {
     const client = await clientOf(echo);
     const data = await client.key('user-123').request(new GetUser('1'));
     expect(JSON.parse(Buffer.from(data).toString())).toEqual({ type: 'GetUser', got: { id: '1' } });
@@ -100,7 +100,7 @@ describe('a scoped client', () => {
     expect([shard.shard, shard.key, client.key('k').key]).toEqual([3, undefined, 'k']);
   });
 
-  test('asks a value whether it is valid', async () => {
+  test('calls the `validate` method of a value', async () => {
     const client = await clientOf(echo);
     const validate = () => {
       throw new Error('no id');
@@ -117,7 +117,7 @@ describe('a scoped client', () => {
     await client.key('k').request(good);
   });
 
-  test('refuses what has no JSON', async () => {
+  test('refuses a circular value', async () => {
     const client = await clientOf(echo);
     const cyclic: { messageType: string; self?: unknown } = { messageType: 'A' };
     cyclic.self = cyclic;
@@ -127,7 +127,7 @@ describe('a scoped client', () => {
     });
   });
 
-  test('refuses lists in lists, however deep they are', async () => {
+  test('refuses arrays that are nested too deeply with INVALID_PAYLOAD', async () => {
     const client = await clientOf(() => '');
     const send = async (levels: number) => {
       let value: unknown = 1;
@@ -152,14 +152,14 @@ describe('a scoped client', () => {
     ['headers', { of: new Headers({ a: '1' }) }, 'of is a Headers'],
     ['a reference', { to: new SomeRef() }, 'to is a reference'],
     ['a Map behind `toJSON`', { toJSON: () => ({ a: new Map() }) }, 'a is a Map'],
-  ])('refuses %s, which JSON would replace, and names its place', async (_what, value, loss) => {
+  ])('refuses %s, which JSON cannot hold, and names its path', async (_what, value, loss) => {
     const client = await clientOf(() => '');
     const failure = await failureOf(client.key('a').request(message('set'), value));
     expect(failure).toBeInstanceOf(InvalidPayloadError);
     expect(failure).toMatchObject({ problem: `${loss}, which JSON cannot hold`, delivered: 'no' });
   });
 
-  test('sends dates, `undefined` and objects with `toJSON` as JSON has them', async () => {
+  test('serializes dates, `undefined` and objects with `toJSON` as JSON does', async () => {
     const client = await clientOf(echo);
     const at = new Date(0);
     const value = { at, bad: new Date(Number.NaN), none: undefined, list: [undefined], m: () => 1 };
@@ -171,7 +171,7 @@ describe('a scoped client', () => {
     });
   });
 
-  test('takes the message types of a second copy of the package', async () => {
+  test('accepts the message types of a second copy of the package', async () => {
     vi.resetModules();
     const copy = await import('../../src/sharding/client/message.ts');
     expect(copy.Message).not.toBe(Message);
@@ -193,7 +193,7 @@ describe('a scoped client', () => {
 });
 
 describe('a typed request', () => {
-  test('encodes what is asked, and decodes what is answered', async () => {
+  test('encodes the request and decodes the answer', async () => {
     const client = await clientOf(({ data }) => {
       const { id } = JSON.parse(Buffer.from(data).toString());
       return JSON.stringify({ id, name: `User ${id}` });
@@ -209,13 +209,13 @@ describe('a typed request', () => {
     });
   });
 
-  test('is answered by undefined when the answer is empty, and by null for null', async () => {
+  test('resolves to undefined for an empty answer, and to null for null', async () => {
     const client = await clientOf(({ type }) => (type === 'null' ? 'null' : undefined));
     expect(await client.key('k').request(message('nothing'), 1)).toBe(undefined);
     expect(await client.key('k').request(message('null'), 1)).toBe(null);
   });
 
-  test('fails when the answer is no JSON', async () => {
+  test('fails when the answer is not JSON', async () => {
     const client = await clientOf(() => '{');
     expect(await failureOf(client.key('k').request(message('GetUser'), 1))).toMatchObject({
       ...{
@@ -234,7 +234,7 @@ const add = message('add', {
 });
 
 describe('a message with schemas', () => {
-  test('is checked at both ends, and made something else at the receiving one', async () => {
+  test('is validated at both ends, and transformed at the receiving end', async () => {
     let sum = 0;
     const client = await clientOf(
       messageHandler(
@@ -257,7 +257,7 @@ describe('a message with schemas', () => {
     });
   });
 
-  test('is refused by the node when the client did not look, before its handler runs', async () => {
+  test('is refused by the node before its handler runs, if the client did not validate it', async () => {
     const handled: unknown[] = [];
     const client = await clientOf(messageHandler(on(add, ({ by }) => ({ sum: handled.push(by) }))));
     const failure = await failureOf(client.requestKey('k', 'add', '{"by":5}'));
@@ -266,7 +266,7 @@ describe('a message with schemas', () => {
     expect(handled).toEqual([]);
   });
 
-  test('fails when its handler gives what it may not', async () => {
+  test('fails when its handler returns an invalid output', async () => {
     const bad = on(message<{ by: string }, unknown>('add'), () => ({ sum: 'much' }));
     const client = await clientOf(messageHandler(bad));
     expect(await failureOf(client.key('k').request(add, { by: '1' }))).toMatchObject({
@@ -294,7 +294,7 @@ describe('a message with schemas', () => {
     expect(thrownBy(() => scope.notify(add))).toMatchObject({ code: 'INVALID_PAYLOAD' });
   });
 
-  test('may have a schema for one end only', async () => {
+  test('may have a schema for only its input or only its output', async () => {
     const ask = message('ask', { input: v.string() });
     const tell = message('tell', { output: v.number() });
     expectTypeOf(ask.readInput).returns.toEqualTypeOf<string>();
@@ -311,7 +311,7 @@ describe('a message with schemas', () => {
   });
 });
 
-test('messages without a handler are refused, by class', async () => {
+test('a message without a handler is refused with an UnknownMessageError', async () => {
   const client = await clientOf(messageHandler(on(add, () => ({ sum: 1 }))));
   const failure = await failureOf(client.requestKey('k', 'subtract'));
   expect(failure).toBeInstanceOf(UnknownMessageError);

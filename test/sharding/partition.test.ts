@@ -11,7 +11,7 @@ import { inGate } from '../support/gate.ts';
 
 const NUM_SHARDS = 64;
 
-/** One life of a node, with a share of the shards and a steady load of keyed requests. */
+/** One run of a node, with a share of the shards and a steady load of keyed requests. */
 class Member {
   readonly node: Node;
   asked = 0;

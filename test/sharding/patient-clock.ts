@@ -3,7 +3,7 @@ import type { Clock } from '../../src/ports.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
 
-/** A clock without time of its own. Events at the present moment run by themselves. */
+/** A clock that only the test advances. Immediate callbacks run on the real event loop. */
 export class PatientClock implements Clock {
   readonly #time = new TestClock();
   readonly machineStartedAt = 0;
@@ -31,7 +31,7 @@ export class PatientClock implements Clock {
     this.#time.clearTimeout(timer);
   }
 
-  /** Runs timer after timer, with all following events. */
+  /** Advances the time timer by timer, and lets the events that follow each one run. */
   async pass(ms: number): Promise<void> {
     const end = this.#time.now() + ms;
     await this.quiet();

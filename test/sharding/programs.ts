@@ -120,7 +120,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       );
     });
 
-    test('a node that knows how many shards there are refuses clients that have another number or seed', async () => {
+    test('a node with `numShards` refuses clients that have another shard count or seed', async () => {
       const { near, far } = await open();
       const shards = Array.from({ length: 16 }, (_, shard) => shard);
       const node = new Node({
@@ -137,7 +137,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       await node.stop();
     });
 
-    test('5,000 first requests at once to one key: one handler is created', async () => {
+    test('5,000 concurrent first requests to one key create one handler', async () => {
       const { near, far } = await open();
       let creations = 0;
       const handler = keyHandler(async () => {
@@ -213,7 +213,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       await handler.close();
     });
 
-    test('an actor whose own requests end with what it was asked, and never wait for itself', async () => {
+    test('the nested requests of an actor are cancelled with the outer one, and refused for its own key', async () => {
       const { near, far, until } = await open();
       const client = new Client({ transport: far, numShards: 64 });
       const seen: HandlerContext[] = [];
@@ -256,7 +256,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       await handler.close();
     });
 
-    test('of the handlers of keys the least recently used ends, or none does', async () => {
+    test('a key handler evicts the least recently used handler, or none if its cache is unbounded', async () => {
       const { near, far } = await open();
       const log: string[] = [];
       const create = (key: string) => {
@@ -281,7 +281,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       ]);
     });
 
-    test('a handler that takes one message of a key at a time, in order, and other keys meanwhile', async () => {
+    test('a serial handler takes the messages of a key in order, and other keys concurrently', async () => {
       const { near, far, until } = await open();
       const log: string[] = [];
       let end = () => {};
@@ -326,7 +326,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       expect(await failureOf(client.requestKey('a', 'six'))).toBeInstanceOf(HandlerClosedError);
     });
 
-    test('the handler of a key that had nothing to do for long enough ends, and the next message has another', async () => {
+    test('an idle handler of a key is closed, and the next message creates a new one', async () => {
       const { near, far } = await open();
       const clock = new PatientClock();
       const log: string[] = [];
@@ -350,7 +350,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       expect(clock.pending).toBe(0);
     });
 
-    test('an actor answers in order, and what fails is told to whoever notifies', async () => {
+    test('an actor answers in order, and a failed notify is reported to its sender', async () => {
       const { near, far, until } = await open();
       const handler = actorHandler(() => {
         let count = 0;
@@ -410,7 +410,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       },
     );
 
-    test('a node that stops waits for its handlers, and no longer than it may', async () => {
+    test('a node that stops does not wait forever for a hanging handler', async () => {
       const { near, far, until } = await open();
       const node = new Node({
         ...{ nodeId: 'app', transport: far, shards: [0], drainTimeoutMs: 20 },
@@ -430,7 +430,7 @@ export function shardingPrograms(name: string, makeWorld: MakeWorld): void {
       await asked;
     });
 
-    test('every shard of three nodes is answered by the one that says it owns it', async () => {
+    test('every shard of three nodes is answered by the node that lists it as its own', async () => {
       const { near, far } = await open();
       const handler: ServerHandler = messageHandler(on(message('Ping'), () => 'pong'));
       const { nodes, stop } = await createTestCluster(far, 3, 256, 'seed', handler);

@@ -1,4 +1,4 @@
-/** Keyed requests with values of another realm, as the tests of Jest and `vm` make them. */
+/** Keyed requests with values from another realm, such as Jest and `vm` create. */
 import { runInNewContext } from 'node:vm';
 import { expect, onTestFinished, test } from 'vitest';
 import { actorHandler } from '../../src/sharding/keys/actor-handler.ts';
@@ -22,7 +22,7 @@ test.each<readonly [string, ServerHandler]>([
   expect(Buffer.from(await ask(handler, bytes)).toString()).toBe('hi');
 });
 
-test('an error of another realm keeps its name, text and code', async () => {
+test('an error of another realm keeps its name, message and code', async () => {
   const code = 'throw Object.assign(new RangeError("too far"), { code: "E_FAR" })';
   const failure = await failureOf(ask(() => runInNewContext(code)));
   expect(failure).toMatchObject({

@@ -58,7 +58,7 @@ describe('a key that takes one message at a time', () => {
     expect(log).toEqual(['+a', '+b', '-b']);
   });
 
-  test('keeps it when it is put out between two messages', async () => {
+  test('keeps its handler when it is evicted between two messages', async () => {
     const gate = new Gate();
     const { handler, log } = counting(gate);
     const others: Promise<string>[] = [];
@@ -74,7 +74,7 @@ describe('a key that takes one message at a time', () => {
     expect(log.filter((entry) => entry.endsWith('a'))).toEqual(['+a', '-a']);
   });
 
-  test('lets it go when all that waited have given up', async () => {
+  test('releases its handler when all waiting callers have cancelled', async () => {
     const gate = new Gate();
     const { handler, log } = counting(gate);
     const controller = new AbortController();
@@ -89,7 +89,7 @@ describe('a key that takes one message at a time', () => {
     expect([log, handler.size]).toEqual([['+a', '+b', '-a'], 1]);
   });
 
-  test('has its handler created once for all that wait, also when that fails', async () => {
+  test('creates its handler once for all waiting messages, even if creation fails', async () => {
     const gate = new Gate();
     let creations = 0;
     const handler = keyHandler(

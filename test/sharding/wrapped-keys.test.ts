@@ -36,7 +36,7 @@ async function setUp(wrap: Wrap, options: MemoryTransportOptions = {}, create?: 
   return { clock, transport, client, node, ask, end, begun: () => [...ends.keys()] };
 }
 
-test('a key goes on when the answer was given before there was a slot for its turn', async () => {
+test('a key keeps working when its wrapper answers before the queued message gets a slot', async () => {
   let store = () => {};
   const stored = new Promise<void>((resolve) => {
     store = resolve;
@@ -77,7 +77,7 @@ const storing =
     return keyed(envelope, context);
   };
 
-test('a handler that has worked before it waits for its key is let end when its node stops', async () => {
+test('a wrapper that has run before it waits for its key may finish when its node stops', async () => {
   const stored: string[] = [];
   const { clock, node, ask, end } = await setUp(storing(stored));
   const asked = [ask('a', 'first'), ask('a', 'second')];
@@ -94,7 +94,7 @@ test('a handler that has worked before it waits for its key is let end when its 
   ]);
 });
 
-test('a handler that has worked before it waits for its key is never told as one that has not', async () => {
+test('a wrapper that has run before it waits for its key is reported as delivered', async () => {
   const { clock, transport, client, ask } = await setUp(storing([]), { handlerTimeoutMs: 1_000 });
   const controller = new AbortController();
   const asked = [ask('a', 'first'), ask('a', 'second')];
@@ -110,7 +110,7 @@ test('a handler that has worked before it waits for its key is never told as one
   expect(await late).toBe('TRANSPORT_CLOSED yes');
 });
 
-test('a handler that has worked before it waits for its key keeps no other one from working', async () => {
+test('a wrapper that has run before it waits for its key does not block other handlers', async () => {
   const stored: string[] = [];
   const create: CreateForKey = (key) => async (_envelope, context) =>
     key === 'a' ? client.requestKey('b', 'inner', '', { within: context }) : key;
@@ -120,7 +120,7 @@ test('a handler that has worked before it waits for its key keeps no other one f
   expect(await Promise.all(asked)).toEqual(['b', 'b', 'b', 'b']);
 });
 
-test('what a handler does instead when its key refuses takes a slot, and no longer than it may', async () => {
+test('the fallback of a wrapper whose key fails takes a slot, and is subject to the timeout', async () => {
   const instead: Wrap = (keyed) => (envelope, context) =>
     Promise.resolve(keyed(envelope, context)).catch(() => new Promise<undefined>(() => {}));
   let refuse = () => {};

@@ -1,8 +1,8 @@
-/** Whether nodes that talk with each other come to the same view, or stay apart for ever. */
+/** Checks that connected nodes converge on the same view. */
 import { areTroubled, type Scene } from './scene.ts';
 import type { Watch } from './watch.ts';
 
-/** Beats after which a difference is none that is being settled. */
+/** Heartbeats after which a difference between views counts as permanent. */
 const BEATS = 6;
 
 export class Agreement {
@@ -35,7 +35,7 @@ export class Agreement {
     if (watch.tap.digestSinceMs > sinceMs || other.tap.digestSinceMs > sinceMs) return false;
     const [word, back] = [wordOf(watch, other), wordOf(other, watch)];
     if (!word?.isUp || !back?.isUp || word.upAtMs > sinceMs || back.upAtMs > sinceMs) return false;
-    // What was lost on the way is sent again, late.
+    // Data that was lost in transit is retransmitted late.
     const [a, b] = [watch.member.index, other.member.index];
     return !areTroubled(this.#scene, a, b, sinceMs - 3.3 * plan.silenceLimitMs, now());
   }

@@ -1,19 +1,19 @@
-/** I8 and K1: whatever a node was asked for is settled exactly once, and in time. */
+/** I8 and K1: every request to a node settles exactly once, and in time. */
 import type { Life } from './life.ts';
 import type { Scene } from './scene.ts';
 import { node } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** One timer serves all time limits, and does not look more often than that; and a poll. */
+/** The resolution of the one timer that serves all timeouts, plus a poll. */
 const SLACK_MS = 11;
 
 export interface OpenAsk {
   readonly watch: Watch;
-  /** What the answer belongs to. */
+  /** The run of the node that the request belongs to. */
   readonly life: Pick<Life, 'isOver'>;
   readonly what: string;
   readonly startedAtMs: number;
-  /** Of each try. */
+  /** Timeout of each attempt. */
   readonly timeoutMs: number;
   readonly tries: number;
 }
@@ -34,7 +34,7 @@ export class Asks {
     return this.#settled;
   }
 
-  /** Whether something may settle now by itself. */
+  /** Whether a request may time out now. */
   get isDue(): boolean {
     return this.#scene.now() >= this.#earliestMs;
   }
@@ -52,12 +52,12 @@ export class Asks {
     if (this.#isLate(open)) this.#tooLate(open);
   }
 
-  /** After promises have settled that could. */
+  /** Call this after pending promises have had a chance to settle. */
   look(): void {
     this.#earliestMs = Number.POSITIVE_INFINITY;
     for (const open of this.#open) {
       const { watch, startedAtMs, timeoutMs } = open;
-      // The process is no more, and whoever waited with it.
+      // The process is gone, and its callers with it.
       if (this.#scene.watchOf(watch.member.index) !== watch) this.#open.delete(open);
       else if (open.life.isOver || this.#isLate(open)) this.#tooLate(open);
       else if (!watch.clock.frozen) {

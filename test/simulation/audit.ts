@@ -1,4 +1,4 @@
-/** What must hold for a node whenever nothing is happening in it. */
+/** Invariants that must hold for a node between events. */
 import { DURABLE } from '../../src/limits/durable.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
@@ -6,16 +6,19 @@ import { node } from './troubles.ts';
 import { Verdicts } from './verdicts.ts';
 import type { Watch, Word } from './watch.ts';
 
-/** To bind a port, besides the time that seeds are given. */
+/** Time to bind a port, in addition to the join timeout for seeds. */
 const START_SLACK_MS = 1_000;
 const JOIN_TIMEOUT_MS = 3_000;
 const LEAVE_TIMEOUT_MS = 2_000;
-/** A teardown ends in the turn in which the node says that it has stopped. */
+/** A teardown ends in the tick in which the node reports that it has stopped. */
 const STOPPED_SLACK_MS = 1;
-/** Of the charts, handshakes, pings and housekeeping of one peer; and of a node by itself. */
+/**
+ * Timer budgets: for the charts, handshakes, pings and housekeeping of one peer; and for the node
+ * itself.
+ */
 const TIMERS_PER_PEER = 12;
 const TIMERS = 40;
-/** Of those who ask entities, and of statements to the store. */
+/** Timer budget for callers of entities and for statements to the store. */
 const TIMERS_FOR_ENTITIES = 200;
 
 export class Audit {
@@ -27,7 +30,7 @@ export class Audit {
     this.#verdicts = new Verdicts(scene);
   }
 
-  /** After an event in the node, if it has said something or a deadline has passed. */
+  /** Runs after an event in the node, if it has reported something or a deadline has passed. */
   look(watch: Watch): void {
     const now = this.#scene.now();
     watch.isDirty = false;
@@ -43,13 +46,13 @@ export class Audit {
     if (pending > most) this.#note(watch, 'I10', `${pending} timers at once`);
   }
 
-  /** To start and to stop takes no longer than it may, and nothing is left to be done after it. */
+  /** Starting and stopping finish in time, and a stopped node leaves no timers. */
   #moving(watch: Watch): void {
     const { status, statusAtMs, member } = watch;
     const now = this.#scene.now();
     if (status === 'stopped') {
       const { pending } = watch.clock;
-      // A statement that the store does not answer ends at its time limit.
+      // A statement that the store does not answer ends at its timeout.
       const storeMs = this.#scene.plan.entities ? DURABLE.statementTimeoutMs : 0;
       const isOver = now > statusAtMs + STOPPED_SLACK_MS + storeMs;
       if (isOver && pending > 0) this.#note(watch, 'I10', `${pending} timers after it has stopped`);
@@ -84,7 +87,7 @@ export class Audit {
       this.#note(watch, 'D10', `has not dialled ${word.id} for too long`);
     }
     if (word.redialByMs !== null) soon(watch, word.redialByMs);
-    // Who is forgotten will be a stranger, hung up on or not.
+    // A forgotten peer returns as an unknown one, even if it was disconnected on purpose.
     if (word.hungUid !== null && !isKnown(watch, word)) word.hungUid = null;
     if (!word.isUp) return;
     if (word.uid === null) this.#note(watch, 'I1', `${word.id} is up without a session`);
@@ -107,7 +110,7 @@ export class Audit {
       this.#note(watch, 'I7', `took a record from ${to} that was not the next one`);
     if (link.isOutOfOrder) this.#note(watch, 'I7', `numbers its heartbeats for ${to} wrongly`);
     if (link.queuedAtMs === null || link.isClosed || link.isEnding) return;
-    // Only sessions are watched; what comes before has the time limits of a handshake.
+    // Only sessions are monitored; before that, the handshake timeouts apply.
     const mostMs = 1.1 * silenceLimitMs + 3_600 + 2 * this.#frozenMs(watch, link.queuedAtMs);
     if (this.#scene.now() <= link.queuedAtMs + mostMs) return;
     this.#note(watch, 'D8', `keeps a link to ${to} that takes nothing since ${link.queuedAtMs}`);

@@ -1,10 +1,10 @@
-/** I8: what users ask of a node is answered exactly once, and in time. */
+/** I8: every API call on a node settles exactly once, and in time. */
 import { areTroubled, type Scene } from './scene.ts';
 import type { Action } from './step.ts';
 import { node } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** The end of a turn, and a poll. */
+/** The end of a tick, and a poll. */
 const SLACK_MS = 1;
 /** Enough turns of the microtask queue for the longest chain of promises in the facade. */
 const TURNS = 16;
@@ -68,7 +68,7 @@ export class Calls {
     else cluster[call](text, options).then(answered, failed);
   }
 
-  /** Lets promises settle that can. */
+  /** Lets pending promises settle. */
   async settle(): Promise<void> {
     for (let turn = 0; turn < TURNS; turn += 1) await null;
     for (const open of this.#open) {

@@ -2,8 +2,8 @@ import type { Keys, Random } from '../../src/ports.ts';
 import { systemKeys } from '../../src/system/keys.ts';
 
 /**
- * Key exchange without curves, for runs in which nobody has a secret to prove: both ends find the
- * same 32 bytes, and so does everybody else.
+ * Key exchange without elliptic curves, for runs without a secret: both ends derive the same 32
+ * bytes, and so could any observer.
  */
 export function cheapKeys(random: Random): Keys {
   return {

@@ -1,8 +1,8 @@
-/** Cuts and weather between nodes, wherever they live just now. */
+/** Cuts and degraded network conditions between nodes, at their current addresses. */
 import type { Simulation } from '../../src/testing/simulation/simulation.ts';
 import type { Direction, Weather } from './step.ts';
 
-/** Tells how far a cut is still wanted by somebody, when several overlap. */
+/** Reference-counts cuts, since several may overlap. */
 export class Climate {
   readonly #sim: Simulation;
   readonly #cuts = new Map<string, { readonly path: Direction; count: number }>();
@@ -13,7 +13,7 @@ export class Climate {
     this.#sim = sim;
   }
 
-  /** True when the path was whole before. */
+  /** Returns true if the path was intact before. */
   cut(path: Direction): boolean {
     const cut = this.#cuts.get(`${path}`) ?? { path, count: 0 };
     this.#cuts.set(`${path}`, cut);
@@ -23,7 +23,7 @@ export class Climate {
     return true;
   }
 
-  /** True when the path is whole now. */
+  /** Returns true if this has restored the path. */
   mend(path: Direction): boolean {
     const cut = this.#cuts.get(`${path}`);
     if (!cut) return false;
@@ -50,7 +50,7 @@ export class Climate {
     this.#sim.network.slowReceiver(this.#address(node), bytesPerSecond);
   }
 
-  /** A node lives somewhere else now. */
+  /** Reapplies all conditions after the address of a node has changed. */
   moved(): void {
     const { network } = this.#sim;
     network.restore();

@@ -1,4 +1,4 @@
-/** Does what the plan says, and remembers it as an excuse. */
+/** Executes the steps of the plan, and records each fault so that it can excuse failures. */
 import type { Member } from './member.ts';
 import type { Action, Direction } from './step.ts';
 import { node, pair, STORE, wayToStore } from './troubles.ts';
@@ -73,7 +73,7 @@ export class Deeds {
     }
   }
 
-  /** What was done to links to come: what is clogged stays so when it is dialled again. */
+  /** Also applies faults to new links: a clogged path stays clogged when it is dialled again. */
   listenerFor(member: Member): TapListener {
     return {
       resolving: (host) => {
@@ -104,7 +104,7 @@ export class Deeds {
     };
   }
 
-  /** Nothing is done any more, and what was done is undone; everybody is started. */
+  /** Ends all faults, and starts every node. */
   calm(): void {
     this.#world.climate.calm();
     this.#world.entities.store.restore();
@@ -232,7 +232,7 @@ export class Deeds {
     this.#world.forget(member);
   }
 
-  /** Nobody else may live there. */
+  /** The node moves only if no machine has the address. */
   #move(member: Member, address: string): void {
     const isTaken = this.#world.members.some(({ node: other }) => other.address === address);
     if (isTaken) return this.#world.start(member);
@@ -242,7 +242,7 @@ export class Deeds {
     this.#world.climate.moved();
   }
 
-  /** The process runs on, or stands still. A machine that is off keeps its address. */
+  /** The process keeps running, or stays frozen. A machine that is off keeps its address. */
   #readdress(member: Member, address: string): void {
     const { sim, troubles, members, climate } = this.#world;
     const isTaken = members.some(({ node: other }) => other.address === address);
@@ -263,7 +263,7 @@ export class Deeds {
     if (!member.node.isFrozen) return;
     this.#world.troubles.end(node(member.index), 'frozen', this.#world.now());
     this.#world.sim.thaw(member.name);
-    // What it has waited for may be over long since.
+    // Its pending operations may have finished long ago.
     this.#world.traffic.stir();
     this.#world.shards.stir();
   }
@@ -280,7 +280,7 @@ export class Deeds {
       troubles.end(pair(...path), `clog ${path}`, this.#world.now());
       const still = [...this.#clogs.values()].filter(([other]) => other === from);
       const hosts = still.map(([, other]) => this.#addressOf(other));
-      // By whatever address it was clogged.
+      // Unclog the links whatever address they were clogged under.
       for (const link of members[from]?.tap?.links ?? []) {
         if (!hosts.includes(link.remote.host)) link.unclog();
       }

@@ -1,4 +1,4 @@
-/** Where the actors of one process hand in what they get, and wait. */
+/** The actors of one process report their messages here, and wait on its timers. */
 
 import type { ReplyTo } from '../../src/actors/association/reply-to.ts';
 import type { Ref } from '../../src/actors/refs/ref.ts';
@@ -19,11 +19,11 @@ export class Desk implements Clerk {
   readonly #actors: WatchedActors;
   readonly #traffic: Traffic;
   readonly #given: (ref: Ref) => void;
-  /** Lives of the node, by what their actors were started with. */
+  /** The run of the node in which each actor started, by the actor's label. */
   readonly #begun = new Map<number, Life>();
   readonly #waits = new Set<Wait>();
 
-  /** `given`: what to do with a reference that came in a message. */
+  /** `given`: called with each actor reference that arrives in a message. */
   constructor(watch: Watch, actors: WatchedActors, traffic: Traffic, given: (ref: Ref) => void) {
     this.#watch = watch;
     this.#actors = actors;
@@ -56,13 +56,13 @@ export class Desk implements Clerk {
     });
   }
 
-  /** That node is gone: so many work for it who were not told that nobody waits. */
+  /** After the loss of a node: counts the handlers of its asks that were not cancelled. */
   forgottenBy(nodeId: NodeId): number {
     const isForgotten = ({ replyTo }: Wait) => replyTo?.from === nodeId && !replyTo.isDone;
     return [...this.#waits].filter(isForgotten).length;
   }
 
-  /** The node has ended its actors: who works for somebody has been told that nobody waits. */
+  /** After the node has stopped its actors: counts the handlers of asks that were not cancelled. */
   stopped(): number {
     const forgotten = [...this.#waits].filter(({ replyTo }) => replyTo?.isDone === false);
     for (const wait of this.#waits) this.#drop(wait);

@@ -1,4 +1,4 @@
-/** Who dials whom: only those who are known, not too many at once, and again after a loss. */
+/** Checks dials: only to known nodes, not too many at once, and again after a loss. */
 import { FIXED, LISTING } from '../../src/limits.ts';
 import type { NodeDownReason } from '../../src/membership/node-info.ts';
 import type { ListedNode, SocketAddress } from '../../src/ports.ts';
@@ -8,27 +8,27 @@ import type { TappedLink } from './tapped-link.ts';
 import { node, pair, STORE, wayToStore } from './troubles.ts';
 import type { Watch, Word } from './watch.ts';
 
-/** Until a resolver has answered, and the end of the turn. */
+/** Time for a resolver to answer, plus the end of the tick. */
 const SLACK_MS = 5;
 const WINDOW_MS = 10_000;
-/** Until TCP has answered, and as long again for a handshake. */
+/** Time for a TCP connect. A handshake may take as long again. */
 const CONNECT_MS = 5_000;
-/** Until a node has read the store again, and its dials from the former reading have begun. */
+/** Time until a node has read the store again, and dials from the previous read have begun. */
 const READING_MS = 5_000;
 
 interface Dialled {
   readonly atMs: number;
   readonly address: string;
-  /** Ids that may answer there; null: whoever does. */
+  /** Ids that may answer at the address; null: any. */
   readonly ids: readonly string[] | null;
 }
 
 export class Dials {
   readonly #scene: Scene;
   readonly #dialled = new WeakMap<Watch, Dialled[]>();
-  /** Addresses that users of a node have asked for, and until when that may be dialled. */
+  /** Addresses that users of a node have asked for, and until when each may be dialled. */
   readonly #asked = new Map<string, number>();
-  /** By host: the last reading of the store that showed a living node there. */
+  /** By host: the time of the last read of the store that listed a live node there. */
   readonly #listedAtMs = new Map<string, number>();
 
   constructor(scene: Scene) {
@@ -41,7 +41,7 @@ export class Dials {
     this.#asked.set(key, Math.max(untilMs, this.#asked.get(key) ?? 0));
   }
 
-  /** Whether a user of the node has asked for somebody there, not long ago. */
+  /** Whether a user of the node has recently asked for that host. */
   isAsked(own: number, host: string): boolean {
     const untilMs = this.#asked.get(`${own} ${host}`);
     return untilMs !== undefined && this.#scene.now() <= untilMs;
@@ -54,7 +54,7 @@ export class Dials {
     }
   }
 
-  /** I11: a chart that outlives its node would look it up for ever, and only then not dial it. */
+  /** I11: a chart that outlives its peer would resolve its host forever, without dialling it. */
   resolving(watch: Watch, host: string): void {
     const { index } = watch.member;
     if (watch.status !== 'running' || this.#isWanted(index, host)) return;
@@ -62,7 +62,7 @@ export class Dials {
     if (!isKnown) this.#note(watch, 'I11', `looks ${host} up for nobody`);
   }
 
-  /** I11: nobody is dialled who is not known, has left, or was forgotten. */
+  /** I11: a node never dials a peer that is unknown, has left, or was forgotten. */
   dialling(watch: Watch, to: SocketAddress): void {
     const now = this.#scene.now();
     const address = `${to.host}:${to.port}`;
@@ -89,7 +89,7 @@ export class Dials {
     this.#countOpen(watch, to.host);
   }
 
-  /** I1: whoever answers a dial is the one who was dialled. */
+  /** I1: the node that answers a dial is the one that was dialled. */
   met(watch: Watch, id: string, link: TappedLink | null): void {
     if (!link?.dialled) return;
     const address = `${link.dialled.host}:${link.dialled.port}`;
@@ -116,7 +116,8 @@ export class Dials {
     if (word.redialByMs === null || now <= word.redialByMs) return false;
     const sinceMs = word.redialByMs - this.#scene.plan.reconnectBaseDelayMs - 10_000;
     word.redialByMs = null;
-    // Hung up on, forgotten, frozen meanwhile, or in want of a place to dial from.
+    // Excused if the peer was disconnected or forgotten, or the node was frozen or had no dial
+    // slot.
     const { index } = watch.member;
     if (this.#scene.troubles.touched(node(index), sinceMs, now)) return false;
     const hung = this.#scene.troubles.within(pair(index, word.index), 'hung', sinceMs, now);
@@ -124,13 +125,13 @@ export class Dials {
     return watch.cluster.getNodes().find(({ id }) => id === word.id)?.status === 'disconnected';
   }
 
-  /** D10: who is lost is dialled again and again, as long as it is known. */
+  /** D10: a lost peer is redialled for as long as it is known. */
   isGivenUp(watch: Watch, word: Word): boolean {
     const { plan, troubles } = this.#scene;
     const now = this.#scene.now();
     const { dialledAtMs } = word;
-    // The dial itself, the wait for a place, and the delay. Whoever does not answer gives its place
-    // away soon; whoever does may be slow.
+    // The dial itself, the wait for a slot, and the backoff. An unanswered dial gives up its slot
+    // soon; an answered one may be slow.
     const queueMs = (3 * plan.nodes * FIXED.maxDialTurnMs) / plan.limits.maxDials;
     const mostMs = plan.reconnectMaxDelayMs + 2 * CONNECT_MS + queueMs;
     if (dialledAtMs === null || now <= dialledAtMs + mostMs) return false;
@@ -143,8 +144,9 @@ export class Dials {
   }
 
   /**
-   * I9: at most so many dials at once, besides the first round of the seeds: for calls, by hearsay,
-   * and repeated ones. Those may last while the next ones begin, but there is one for each node.
+   * I9: concurrent dials are limited, apart from the first round of seeds. There are three kinds:
+   * for calls, from gossip, and retries. Older dials may stay open while the next ones begin, but
+   * there is only one for each node.
    */
   #countOpen(watch: Watch, host: string): void {
     const { plan } = this.#scene;
@@ -163,7 +165,7 @@ export class Dials {
     return ids.filter((id) => id.endsWith(`:${port}`) && this.#mayBeAt(id, host));
   }
 
-  /** By its id, or since its machine has got another address. */
+  /** Whether the host is in the id of the node, or is a later address of its machine. */
   #mayBeAt(id: string, host: string): boolean {
     const member = this.#scene.members[indexOf(id)];
     return hostOf(id) === host || member?.hasMovedTo(id, host) === true;
@@ -173,7 +175,7 @@ export class Dials {
     return this.#isSeed(own, host) || this.isAsked(own, host) || this.#isListed(own, host);
   }
 
-  /** A node goes by its last reading of the store, which is old if the next one has failed. */
+  /** A node relies on its last read of the store, which is stale if the next read has failed. */
   #isListed(own: number, host: string): boolean {
     const atMs = this.#listedAtMs.get(host);
     if (atMs === undefined) return false;
@@ -187,7 +189,7 @@ export class Dials {
     const { plan, members } = this.#scene;
     return (plan.seeds[own] ?? []).some((seed) => {
       const member = members[seed];
-      // A name may have meant the former address when it was resolved.
+      // A name may have resolved to a previous address.
       return member?.name === host || member?.addresses.has(host) === true;
     });
   }

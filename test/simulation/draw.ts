@@ -5,7 +5,7 @@ export function between(random: SeededRandom, min: number, max: number): number 
   return min + random.float() * (max - min);
 }
 
-/** Whole, both ends included. */
+/** An integer, with both bounds inclusive. */
 export function whole(random: SeededRandom, min: number, max: number): number {
   return min + Math.floor(random.float() * (max - min + 1));
 }

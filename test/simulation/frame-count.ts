@@ -8,7 +8,7 @@ export class FrameCount {
   #headerBytes = 0;
   #bodyBytes = 0;
 
-  /** Nothing of a frame is missing. */
+  /** Whether the stream is at a frame boundary. */
   get isBetween(): boolean {
     return this.#headerBytes === 0;
   }

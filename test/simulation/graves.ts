@@ -1,7 +1,7 @@
 /**
- * I11: whoever is dead is forgotten everywhere in the end, and stays so.
+ * I11: every node eventually forgets a dead node, and it stays forgotten.
  *
- * When somebody died is known here from what was done, not from what nodes say.
+ * The time of death is taken from the injected faults, not from what nodes report.
  */
 import type { WireEntry } from '../../src/wire/messages.ts';
 import { indexOf } from './member.ts';
@@ -9,14 +9,14 @@ import type { Scene } from './scene.ts';
 import { node } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** Handshakes that were under way, and ticks. */
+/** Allows for handshakes in progress, and for ticks. */
 const SLACK_MS = 10_000;
-/** Whoever hears of a node from somebody who is about to doubt it begins to wait anew. */
+/** Gossip from a peer that is about to doubt a node restarts the receiver's retention time. */
 const HEARSAYS = 2;
 
 export class Graves {
   readonly #scene: Scene;
-  /** By id: when its last life ended. */
+  /** By id: when the last run of the node ended. */
   readonly #diedAtMs = new Map<string, number>();
 
   constructor(scene: Scene) {
@@ -31,7 +31,7 @@ export class Graves {
     if (!this.#diedAtMs.has(id)) this.#diedAtMs.set(id, this.#scene.now());
   }
 
-  /** Nobody lists those who should be forgotten, nor those who were dead before it began. */
+  /** No node lists one that should be forgotten, or that was dead before the node started. */
   look(): void {
     const old = [...this.#diedAtMs].filter(([id]) => this.#sinceNoticedMs(id) > 0);
     if (old.length === 0) return;
@@ -41,7 +41,7 @@ export class Graves {
     }
   }
 
-  /** Whether everybody has forgotten it, but for those who have its node as a seed. */
+  /** Whether all nodes must have forgotten it, except those that have it as a seed. */
   isForgotten(own: number, id: string): boolean {
     const { limits, seeds } = this.#scene.plan;
     if (seeds[own]?.includes(indexOf(id))) return false;
@@ -49,7 +49,7 @@ export class Graves {
     return this.#sinceNoticedMs(id) > keptMs;
   }
 
-  /** The node tells of a tombstone. */
+  /** Called when the node gossips a tombstone. */
   told(watch: Watch, { id, state, ageMs }: WireEntry): void {
     const { limits } = this.#scene.plan;
     const mostMs = state === 'left' ? limits.leftRetentionMs : limits.downRetentionMs;
@@ -74,14 +74,14 @@ export class Graves {
     }
   }
 
-  /** For how long everybody has known that it is dead; negative while somebody may not. */
+  /** For how long all nodes have known that it is dead; negative while some may not. */
   #sinceNoticedMs(id: string): number {
     const diedAtMs = this.#diedAtMs.get(id);
     if (diedAtMs === undefined) return Number.NEGATIVE_INFINITY;
     return this.#scene.now() - diedAtMs - this.#noticedMs(diedAtMs);
   }
 
-  /** By silence, or by hearsay that nobody confirms. */
+  /** Time to notice a death, by silence or by gossip that stays unconfirmed. */
   #noticedMs(diedAtMs: number): number {
     const { plan, members, troubles, now } = this.#scene;
     const { hearsayRetentionMs, fullSyncIntervalMs } = plan.limits;

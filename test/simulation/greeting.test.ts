@@ -1,15 +1,15 @@
-/** What two nodes know once they have greeted each other, without waiting for a beat. */
+/** What two nodes know right after their greeting, before any heartbeat. */
 import { expect, it } from 'vitest';
 import { A, B, C, virtualWorld } from '../api/virtual-nodes.ts';
 
 const SEED = '10.0.0.9';
 
-// The smaller of two ids opens the exchange: it must work for whoever is behind.
+// The smaller of two ids opens the exchange, which must work whichever node is behind.
 it.each([
   { behind: A, other: B },
   { behind: B, other: A },
 ])(
-  '$behind, back from a partition, hears at once who has joined at $other',
+  '$behind, back from a partition, learns at once which node has joined at $other',
   { tags: 'slow' },
   async (roles) => {
     const world = virtualWorld();
@@ -20,7 +20,7 @@ it.each([
       world.node(C),
     ];
     const quick = { reconnectBaseDelayMs: 100, reconnectMaxDelayMs: 200 };
-    // A greeting tells nothing but a digest, unless it is an introduction by a seed.
+    // A greeting carries only a digest, unless it is an introduction by a seed.
     const config = { ...quick, limits: { maxHelloEntries: 1 }, seeds: [`${SEED}:4369`] };
     await world.start(seed, { host: SEED });
     await world.start(behind, { host: roles.behind, ...config });
@@ -35,7 +35,7 @@ it.each([
     for (let ms = 0; ms < 5_000 && !behind.cluster.isNodeConnected(id); ms += 1) {
       await world.advance(1);
     }
-    // Three hops of one millisecond each; the next beat is hundreds away.
+    // Three hops of 1 ms each; the next heartbeat is hundreds of milliseconds away.
     await world.advance(10);
     expect(behind.cluster.isNodeConnected(id)).toBe(true);
     expect(behind.cluster.getNodeIds()).toContain(newcomer.cluster.getLocalNodeId());

@@ -1,4 +1,4 @@
-/** The actors of a node, seen from between them and its sessions. */
+/** Observes the actors of a node, at the boundary between them and its sessions. */
 import { ActorNode } from '../../src/actors/actor-node.ts';
 import { Actors } from '../../src/actors/actors.ts';
 import type { Association } from '../../src/actors/association/association.ts';
@@ -7,23 +7,23 @@ import type { DataPlane, DataPlaneHost } from '../../src/node/session/data-plane
 import type { Session } from '../../src/node/session/session.ts';
 
 export interface LifeListener {
-  /** Something came over a line, or a line was opened. */
+  /** A message arrived over an association, or an association was opened. */
   heard(life: Life, line: Association): void;
-  /** A life at the other end is over for this node. */
+  /** This node considers the run of a peer ended. */
   lost(life: Life, line: Association): void;
   /** The node has ended its actors. */
   stopped(life: Life): void;
 }
 
-/** From one start of a node to its next stop. */
+/** One run of a node, from its start to its stop. */
 export class Life {
   readonly id: NodeId;
   readonly uid: string;
   readonly index: number;
   isOver = false;
-  /** To others and to itself; the latest to each. */
+  /** The latest association with each node, including itself. */
   readonly lines = new Map<NodeId, Association>();
-  /** Lives of others that are over for this one. */
+  /** The runs of peers that this run considers ended. */
   readonly lostUids = new Set<string>();
   readonly #host: DataPlaneHost;
   readonly #movedAtMs = new Map<NodeId, number>();
@@ -40,7 +40,7 @@ export class Life {
     return this.#host.limits;
   }
 
-  /** Actors that run, as the node counts them. */
+  /** The number of running actors, as the node counts them. */
   get actorCount(): number {
     return this.#host.ports.counters.get('processes');
   }
@@ -49,7 +49,7 @@ export class Life {
     return this.#host.ports.clock.now();
   }
 
-  /** Another link leads to that node, or none any more. */
+  /** The link to that node was replaced or lost. */
   moved(line: Association): void {
     this.lines.set(line.nodeId, line);
     this.#movedAtMs.set(line.nodeId, this.now());
@@ -60,9 +60,9 @@ export class Life {
   }
 }
 
-/** Of one process. */
+/** The actors of one process. */
 export class WatchedActors extends Actors {
-  /** The present one, or the last one. */
+  /** The current run, or the last one. */
   life: Life | null = null;
   readonly #index: number;
   readonly #listener: LifeListener;
@@ -82,7 +82,7 @@ export class WatchedActors extends Actors {
   }
 }
 
-/** What a node sends to itself comes over no session. */
+/** Messages of a node to itself use no session. */
 function watchOwn(own: Association, life: Life, listener: LifeListener): void {
   const receive = own.receive.bind(own);
   own.receive = (body) => {
@@ -131,7 +131,7 @@ class WatchedPlane implements DataPlane {
     this.#watch(session.peerId, () => this.#node.gone(session));
   }
 
-  /** Tells of the line that ends in the call, if there is one. */
+  /** Reports the association that ends during the call, if any. */
   #watch(peerId: NodeId, call: () => void): void {
     const line = this.#node.association(peerId);
     call();

@@ -19,7 +19,7 @@ export interface PlanLimits {
   readonly maxActors: number;
 }
 
-/** Small ones, in some seeds, so that they are met. */
+/** Some seeds get small limits, so that they are reached. */
 export function limitsOf(random: SeededRandom, seed: number, isFast: boolean): PlanLimits {
   const retentionMs = isFast ? 10_000 : pick(random, [30_000, 60_000, 600_000]);
   const drawn = {
@@ -41,12 +41,15 @@ export function limitsOf(random: SeededRandom, seed: number, isFast: boolean): P
   };
 }
 
-/** Whether somebody dies for good. */
+/** Whether a node dies permanently. */
 export function isMourning(seed: number, isFast: boolean): boolean {
   return seed % 10 === 7 && !isFast;
 }
 
-/** Clusters that are large for their limits; none of the seeds that have found something so far. */
+/**
+ * Seeds with gossip limits that are small for their cluster. Excludes the seeds that have found a
+ * bug so far.
+ */
 function isTerse(seed: number): boolean {
   return [2, 4, 5].includes(seed % 7);
 }
@@ -65,8 +68,8 @@ function actorLimitsOf(random: SeededRandom) {
 }
 
 /**
- * For the dead to be forgotten everywhere while there is still time to look; or to be told of for
- * long, to those who begin when everybody else knows.
+ * Retention is either short, so that all nodes forget the dead before the run ends, or long, so
+ * that tombstones reach nodes that start after all others know of the death.
  */
 function memoryOf(seed: number) {
   const retentionMs = seed % 20 === 7 ? 600_000 : 30_000;

@@ -1,4 +1,4 @@
-/** Rules of failure detection, each in a cluster that would break its promise without it. */
+/** Rules of failure detection, each in a cluster that would break a guarantee without it. */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterConfig } from '../../src/api/config/config.ts';
 import type { ClusterEvent } from '../../src/inspect/events.ts';
@@ -9,7 +9,7 @@ const T = 3_000;
 
 type EventOf<K extends ClusterEvent['type']> = Extract<ClusterEvent, { readonly type: K }>;
 
-/** What a node said, and when. */
+/** What a node reported, and when. */
 class Diary {
   readonly events: { readonly atMs: number; readonly event: ClusterEvent }[] = [];
   readonly told: { readonly atMs: number; readonly what: string }[] = [];
@@ -65,8 +65,8 @@ async function stopAll(world: World, nodes: readonly VirtualNode[]): Promise<voi
 }
 
 const idOf = (letter: 'a' | 'b' | 'c', host: string) => `${letter}@${host}:4369`;
-describe('a bridge partition: two nodes lose each other, a third hears both', () => {
-  it('is reported as a fault of the link, and nobody else is told that anybody is down', async () => {
+describe('a bridge partition: two nodes lose each other, a third reaches both', () => {
+  it('is reported as a link fault, and the third node reports no node down', async () => {
     const { world, a, ofA, ofB, ofC } = await three();
     const cutAt = world.clock.now();
     world.network.cut(A, B);
@@ -79,16 +79,16 @@ describe('a bridge partition: two nodes lose each other, a third hears both', ()
       nodeId: idOf('b', B),
       witnesses: [idOf('c', C)],
     });
-    // It is what the verdict of T is about that changes, not when it comes.
+    // The witness changes what the verdict after T blames, not when it comes.
     expect(fault?.atMs).toBeGreaterThanOrEqual(cutAt + T - 1_001);
     expect(fault?.atMs).toBeLessThanOrEqual(cutAt + 1.1 * T);
     expect(ofC.since(cutAt)).toEqual([]);
-    // Nobody had to refute its own death: no claim was ever made.
+    // No node had to refute its own death: none was declared dead.
     for (const diary of [ofA, ofB, ofC]) expect(diary.of('health.changed')).toEqual([]);
     expect(a.cluster.getConnectedNodes().map(({ id }) => id)).toEqual([idOf('c', C)]);
   });
 
-  it('keeps the other node alive in the view for as long as somebody hears it', {
+  it('keeps the other node alive in the view for as long as a witness reaches it', {
     tags: 'slow',
   }, async () => {
     const { world, ofA, ofB, ofC } = await three({ limits: { hearsayRetentionMs: 30_000 } });
@@ -101,7 +101,7 @@ describe('a bridge partition: two nodes lose each other, a third hears both', ()
     expect(ofA.since(healedAt)).toEqual([`up ${idOf('b', B)}`]);
   });
 
-  it('is no excuse for a node that nobody hears', async () => {
+  it('is not assumed for a node that no peer reaches', async () => {
     const { world, a, ofA } = await three();
     world.network.vanish(B);
     await world.advance(2 * T);
@@ -112,7 +112,7 @@ describe('a bridge partition: two nodes lose each other, a third hears both', ()
 });
 
 describe('a one-way partition', () => {
-  it('is noticed on both sides within a beat, though one of them hears everything', async () => {
+  it('is noticed on both sides within a heartbeat, though one receives everything', async () => {
     const { world, ofA, ofB, ofC } = await three();
     const cutAt = world.clock.now();
     world.network.cutOneWay(A, B);
@@ -124,7 +124,8 @@ describe('a one-way partition', () => {
     await world.advance(3 * T);
     const downs = [ofA, ofB].map((diary) => diary.told.at(-1)?.atMs ?? 0);
     expect(Math.max(...downs) - cutAt).toBeLessThanOrEqual(T + 1_000 + 100);
-    // Whoever does not hear cuts the link; the other knew before that it is only the link.
+    // The side that receives nothing cuts the link; the other already knew that only the link is at
+    // fault.
     for (const diary of [ofA, ofB]) expect(diary.of('link.fault')).toHaveLength(1);
     for (const diary of [ofA, ofB, ofC]) expect(diary.of('health.changed')).toEqual([]);
   });
@@ -147,7 +148,7 @@ describe('a one-way partition that becomes a full one', () => {
   });
 });
 
-/** Links that exist at the moment deliver nothing any more to this end; later ones do. */
+/** After `jam()`, existing links deliver nothing to this end; later links do. */
 function jamming(network: Network): Network & { jam(): void } {
   let generation = 0;
   const watched = (link: Link): Link => {
@@ -174,11 +175,11 @@ function jamming(network: Network): Network & { jam(): void } {
   };
 }
 
-describe('a link that is held up by lost packets', () => {
+describe('a link that is stalled by packet loss', () => {
   it.each([
     { deaf: A, other: B },
     { deaf: B, other: A },
-  ])('to $deaf is replaced by another one before the peer is taken for dead', async (ends) => {
+  ])('to $deaf is replaced by a new one before the peer is declared dead', async (ends) => {
     const world = virtualWorld();
     const network = jamming(world.network.host(ends.deaf));
     const [deaf, other] = [world.node(ends.deaf, { network }), world.node(ends.other)];
@@ -215,7 +216,7 @@ describe('a process that is late with one heartbeat', () => {
   });
 });
 
-describe('an observer that is itself unwell', () => {
+describe('an observer that is itself unhealthy', () => {
   it('does not blame the next silence on others', async () => {
     const { world, a, ofA } = await three();
     for (let time = 0; time < 10; time += 1) {
@@ -233,9 +234,9 @@ describe('an observer that is itself unwell', () => {
     expect(ofA.since(unwellAt)).toEqual([]);
   });
 
-  it('waits longer before it calls others dead, but not for ever', { tags: 'slow' }, async () => {
+  it('waits longer to declare others dead, but not forever', { tags: 'slow' }, async () => {
     const { world, a, ofA } = await three();
-    // Late again and again, as a process that is starved of processor time.
+    // Repeatedly late, like a process that is starved of CPU time.
     const stutter = async (times: number) => {
       for (let time = 0; time < times; time += 1) {
         a.clock.freeze();
@@ -254,7 +255,7 @@ describe('an observer that is itself unwell', () => {
     expect(ofA.of('health.changed').at(-1)?.event.score).toBe(8);
   });
 
-  it('trusts itself again after a while', async () => {
+  it('regains its health score after a while', async () => {
     const { world, a, ofA } = await three();
     a.clock.freeze();
     await world.advance(500);
@@ -264,7 +265,7 @@ describe('an observer that is itself unwell', () => {
   });
 });
 
-describe('a node that comes and goes', () => {
+describe('a flapping node', () => {
   async function flapping(config: Omit<Partial<ClusterConfig>, 'host'> = {}) {
     const { world, a, b, ofA } = await three(config);
     const startedAt = world.clock.now();
@@ -278,9 +279,9 @@ describe('a node that comes and goes', () => {
     return { world, a, ofA, told: () => ofA.since(startedAt) };
   }
 
-  it('is announced later and later, and only if it lasts', { tags: 'slow' }, async () => {
+  it('is announced with a growing delay, and only if it stays up', { tags: 'slow' }, async () => {
     const { world, a, ofA, told } = await flapping();
-    // Three ups are normal; of the others none lasted.
+    // Three ups are normal; none of the later ones lasted.
     expect(told().filter((what) => what.startsWith('up'))).toHaveLength(2);
     expect(ofA.of('node.held').map(({ event }) => event.holdMs)).toEqual([
       1_000, 2_000, 4_000, 8_000,
@@ -308,7 +309,7 @@ describe('phi accrual', () => {
     const [, ...later] = ofA.since(lostAt);
     expect(later).toEqual([]);
     const silentFor = (ofA.told.at(-1)?.atMs ?? 0) - lostAt;
-    // 1,000 + 3,000 + 5.2 x 100, counted from a beat up to a second earlier.
+    // 1,000 + 3,000 + 5.2 x 100, counted from a heartbeat up to a second earlier.
     expect(silentFor).toBeGreaterThan(3_500);
     expect(silentFor).toBeLessThanOrEqual(4_640);
   });

@@ -1,6 +1,6 @@
 /**
- * I7 and I8: what actors are sent, and what comes of it. Each message is known from the moment it
- * is sent, so whoever gets one can be asked whether it should have.
+ * I7 and I8: tracks messages to actors and their outcomes. Each message is recorded when it is
+ * sent, so every delivery can be checked.
  */
 import type { Ref } from '../../src/actors/refs/ref.ts';
 import { AskError, NotSerializableError, OverloadedError } from '../../src/errors/actors.ts';
@@ -8,41 +8,41 @@ import type { Life } from './life.ts';
 import type { RoleName } from './roles.ts';
 import { areTroubled, type Scene } from './scene.ts';
 
-/** An actor, as those who write to it know it. */
+/** An actor, as its senders know it. */
 export interface Target {
   readonly nodeId: Ref['nodeId'];
   readonly index: number;
   readonly uid: string;
   readonly number: number;
   readonly role: RoleName;
-  /** Given to it as it was started. */
+  /** The input that the actor was started with. */
   readonly label: number;
-  /** Somebody was told so, so nothing arrives any more. */
+  /** Its end was confirmed to a caller, so no message may arrive any more. */
   isEnded: boolean;
 }
 
-/** From one life of a node to one actor. */
+/** The messages from one run of a node to one actor. */
 interface Road {
   readonly from: Life;
   readonly to: Target;
   sent: number;
-  /** The latest that has arrived. */
+  /** The sequence number of the latest message that has arrived. */
   seen: number;
-  /** Sent after it, in order. */
+  /** The messages sent after that one, in order. */
   underWay: Letter[];
 }
 
-/** `sure`: an ask that is answered in time where nothing goes wrong. */
+/** `sure`: an ask that must be answered in time unless there is a fault. */
 export type LetterKind = 'send' | 'ask' | 'sure';
 
 export interface Letter {
   readonly number: number;
   readonly road: Road;
-  /** From 1, on its road. */
+  /** Position on its `Road`, from 1. */
   readonly sequence: number;
   readonly sentAtMs: number;
   readonly kind: LetterKind;
-  /** `refused`: its sender was told that it has not been delivered. */
+  /** `refused`: it was reported to its sender as not delivered. */
   fate: 'open' | 'seen' | 'refused';
 }
 
@@ -76,7 +76,7 @@ export class Mail {
     return letter;
   }
 
-  /** Something has come to an actor; `label` is its own, if it has one. */
+  /** A message has reached an actor; `label` is the actor's own, if it has one. */
   arrived(life: Life, label: number | null, number: number): void {
     const letter = this.#letters[number];
     if (!letter) return this.#note(life, 'I7', 'gets a message that nobody has sent');
@@ -102,7 +102,7 @@ export class Mail {
     if (letter.fate !== 'seen') this.#note(from, 'I8', `${described(letter)} is answered unseen`);
   }
 
-  /** An ask came to nothing, or a message was not taken. */
+  /** An ask failed, or a message was refused. */
   failed(letter: Letter, error: unknown): void {
     const { from } = letter.road;
     const how = deliveredOf(error);
@@ -129,7 +129,7 @@ export class Mail {
     return road;
   }
 
-  /** What was sent before it does not come any more. */
+  /** Messages that were sent before this one can no longer arrive. */
   #passed(letter: Letter): void {
     const { road, sequence } = letter;
     road.seen = sequence;
@@ -142,13 +142,13 @@ export class Mail {
   }
 
   /**
-   * At most once does not mean that messages get lost where no link ended; nor where one has taken
-   * the place of another, and nothing went wrong.
+   * At-most-once delivery does not excuse a lost message if no link ended, or if a link was
+   * replaced without any fault.
    */
   #isMissed(letter: Letter): boolean {
     const { fate, kind, sentAtMs } = letter;
     const { from, to } = letter.road;
-    // Asks may be refused for want of room, and a full mailbox takes nothing more.
+    // Asks may be refused at a limit, and a full mailbox accepts nothing more.
     const hasMailbox = to.role === 'server' || to.role === 'slow';
     const isTaken = fate === 'open' && kind === 'send' && !hasMailbox;
     if (!isTaken) return false;

@@ -1,4 +1,4 @@
-/** One machine of the simulation: what is done to its node, whichever process it is in. */
+/** One machine of the simulation, and what is done to its node across process restarts. */
 import type { ClusterPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Faults, Resolver } from '../../src/ports.ts';
 import { type SeededRandom, seededRandom } from '../../src/testing/clock/random.ts';
@@ -15,15 +15,15 @@ import { type TapListener, Wiretap } from './wiretap.ts';
 export class Member {
   readonly index: number;
   readonly name: string;
-  /** Of the present process; null before the first. */
+  /** The wiretap of the current process; null before the first. */
   tap: Wiretap | null = null;
-  /** Of the present process. */
+  /** The actors of the current process. */
   actors: WatchedActors | null = null;
-  /** All that the machine has had. */
+  /** All addresses that the machine has had. */
   readonly addresses = new Set<string>();
-  /** What its machine was given while a node ran, by the id of that node. */
+  /** Addresses that the machine got while a node ran, by the id of that node. */
   readonly #laterAddresses = new Map<string, Set<string>>();
-  /** Chances, by the point that fails. */
+  /** Failure probabilities, by fault point. */
   readonly strikes = new Map<string, number>();
   readonly #plan: Plan;
   readonly #random: SeededRandom;
@@ -36,7 +36,7 @@ export class Member {
     this.#random = seededRandom(plan.seed).fork(`member ${index}`);
   }
 
-  /** Known once the simulation is made. */
+  /** Set once the simulation is created. */
   set node(node: SimulatedNode) {
     this.#node = node;
   }
@@ -50,7 +50,7 @@ export class Member {
     return this.node.status === 'running' && !this.node.isFrozen;
   }
 
-  /** Its machine has another address, and its node is still the same. */
+  /** The machine has a new address, while its node keeps running. */
   readdressed(address: string): void {
     this.addresses.add(address);
     const { id } = this.node;
@@ -68,7 +68,7 @@ export class Member {
     return life?.uid === uid && !life.isOver && this.actors?.node.table.get(number) !== undefined;
   }
 
-  /** For a new process. */
+  /** Creates the ports for a new process. */
   ports(defaults: ClusterPorts, listener: TapListener, lives: LifeListener): Partial<ClusterPorts> {
     const { secret, limits, nodes, hasMuteNames } = this.#plan;
     const tagBytes = secret === null ? 0 : TAG_BYTES;
@@ -101,7 +101,7 @@ export class Member {
   }
 }
 
-/** `n3@10.0.0.4:4369` is node 3; 99 stands for whoever belongs to no cluster. */
+/** `n3@10.0.0.4:4369` is node 3; 99 stands for a node outside the cluster. */
 export function indexOf(id: string): number {
   const index = Number(id.slice(1, id.indexOf('@')));
   return Number.isInteger(index) ? index : 99;

@@ -1,16 +1,16 @@
-/** Names that lead to any node, or to none: a balancer, and a name server that is silent. */
+/** Names that resolve to any node or to none: a load balancer, and a silent DNS server. */
 import { isIP } from 'node:net';
 import type { Clock, Resolver } from '../../src/ports.ts';
 import { Lookups } from '../../src/system/lookups.ts';
 import { NodeClock } from '../../src/testing/clock/node-clock.ts';
 
-/** Leads to another node at each lookup. */
+/** Resolves to a random node at each lookup. */
 export const ANY_NODE = 'any';
 export const MUTE_NAMES: readonly string[] = ['mute1', 'mute2', 'mute3', 'mute4'];
 
 /** The threads for lookups of a Node.js process. */
 const THREADS = 2;
-/** The system asks twice, and waits for 5 s each time. */
+/** The system resolver tries twice, and waits for 5 s each time. */
 const LOOKUP_MS = 10_000;
 const ASK_MS = 4_000;
 
@@ -43,7 +43,8 @@ export function halfMuteServer(names: Resolver, own: Clock, starved: () => void)
 }
 
 /**
- * For what belongs to the process: the node has no timers of its own there, and may have stopped.
+ * A clock for work that belongs to the process: its timers do not count as those of the node, which
+ * may have stopped.
  */
 function clockOfProcess(own: Clock): Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'> {
   if (!(own instanceof NodeClock)) return own;

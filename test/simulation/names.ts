@@ -1,9 +1,9 @@
-/** N1: nodes that see each other agree on who has a name, and it is somebody who runs. */
+/** N1: connected nodes agree on the holder of a name, and the holder is a running actor. */
 import type { Ref } from '../../src/actors/refs/ref.ts';
 import type { NodeId } from '../../src/membership/node-id.ts';
 import type { Scene } from './scene.ts';
 
-/** Few, so that most are given several times. */
+/** Few names, so that most are registered several times. */
 export const NAMES = ['one', 'two', 'three', 'four'] as const;
 
 export class Names {
@@ -14,17 +14,17 @@ export class Names {
     this.#scene = scene;
   }
 
-  /** So many times was a name given to somebody. */
+  /** The number of successful registrations. */
   get given(): number {
     return this.#given;
   }
 
-  /** It has resolved; whoever asked finds it, unless it has gone meanwhile. */
+  /** A registration has resolved; its caller finds the name, unless it has gone meanwhile. */
   registered(): void {
     this.#given += 1;
   }
 
-  /** What is wrong with names at this moment, which may be on its way. All nodes are connected. */
+  /** Current inconsistencies of names, which may be transient. All nodes are connected. */
   unsettled(): ReadonlyMap<string, string> {
     const wrong = NAMES.flatMap((name) => {
       const what = this.#wrong(name);

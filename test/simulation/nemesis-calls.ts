@@ -3,7 +3,7 @@ import { between, chance, pick, whole } from './draw.ts';
 import { type Malice, some } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
 
-/** A burst of calls, to nodes that are there, that are not, and to nobody. */
+/** A burst of calls to nodes that are up, to nodes that are down, and to an unused address. */
 export const askAround: Malice = (random, target, atMs): Fault =>
   Array.from({ length: whole(random, 3, 12) }, (): Step => {
     const call = pick(random, ['connect', 'ping', 'ping', 'roundTrip', 'health'] as const);
@@ -18,7 +18,7 @@ export const askAround: Malice = (random, target, atMs): Fault =>
     };
   });
 
-/** Somebody asks for a node that cannot be reached, and is stopped before there is an answer. */
+/** A node calls an unreachable peer, and is stopped before there is an answer. */
 export const hurry: Malice = (random, target, atMs): Fault => {
   const [a = 0, b = 1] = some(random, target, 2);
   const paths = [
@@ -62,7 +62,7 @@ export const rotateSecrets: Malice = (random, { secret, limits }, atMs): Fault =
   ];
 };
 
-/** Somebody on the way repeats, withholds or mixes up records. */
+/** A man in the middle replays, drops or swaps records. */
 export const tamper: Malice = (random, target, atMs): Fault => {
   if (target.secret === null) return [];
   const [from = 0, to = 1] = some(random, target, 2);

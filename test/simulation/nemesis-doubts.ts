@@ -1,10 +1,10 @@
-/** Freezes alone, at moments that decide whether a node takes a silent one for dead too early. */
+/** Only freezes, timed to test whether a node declares a silent peer dead too early. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { shuffled } from './draw.ts';
 import { type Malice, some, type Target } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
 
-/** A node stands still again and again. Soon after, another one is silent for longer than T. */
+/** A node freezes repeatedly. Soon after, another one is silent for longer than T. */
 const weary: Malice = (random, target, atMs): Fault => {
   const [node = 0, silent = 1] = some(random, target, 2);
   const { intervalMs, silenceLimitMs } = target;
@@ -14,18 +14,18 @@ const weary: Malice = (random, target, atMs): Fault => {
     steps.push(...frozen(node, nowMs, 0.6 * intervalMs));
     nowMs += 0.7 * intervalMs;
   }
-  // By then the node has heard a beat, and no pause of its own counts any more.
+  // By then the node has received a heartbeat, and its own pauses no longer count.
   return [...steps, ...frozen(silent, nowMs + intervalMs, 1.3 * silenceLimitMs)];
 };
 
 /**
- * A node beats just before T is over. The others stand still for that moment, too shortly to notice
- * it, so the beat lies unread when their timers run.
+ * A node sends a heartbeat just before T is over. The others freeze at that moment, too briefly to
+ * notice it, so the heartbeat is still unread when their timers run.
  */
 const blink: Malice = (random, target, atMs): Fault => {
   const [silent = 0, ...others] = some(random, target, target.nodes);
   const { intervalMs, silenceLimitMs } = target;
-  // A node beats as soon as it goes on, if a beat was due meanwhile. Until then T must not end.
+  // A node sends an overdue heartbeat as soon as it resumes. T must not end before that.
   const beatMs = atMs + Math.min(1.1 * intervalMs, silenceLimitMs - 1.1 * intervalMs);
   const againMs = beatMs + silenceLimitMs - 0.04 * intervalMs;
   return [
@@ -35,7 +35,7 @@ const blink: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** In turn, once the starts of the nodes excuse no verdict any more. */
+/** Alternates both faults, once the starts of the nodes no longer excuse a verdict. */
 export function doubts(
   random: SeededRandom,
   target: Target,

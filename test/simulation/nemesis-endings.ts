@@ -1,10 +1,10 @@
-/** Nodes that end at a bad moment: while something is planned in them, or before they were met. */
+/** Nodes that end at a bad moment: with work scheduled, or before their peers have met them. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, whole } from './draw.ts';
 import { type Malice, some, type Target } from './nemesis.ts';
 import type { Direction, Fault, Step } from './step.ts';
 
-/** Somebody comes and goes, and a node that holds back its nodeUp is stopped. */
+/** One node flaps, and a node that is delaying its nodeUp is stopped. */
 export const hush: Malice = (random, target, atMs): Fault => {
   const [flapping = 0, node = 1] = some(random, target, 2);
   const steps: Step[] = [];
@@ -23,7 +23,7 @@ export const hush: Malice = (random, target, atMs): Fault => {
 };
 
 /**
- * A machine whose clock is set back while its node is away: it comes back as if it were an earlier
+ * The clock of a machine is set back while its node is down, so the new run looks like an earlier
  * one.
  */
 export const setBack: Malice = (random, target, atMs): Fault => {
@@ -55,18 +55,18 @@ export const hasty: Malice = (random, target, atMs): Fault => {
 };
 
 export interface Burial {
-  /** Who dies for good. */
+  /** The node that dies permanently. */
   readonly node: number;
   readonly steps: Fault;
 }
 
 /**
- * A new life of which most know by hearsay only ends, and at the same moment that of the only node
- * that has met it: nobody is left who could notice.
+ * A new run that most nodes know only by gossip dies together with the only node that has met it,
+ * so no node is left that could notice.
  */
 export function burial(random: SeededRandom, target: Target, atMs: number): Burial {
   const { nodes, silenceLimitMs, intervalMs } = target;
-  // The first one is everybody's seed.
+  // Node 0 is the seed of all others.
   const node = whole(random, 1, nodes - 1);
   const others = Array.from({ length: nodes - 1 }, (_, at) => at + 1).filter((at) => at !== node);
   const paths = others.flatMap((other): Direction[] => [
@@ -86,7 +86,7 @@ export function burial(random: SeededRandom, target: Target, atMs: number): Buri
   return { node, steps };
 }
 
-/** What does not bring the dead back. */
+/** Keeps only the faults that do not restart the dead node. */
 export function withoutRevival(faults: readonly Fault[], { node, steps }: Burial): Fault[] {
   const sinceMs = steps[0]?.atMs ?? 0;
   const revives = (step: Step) =>

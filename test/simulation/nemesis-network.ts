@@ -33,7 +33,7 @@ export const part: Malice = (random, target, atMs): Fault => {
   return during(paths, atMs, lasting(random, target));
 };
 
-/** One does not hear the other; sometimes a little later neither does. */
+/** A one-way partition, which sometimes becomes a full one a little later. */
 export const oneWay: Malice = (random, target, atMs): Fault => {
   const [a = 0, b = 1] = some(random, target, 2);
   const forMs = between(random, 1, 4) * target.silenceLimitMs;
@@ -46,13 +46,13 @@ export const oneWay: Malice = (random, target, atMs): Fault => {
   return [...during([[a, b]], atMs, forMs), ...(isFullLater ? back : [])];
 };
 
-/** Two nodes lose each other while the others hear both. */
+/** Two nodes lose each other while the others reach both. */
 export const bridge: Malice = (random, target, atMs): Fault => {
   const [a = 0, b = 1] = some(random, target, 2);
   return during(bothWays(a, b), atMs, between(random, 1, 5) * target.silenceLimitMs);
 };
 
-/** Nobody hears one node, and it hears nobody. */
+/** One node is cut off from all others, in both directions. */
 export const cutOff: Malice = (random, target, atMs): Fault => {
   const [lonely = 0] = some(random, target, 1);
   const others = Array.from({ length: target.nodes }, (_, node) => node);

@@ -4,7 +4,7 @@ import { between, chance, pick, shuffled, whole } from './draw.ts';
 import type { Malice, Target } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
 
-/** Further addresses, fewer than could be wanted: another node may have lived there. */
+/** Spare addresses, so few that they are reused: another node may have had one before. */
 const SPARE_ADDRESSES = ['10.0.1.1', '10.0.1.2', '10.0.1.3'] as const;
 
 const anyNode = (random: SeededRandom, { nodes }: Target) => whole(random, 0, nodes - 1);
@@ -27,7 +27,7 @@ export const crash: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** One node moves out, and another one moves in before the others have noticed. */
+/** One node leaves its address, and another one takes it before the others have noticed. */
 export const takeover: Malice = (random, target, atMs): Fault => {
   if (!target.hasNames) return [];
   const node = anyNode(random, target);
@@ -41,8 +41,8 @@ export const takeover: Malice = (random, target, atMs): Fault => {
 };
 
 /**
- * A machine gets another address while its node runs, as after a new DHCP lease. The former address
- * answers nobody, or another machine gets it.
+ * A machine gets another address while its node runs, as after a new DHCP lease. The previous
+ * address stays unused, or another machine gets it.
  */
 export const readdress: Malice = (random, target, atMs): Fault => {
   if (!target.hasNames) return [];
@@ -66,7 +66,7 @@ export const readdress: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** A machine is back before it was missed, and no packet of its former life gets through to it. */
+/** A machine is back before it was missed, and no packet for its previous run reaches it. */
 export const blackout: Malice = (random, target, atMs): Fault => {
   const node = anyNode(random, target);
   const others = Array.from({ length: target.nodes }, (_, other) => other).filter(
@@ -77,7 +77,7 @@ export const blackout: Malice = (random, target, atMs): Fault => {
     { type: 'crash', node, hasPower: false, atMs },
     ...others.map((other): Step => ({ type: 'strand', path: [other, node], atMs })),
     { type: 'boot', node, atMs: backMs },
-    // Somebody who still holds on to the former life dials, and meets the new one.
+    // A peer that still considers the previous run alive dials, and meets the new one.
     {
       type: 'call',
       node: (node + whole(random, 1, target.nodes - 1)) % target.nodes,
@@ -147,7 +147,7 @@ export const flap: Malice = (random, target, atMs): Fault => {
   return steps;
 };
 
-/** A machine that is short of processor time: it stands still for a moment, again and again. */
+/** A machine that is short of CPU time: it freezes briefly, again and again. */
 export const stutter: Malice = (random, target, atMs): Fault => {
   const node = anyNode(random, target);
   const steps: Step[] = [];
@@ -158,11 +158,11 @@ export const stutter: Malice = (random, target, atMs): Fault => {
     steps.push({ type: 'thaw', node, atMs: nowMs });
     nowMs += between(random, 0.05, 0.5) * target.intervalMs;
   }
-  // Whoever falls silent now is not to be blamed for it so soon.
+  // A peer that falls silent now must not be blamed so soon.
   return chance(random, 0.5) ? [...steps, ...silenced(random, target, node, nowMs)] : steps;
 };
 
-/** Beats are lost here and there while somebody who waits for them keeps nodding off. */
+/** Some heartbeats are lost while a peer that waits for them keeps freezing briefly. */
 export const drowse: Malice = (random, target, atMs): Fault => {
   const node = anyNode(random, target);
   const other = (node + whole(random, 1, target.nodes - 1)) % target.nodes;
@@ -190,7 +190,7 @@ function silenced(random: SeededRandom, target: Target, node: number, atMs: numb
   ];
 }
 
-/** Dials fail, links are turned away, or records are lost inside of a process. */
+/** Dials fail, incoming links are refused, or records are lost inside a process. */
 export const strike: Malice = (random, target, atMs): Fault => {
   const node = anyNode(random, target);
   const point = pick(random, ['dial', 'accept', 'flush'] as const);

@@ -1,4 +1,4 @@
-/** What makes paths and readers slow without ending anything. */
+/** Faults that slow down paths and readers without closing anything. */
 import { between, chance, whole } from './draw.ts';
 import { type Malice, some } from './nemesis.ts';
 import type { Fault, Step } from './step.ts';
@@ -33,14 +33,14 @@ export const treacle: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** What one node writes to another stays in its own process; the other may be unwell besides. */
+/** What one node writes to another stays in its own process; the other may also be unhealthy. */
 export const clog: Malice = (random, target, atMs): Fault => {
   const [from = 0, to = 1] = some(random, target, 2);
   const { intervalMs, silenceLimitMs } = target;
   const endMs = atMs + between(random, 0.5, 4) * silenceLimitMs;
   const steps: Step[] = [];
   if (chance(random, 0.6)) {
-    // Whoever doubts itself does not blame the silent one at once, and beats on meanwhile.
+    // An unhealthy node does not blame the silent one at once, and keeps sending heartbeats.
     for (let nowMs = atMs - 4 * intervalMs; nowMs < endMs; nowMs += 0.75 * intervalMs) {
       steps.push({ type: 'freeze', node: to, atMs: Math.max(0, nowMs) });
       steps.push({ type: 'thaw', node: to, atMs: Math.max(0, nowMs + 0.45 * intervalMs) });

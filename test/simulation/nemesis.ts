@@ -1,4 +1,4 @@
-/** Decides what goes wrong, and when. All that is random comes from the seed. */
+/** Decides what goes wrong, and when. All randomness comes from the seed. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { between, pick, shuffled } from './draw.ts';
 import { askAround, hangUp, hurry, rotateSecrets, tamper } from './nemesis-calls.ts';
@@ -33,10 +33,10 @@ export interface Target {
   readonly limits: { readonly secretGraceMs: number };
 }
 
-/** One kind of fault, begun at a moment. */
+/** Generates one kind of fault, starting at a given time. */
 export type Malice = (random: SeededRandom, target: Target, atMs: number) => Fault;
 
-/** The heavier, the likelier. */
+/** A higher weight makes a fault more likely. */
 const KINDS: readonly (readonly [Malice, weight: number])[] = [
   [crash, 5],
   [freeze, 3],
@@ -66,7 +66,7 @@ const KINDS: readonly (readonly [Malice, weight: number])[] = [
   [tamper, 2],
 ];
 
-/** About so many in the time there is. */
+/** The approximate number of faults in a run. */
 const FAULTS = 20;
 
 export function nemesis(
@@ -82,13 +82,13 @@ export function nemesis(
     const steps = drawn(random)(random, target, atMs);
     const last = Math.max(atMs, ...steps.map((step) => step.atMs));
     if (last < untilMs && steps.length > 0) faults.push(steps);
-    // Mostly one after the other, sometimes at once.
+    // Faults are mostly sequential, and sometimes overlap.
     atMs += between(random, 0, 2 * gapMs) + pick(random, [0, 0.5, 1]) * (last - atMs);
   }
   return faults;
 }
 
-/** So many of one kind, at any time. */
+/** Up to `count` faults of one kind, at random times. */
 export function sprinkled(
   { malice, count }: { readonly malice: Malice; readonly count: number },
   random: SeededRandom,
@@ -112,7 +112,7 @@ function drawn(random: SeededRandom): Malice {
   return crash;
 }
 
-/** Some of the nodes, in no order. */
+/** Some of the nodes, in random order. */
 export function some(random: SeededRandom, { nodes }: Target, count: number): number[] {
   return shuffled(
     random,

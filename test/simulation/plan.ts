@@ -21,11 +21,11 @@ export interface PlanOptions {
 export interface Plan {
   readonly seed: number;
   readonly nodes: number;
-  /** Nodes that are never started: a failure did not need them. */
+  /** Nodes that are never started, because a failure reproduces without them. */
   readonly absent?: readonly number[];
   readonly intervalMs: number;
   readonly threshold: number;
-  /** T, or what takes its place when the nodes learn their patience, if that is longer. */
+  /** T, or the limit that phi accrual can learn, if that is longer. */
   readonly silenceLimitMs: number;
   /** Null: T alone decides. */
   readonly rhythm: Rhythm | null;
@@ -33,18 +33,16 @@ export interface Plan {
   readonly reconnectBaseDelayMs: number;
   readonly reconnectMaxDelayMs: number;
   readonly flapDamping: boolean;
-  /** Null: nobody proves anything, and keys are cheap. */
+  /** Null: no authentication, and a cheap key exchange. */
   readonly secret: string | null;
   readonly limits: PlanLimits;
-  /** Whether the views that heartbeats tell of are looked at all the time. */
+  /** Whether the view digests in heartbeats are checked throughout the run. */
   readonly isDecoded: boolean;
-  /** Whether somebody subscribes to the lists, which are then made anew at every heartbeat. */
+  /** Whether the node lists have a subscriber, so that they are rebuilt at every heartbeat. */
   readonly isStreamed: boolean;
   /** Whether seeds are given by name, so that nodes may change their addresses. */
   readonly hasNames: boolean;
-  /**
-   * Whether the only seed is a name that leads to another node each time, or to the node itself.
-   */
+  /** Whether the only seed is a name that resolves to a random node, possibly the node itself. */
   readonly isBalanced?: boolean;
   /** Whether the seeds have further names, for which the name server never answers. */
   readonly hasMuteNames?: boolean;
@@ -53,39 +51,41 @@ export interface Plan {
   /** When each node is started for the first time. */
   readonly joinsMs: readonly number[];
   readonly faults: readonly Fault[];
-  /** Null: actors have nothing to say. */
+  /** Null: no messages between actors. */
   readonly traffic: TrafficPlan | null;
-  /** Null: nobody offers shards, nor asks for keys. */
+  /** Null: no shards and no keyed requests. */
   readonly shards: ShardsPlan | null;
   /** Null, or left out: nobody serves entities. */
   readonly entities?: EntitiesPlan | null;
-  /** From now on nothing happens any more, and what was done is undone. */
+  /** The time at which all faults are undone, and after which none begins. */
   readonly calmMs: number;
 }
 
-/** Faults are drawn for ten virtual minutes, but for one where nodes beat ten times a second. */
+/** Faults are drawn for ten virtual minutes, or for one with ten heartbeats a second. */
 const VIRTUAL_MS = 600_000;
 const FAST_VIRTUAL_MS = 60_000;
 /** Entities make a minute cost several times as much. */
 const SERVING_VIRTUAL_MS = 300_000;
 /**
- * Only those of the first minutes happen. A thousand seeds take half the time, and each begins as
- * it does with all of its faults.
+ * Only the faults of the first minutes are applied. A thousand seeds take half the time, and each
+ * begins as it would with all of its faults.
  */
 const FAULTS_MS = 170_000;
 const SERVING_FAULTS_MS = 80_000;
-/** More nodes than are drawn take longer to agree: those that beat fast have so much more time. */
+/**
+ * Clusters above this size converge more slowly, so fast-heartbeat runs get longer in proportion.
+ */
 const MOST_DRAWN = 9;
 
-/** A dial under way that is lost (5 s), hellos and their likes: what happens besides waiting. */
+/** Overhead besides waiting: a dial in progress that is lost (5 s), hellos and the like. */
 const HANDSHAKES_MS = 8_000;
-/** Until a dial that nothing answers gives its place to the next. */
+/** Time until an unanswered dial gives its slot to the next. */
 const CONNECT_TIMEOUT_MS = 5_000;
 
-/** Of those that are led anywhere, hardly any pair misses each other so often. */
+/** With a load-balanced seed, hardly any pair of nodes misses each other this often. */
 const SEARCHES = 8;
 
-/** What a node takes at most to say goodbye to the others, once it has handed its entities over. */
+/** The longest time for a node to hand over its entities and then say goodbye to its peers. */
 export function goodbyeMs({ entities }: Pick<Plan, 'entities'>): number {
   return 2_000 + (entities ? DURABLE.handOverMs : 0);
 }
@@ -93,7 +93,7 @@ export function goodbyeMs({ entities }: Pick<Plan, 'entities'>): number {
 export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const random = seededRandom(seed).fork('plan');
   const isFast = seed % 50 === 7;
-  // Pairs cost, not nodes: small clusters are drawn more often than large ones.
+  // The cost grows with the number of pairs, so small clusters are drawn more often.
   const drawn = Math.min(whole(random, 3, MOST_DRAWN), whole(random, 3, MOST_DRAWN));
   const isServing = hasEntities(seed, isFast) && (options.nodes ?? 0) <= MOST_DRAWN;
   const nodes = options.nodes ?? (isServing ? Math.min(drawn, MOST_NODES) : drawn);
@@ -129,7 +129,8 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
       if (isServing) return [];
       return isBalanced ? Array.from({ length: nodes }, (_, seed) => seed) : drawn;
     }),
-    // Nearly at once, or the first ones would be a cluster to which the others are led.
+    // Balanced nodes start almost together, or the first would form a cluster that the rest just
+    // join.
     joinsMs: joinsOf(random, nodes, isBalanced ? 0 : silenceLimitMs),
     traffic: trafficOf(random.fork('traffic'), isFast),
     shards: shardsPlanOf(random.fork('shards'), seed, isFast),
@@ -148,7 +149,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
   const calmMs = isWhole ? drawnMs : Math.min(drawnMs, sinceMs + faultsMs);
   const faults = (isDoubtful(seed) ? doubts : nemesis)(random, shape, sinceMs, drawnMs);
   const more = RARE.flatMap(({ label, isDrawn, ...rare }) => {
-    // What happens once must happen in time.
+    // A fault that occurs only once must come before the calm phase.
     const untilMs = rare.count === 1 ? calmMs : drawnMs;
     return isDrawn(seed) ? sprinkled(rare, random.fork(label), shape, sinceMs, untilMs) : [];
   });
@@ -171,7 +172,7 @@ function withSeeds(plan: Plan): Plan {
   return { ...plan, seeds: plan.seeds.map(() => [...plan.seeds.keys()]) };
 }
 
-/** What happens in some seeds besides; drawn apart, so that the other seeds stay what they are. */
+/** Extra faults of some seeds. They are drawn separately, so that other seeds do not change. */
 const RARE: readonly {
   readonly label: string;
   readonly malice: Malice;
@@ -192,11 +193,11 @@ const RARE: readonly {
 export function meshedMs(plan: Shape): number {
   const { reconnectMaxDelayMs, silenceLimitMs, limits } = plan;
   const plainMs = reconnectMaxDelayMs + 2 * silenceLimitMs;
-  // With fewer dials at once than is usual, each waits for its turn.
+  // With a lower limit on concurrent dials than the default, dials have to queue.
   return limits.maxDials < LIMITS.maxDials || plan.isBalanced ? convergenceMs(plan) : plainMs;
 }
 
-/** And how long until they also say the same of everybody. */
+/** How long it may take until their views also agree. */
 export function convergenceMs(plan: Shape): number {
   const { reconnectMaxDelayMs, silenceLimitMs, nodes, limits } = plan;
   // Former addresses are dialled too, as long as their tombstones are kept.
@@ -229,7 +230,7 @@ function isReaddressed(seed: number): boolean {
   return seed % 10 === 1;
 }
 
-/** The first node is everybody's seed; it knows one other, or nobody. */
+/** The first node is the seed of all others; it has one seed itself, or none. */
 function seedsOf(random: SeededRandom, node: number, nodes: number): readonly number[] {
   const other = whole(random, 0, nodes - 1);
   if (node === 0) return other === 0 || chance(random, 0.5) ? [] : [other];

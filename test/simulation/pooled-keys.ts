@@ -5,9 +5,7 @@ const SIZE = 64;
 const source = seededRandom(1).fork('key pool');
 const pool: KeyPair[] = [];
 
-/**
- * Real key exchange with key pairs that are used again: to make one takes longer than to use it.
- */
+/** Real key exchange with reused key pairs: generating one takes longer than using it. */
 export function pooledKeys(random: Random): Keys {
   const { pair, stretch } = simulatedKeys(source);
   while (pool.length < SIZE) pool.push(pair());

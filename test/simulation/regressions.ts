@@ -2,11 +2,11 @@ import { readFileSync } from 'node:fs';
 import type { Plan } from './plan.ts';
 
 /**
- * Clusters and faults that broke a promise once, as they were drawn then: draws change, these do
- * not.
+ * Clusters and faults that once violated an invariant, saved as they were drawn: the plan of a seed
+ * can change, but these do not.
  */
 export interface Regression {
-  /** Of its plan, which stands in `plans`. */
+  /** The seed of its plan, which is stored in `plans`. */
   readonly seed: number;
   /** What went wrong in the program. */
   readonly what: string;

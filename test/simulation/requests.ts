@@ -1,6 +1,6 @@
 /**
- * K1 and K2: what is asked of shards, and what comes of it. Each request is known from the moment
- * it is made, so whoever handles one, or hears of one, can be asked whether it should.
+ * K1 and K2: tracks requests to shards and their outcomes. Each request is recorded when it is
+ * made, so every handler call and every reported outcome can be checked.
  */
 import { ShardingError } from '../../src/errors/sharding.ts';
 import type { Life } from './life.ts';
@@ -12,8 +12,8 @@ export interface Wish {
   /** How long its handler takes. */
   readonly workMs: number;
   /**
-   * `heeds`: it ends when nobody waits any more; `asks`: it makes a request of its own; `fails`: it
-   * throws.
+   * `heeds`: the handler ends when its signal is aborted; `asks`: it makes a nested request;
+   * `fails`: it throws.
    */
   readonly twist: 'none' | 'heeds' | 'asks' | 'fails';
 }
@@ -21,7 +21,7 @@ export interface Wish {
 export interface KeyedRequest extends Wish {
   readonly number: number;
   readonly from: Life;
-  /** `refused`: whoever asked was told that no handler has seen it. */
+  /** `refused`: it was reported to its caller as not delivered. */
   fate: 'open' | 'handled' | 'refused';
 }
 
@@ -33,7 +33,7 @@ export class Requests {
     this.#scene = scene;
   }
 
-  /** So far, notifies included. */
+  /** Requests so far, including notifies. */
   get count(): number {
     return this.#requests.length;
   }
@@ -44,7 +44,7 @@ export class Requests {
     return request;
   }
 
-  /** A handler begins with it; undefined when nobody has made it. */
+  /** Called when a handler starts. Returns undefined for a request that was never made. */
   handled(life: Life, number: number, shard: number): KeyedRequest | undefined {
     const request = this.#requests[number];
     if (!request) {
@@ -69,7 +69,7 @@ export class Requests {
     if (fate !== 'handled') this.#note(from, 'K1', `${described(request)} is answered unseen`);
   }
 
-  /** It came to nothing, at once or later. */
+  /** The request failed, at once or later. */
   failed(request: KeyedRequest, error: unknown): void {
     const { from, fate } = request;
     if (!(error instanceof ShardingError)) {
@@ -85,7 +85,7 @@ export class Requests {
     if (delivered === 'no') request.fate = 'refused';
   }
 
-  /** A notify came to nothing; `number` is all that is known of it. */
+  /** A notify failed; `number` is all that is known of it. */
   notifyFailed(life: Life, number: number, error: unknown): void {
     const request = this.#requests[number];
     if (request?.isNotify && request.from.index === life.index) return this.failed(request, error);

@@ -9,30 +9,30 @@ import type { Behaviors } from '../../src/actors/running/behaviors.ts';
 export const ROLES = ['echo', 'slow', 'machine', 'server'] as const;
 export type RoleName = (typeof ROLES)[number];
 
-/** A message: an event, so that machines take it, too. */
+/** A message. It is an event, so that machines accept it, too. */
 export interface Note {
   readonly type: 'note';
-  /** The number by which it is known what should become of it. */
+  /** The number under which the message is tracked. */
   readonly letter: number;
   /** How long the answer takes, where a behavior can wait. */
   readonly waitMs: number;
   /** `throws`: the actor fails; `odd`: its answer cannot be sent; `last`: it ends. */
   readonly twist: 'none' | 'throws' | 'odd' | 'last';
-  /** For the actor's node to write to. */
+  /** A reference that the actor's node may then send to. */
   readonly ref?: Ref | undefined;
   readonly filler?: Uint8Array | undefined;
 }
 
-/** Of the process in which the actor runs. */
+/** What an actor needs from the process in which it runs. */
 export interface Clerk {
-  /** Each message, as it comes. `label`: what the actor was started with, if it knows. */
+  /** Called for each message on arrival. `label`: the input of the actor, if it knows it. */
   took(note: Note, label: number | null): void;
   began(label: number): void;
-  /** Stands still and ends with the process, and ends when nobody waits for the answer any more. */
+  /** A wait that freezes and ends with the process, and is dropped when the ask is cancelled. */
   wait(forMs: number, replyTo: ReplyTo | null): Promise<void>;
 }
 
-/** To each message with a number the same. */
+/** The answer to every message, which echoes its number. */
 export interface Answer {
   readonly type: 'answer';
   readonly letter: number;
@@ -47,7 +47,7 @@ export function registerRoles(behaviors: Behaviors, clerk: Clerk): void {
   behaviors.register('server', server(clerk));
 }
 
-/** Null for what is no answer of ours. */
+/** Returns null for a value that is not an `Answer`. */
 export function letterOf(answer: unknown): number | null {
   const letter = answer instanceof Object ? Reflect.get(answer, 'letter') : null;
   return typeof letter === 'number' ? letter : null;
@@ -137,7 +137,7 @@ function server(clerk: Clerk): Server<number, unknown, unknown> {
   };
 }
 
-/** The program has to hand over what was sent; anything else ends the run. */
+/** The library must deliver what was sent; anything else ends the run. */
 function noteIn(message: unknown): Note {
   if (isNote(message)) return message;
   throw new Error(`no message of the campaign: ${JSON.stringify(message)}`);

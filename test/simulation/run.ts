@@ -1,4 +1,4 @@
-/** One run: a function of its plan. */
+/** One simulation run, which is fully determined by its plan. */
 import { convergenceMs, goodbyeMs, meshedMs, type Plan } from './plan.ts';
 import type { Breach } from './scene.ts';
 import { World } from './world.ts';
@@ -7,36 +7,36 @@ export interface Outcome {
   readonly hash: string;
   readonly events: number;
   readonly virtualMs: number;
-  /** nodeUp and nodeDown, everywhere. */
+  /** The number of nodeUp and nodeDown events on all nodes. */
   readonly changes: number;
   readonly calls: number;
-  /** What actors were sent, and asked for. */
+  /** The numbers of messages and asks to actors. */
   readonly messages: number;
   readonly asks: number;
-  /** For keys and shards, notifies included. */
+  /** Requests to keys and shards, including notifies. */
   readonly requests: number;
-  /** For entities. */
+  /** Events sent to entities. */
   readonly entityEvents: number;
-  /** Names that were given, and ends that monitors told. */
+  /** Names that were registered, and ends of actors that monitors reported. */
   readonly names: number;
   readonly ends: number;
-  /** The first broken promise; null when all were kept. */
+  /** The first violated invariant; null when there is none. */
   readonly breach: Breach | null;
   readonly trace: readonly string[];
 }
 
-/** So often a user tries to take up again what was hung up on. */
+/** The interval at which a user retries to connect nodes that were disconnected. */
 const RECONNECT_MS = 2_000;
 
-/** While all is well, every entity has answered by then. */
+/** Without faults, every entity answers within this time. */
 const REACHED_MS = 2_000;
 
-/** Every node that reaches the store renews its life within this time. */
+/** Every node that reaches the store renews its lease within this time. */
 const RENEWED_MS = 1_100;
-/** The life of a node may be silent for so long. */
+/** How long a lease lasts without renewal. */
 const SILENCE_MS = 4_000;
 
-/** Broken by the run as a whole, or by the program itself. */
+/** An invariant violated by the run as a whole, or by the program itself. */
 class Broken extends Error {
   readonly rule: string;
 
@@ -79,10 +79,10 @@ export async function simulate(plan: Plan): Promise<Outcome> {
 async function live(world: World): Promise<void> {
   const { plan, deeds } = world;
   const joins = plan.joinsMs.map((atMs, node) => ({ type: 'boot' as const, node, atMs }));
-  // Stable: steps of the same moment stay in the order of their cause.
+  // The sort is stable: simultaneous steps stay in causal order.
   const steps = [...joins, ...plan.faults.flat()].sort((a, b) => a.atMs - b.atMs);
   for (const [index, step] of steps.entries()) {
-    // Nodes that were led to different ones find each other without any help by a fault.
+    // Nodes that the balancer led to different peers must find each other before any fault helps.
     if (plan.isBalanced && index === joins.length) await mesh(world, step.atMs);
     await world.advanceTo(step.atMs);
     assertUnbroken(world);
@@ -119,7 +119,7 @@ async function mesh(world: World, untilMs: number): Promise<void> {
   }
 }
 
-/** Nobody who is connected is disturbed without a reason. */
+/** Without faults, connected nodes stay connected. */
 async function standStill(world: World): Promise<void> {
   const { witness, plan, traffic } = world;
   const { ups, downs } = witness;
@@ -148,8 +148,7 @@ async function standStill(world: World): Promise<void> {
 /** K3: each shard is answered by its owner. */
 async function findOwners(world: World): Promise<void> {
   const { plan, shards } = world;
-  // Whoever was connected last has told by then what it takes; a request may be refused for want of
-  // room.
+  // By then the last node to connect has announced its shards; a request may be refused at a limit.
   for (let round = 0; round < 6; round += 1) {
     await world.advanceTo(world.now() + plan.silenceLimitMs / 4);
     shards.probe();
@@ -158,7 +157,7 @@ async function findOwners(world: World): Promise<void> {
   assertOrdered(world);
 }
 
-/** E1 to E7: every node reaches every entity, and what these remember is what was asked of them. */
+/** E1 to E7: every node reaches every entity, and their states match the events sent. */
 async function findEntities(world: World): Promise<void> {
   const { entities } = world;
   entities.probe();
@@ -172,10 +171,10 @@ async function findEntities(world: World): Promise<void> {
 }
 
 /**
- * E6: after an outage, a node ends no life whose node was away from the store, too. The first node
- * loses the store last and has it back first, so it finds the beats of all others unchanged. Faults
- * that are drawn hardly ever lead to this: all nodes renew within the same few milliseconds, so
- * each finds that the others have renewed since its own last renewal.
+ * E6: after an outage, a node does not end the lease of a peer that also could not reach the store.
+ * The first node loses the store last and gets it back first, so it finds the renewal counts of all
+ * others unchanged. Random faults hardly ever lead to this: all nodes renew within the same few
+ * milliseconds, so each finds that the others have renewed since its own last renewal.
  */
 async function loseStore(world: World): Promise<void> {
   const { deeds, present, entities } = world;
@@ -190,7 +189,7 @@ async function loseStore(world: World): Promise<void> {
   assertUnbroken(world);
 }
 
-/** I10: one after another says goodbye, and leaves nothing behind. */
+/** I10: the nodes leave gracefully one by one, and leak nothing. */
 async function stopAll(world: World): Promise<void> {
   const { plan, present, witness, deeds, sim, traffic } = world;
   for (const member of present) {

@@ -1,4 +1,4 @@
-/** What those who watch share: the plan, what was done, what was said, and what was broken. */
+/** State that the checkers share: the plan, the faults, the reports of nodes, and violations. */
 import type { Dials } from './dials.ts';
 import type { Graves } from './graves.ts';
 import type { Member } from './member.ts';
@@ -6,7 +6,7 @@ import type { Plan } from './plan.ts';
 import { node, pair, type Troubles } from './troubles.ts';
 import type { Watch } from './watch.ts';
 
-/** A promise that was broken. */
+/** A violated invariant. */
 export interface Breach {
   readonly rule: string;
   readonly atMs: number;
@@ -21,9 +21,9 @@ export interface Scene {
   readonly dials: Dials;
   readonly graves: Graves;
   now(): number;
-  /** Of the present process; undefined when there is none. */
+  /** The watch of the current process; undefined when there is none. */
   watchOf(index: number): Watch | undefined;
-  /** Whether the two were told to part, and nobody has connected them again. */
+  /** Whether a user has disconnected the two, and has not connected them again. */
   isHung(a: number, b: number): boolean;
   /** A user of the first wants it to be connected with the second. */
   reunited(a: number, b: number): void;

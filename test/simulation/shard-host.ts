@@ -1,4 +1,6 @@
-/** The program of one process that offers its part of the shards, and asks for keys. */
+/**
+ * The application of one process, which serves its share of the shards and sends keyed requests.
+ */
 import type { ClusterEvent } from '../../src/inspect/events.ts';
 import type { Timer } from '../../src/ports.ts';
 import {
@@ -20,10 +22,10 @@ import type { ShardsPlan } from './shards-plan.ts';
 import type { Watch } from './watch.ts';
 
 const KEYS = 12;
-/** Offers nothing for so long at most. */
+/** The longest time for which a host stops serving shards. */
 const PAUSE_MS = 3_000;
 const PROBE_MS = 1_000;
-/** When requests meet a link that ends or begins. */
+/** Events after which requests meet a link that is closing or opening. */
 const TURNING: ReadonlySet<ClusterEvent['type']> = new Set([
   'peer.suspect',
   'session.opened',
@@ -40,7 +42,7 @@ export class ShardHost {
   readonly #transport: MeshTransport;
   readonly #client: Client;
   readonly #timers = new Set<Timer>();
-  /** To end each handler that works. */
+  /** A function to end each running handler. */
   readonly #works = new Set<() => void>();
   #node: Node | null = null;
 
@@ -69,7 +71,7 @@ export class ShardHost {
     });
   }
 
-  /** Those that it takes right now. */
+  /** The shards that it currently owns. */
   get owned(): readonly number[] {
     return this.#node?.shards ?? [];
   }
@@ -80,7 +82,7 @@ export class ShardHost {
     return pending + working + waiting;
   }
 
-  /** Gives the node that has answered, or null. */
+  /** Resolves to the id of the node that has answered, or null. */
   probe(shard: number): Promise<string | null> {
     const wish = { shard, isNotify: false, workMs: 0, twist: 'none' } as const;
     const request = this.#shards.requests.make(this.#life, wish);
@@ -97,7 +99,7 @@ export class ShardHost {
   #begin(): void {
     this.#offer();
     this.#goOn();
-    // Before it is known who takes what.
+    // Send requests before the owners of the shards are known.
     if (chance(this.#random, 0.5)) this.#askSoon(whole(this.#random, 1, 3));
   }
 
@@ -116,7 +118,7 @@ export class ShardHost {
     });
   }
 
-  /** Another one takes its shards for a while. */
+  /** Stops serving for a while, so that other nodes take its shards. */
   #pause(): void {
     void this.#node?.stop();
     this.#later(between(this.#random, 0, PAUSE_MS), () => this.#offer());
@@ -146,7 +148,7 @@ export class ShardHost {
     const request = this.#shards.requests.make(this.#life, {
       shard: this.#client.shardOf(key),
       isNotify: chance(random, 0.25),
-      // In the end nobody waits for others, so that it can be seen who answers.
+      // In the calm phase handlers answer at once, so that probes of the owners do not queue.
       workMs: isCalm || chance(random, 0.5) ? 0 : between(random, 0, pick(random, [100, 5_000])),
       twist: this.#twist(within === undefined),
     });
@@ -172,7 +174,7 @@ export class ShardHost {
     }
   }
 
-  /** Gives the node that has answered, or null. */
+  /** Resolves to the id of the node that has answered, or null. */
   async #answer(
     request: KeyedRequest,
     timeoutMs: number,
@@ -210,7 +212,7 @@ export class ShardHost {
     if (request.twist === 'fails') throw new RangeError('as it was asked to');
     const answer = `${request.number} ${life.id}`;
     if (request.twist === 'asks') {
-      // What it asks for ends with it.
+      // The nested request is cancelled with the handler.
       context.signal.addEventListener('abort', () => this.#shards.stir(), { once: true });
       return this.#ask(context).then(() => answer);
     }
@@ -218,7 +220,7 @@ export class ShardHost {
     return this.#work(request, context.signal).then(() => answer);
   }
 
-  /** Ends with its process, and some when nobody waits any more. */
+  /** The work ends with its process, and for `heeds` also when the signal is aborted. */
   #work({ workMs, twist }: KeyedRequest, signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => {

@@ -1,16 +1,16 @@
-/** Whether nodes offer shards in one seed, and how much is asked of them. */
+/** Whether nodes serve shards in one seed, and how much load these get. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick } from './draw.ts';
 
 export interface ShardsPlan {
   readonly numShards: number;
-  /** Between two moments at which a node asks for keys, on average. */
+  /** Mean interval at which a node sends keyed requests. */
   readonly gapMs: number;
-  /** That work at once on a node; what is more waits. */
+  /** Concurrent handlers on a node; further requests wait. */
   readonly maxHandlers: number;
 }
 
-/** Few seeds, of every kind: all others stay what they were without it. */
+/** Only a few seeds, of every kind, have shards; all others are unaffected. */
 export function shardsPlanOf(
   random: SeededRandom,
   seed: number,

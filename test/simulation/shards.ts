@@ -1,4 +1,4 @@
-/** Keyed requests between the nodes: who offers shards, and what must hold for them. */
+/** Keyed requests between the nodes: the hosts of shards, and their invariants. */
 import { ownerOfShard } from '../../src/sharding/index.ts';
 import { Asks } from './asks.ts';
 import type { WatchedActors } from './life.ts';
@@ -7,11 +7,11 @@ import type { Scene } from './scene.ts';
 import { ShardHost } from './shard-host.ts';
 import type { Watch } from './watch.ts';
 
-/** Enough turns of the microtask queue for what is promised within one turn of a node. */
+/** Enough turns of the microtask queue for the promises of one tick of a node. */
 const TURNS = 16;
-/** Of a node, until it takes its shards, or has given them back. */
+/** Ticks that a node needs to take or release its shards. */
 const NODE_TURNS = 3;
-/** What has ended is cleared away in the same turn. */
+/** Finished requests are cleaned up in the same tick. */
 const STOPPED_SLACK_MS = 1;
 
 export class Shards {
@@ -21,11 +21,11 @@ export class Shards {
   readonly #endTurn: () => void;
   readonly #all: readonly number[];
   readonly #hosts = new Map<number, ShardHost>();
-  /** That have not been answered since all is well. */
+  /** Shards that have not answered a probe since the faults ended. */
   readonly #silent: Set<number>;
   #isRestless = false;
 
-  /** `endTurn`: runs what nodes leave for the end of a turn. */
+  /** `endTurn`: runs the callbacks that nodes defer to the end of a tick. */
   constructor(scene: Scene, endTurn: () => void) {
     this.#scene = scene;
     this.#endTurn = endTurn;
@@ -35,7 +35,7 @@ export class Shards {
     this.#silent = new Set(this.#all);
   }
 
-  /** Whether promises may settle that have not. */
+  /** Whether pending promises may be ready to settle. */
   get isRestless(): boolean {
     return this.#isRestless || this.asks.isDue;
   }
@@ -44,14 +44,14 @@ export class Shards {
     this.#isRestless = true;
   }
 
-  /** A process begins. */
+  /** Called when a process starts. */
   born(watch: Watch, actors: WatchedActors): void {
     const plan = this.#scene.plan.shards;
     if (!plan) return;
     this.#hosts.set(watch.member.index, new ShardHost(watch, actors, this.#scene, this, plan));
   }
 
-  /** Lets promises settle that can. */
+  /** Lets pending promises settle. */
   async settle(): Promise<void> {
     this.#isRestless = false;
     for (let nodeTurn = 0; nodeTurn < NODE_TURNS; nodeTurn += 1) {
@@ -71,9 +71,7 @@ export class Shards {
     }
   }
 
-  /**
-   * All is well: each shard that has not been answered yet is asked, by one node after the other.
-   */
+  /** After the faults: probes each shard that has not answered yet, from the nodes in turn. */
   probe(): void {
     this.stir();
     const hosts = this.#running();
@@ -88,7 +86,7 @@ export class Shards {
     }
   }
 
-  /** K3: what is wrong with those who offer shards, or null. */
+  /** K3: describes a problem with the ownership of shards, or returns null. */
   disorder(): string | null {
     const [silent] = this.#silent;
     if (silent !== undefined) return `nobody answers for the shard ${silent}`;
@@ -107,7 +105,7 @@ export class Shards {
     return this.#present().filter(({ watch }) => watch.isRunning);
   }
 
-  /** Of processes that are still there. */
+  /** The hosts whose processes still exist. */
   #present(): readonly ShardHost[] {
     return [...this.#hosts.values()].filter(
       ({ watch }) => this.#scene.watchOf(watch.member.index) === watch,

@@ -1,4 +1,4 @@
-/** Cuts a plan that fails down to what it takes to fail in the same way. */
+/** Shrinks a failing plan to what it needs to fail in the same way. */
 import type { Plan } from './plan.ts';
 import { type Outcome, simulate } from './run.ts';
 
@@ -7,7 +7,7 @@ export interface Failure {
   readonly outcome: Outcome;
 }
 
-/** The smallest plan found within so many runs. */
+/** The smallest plan found within `maxRuns` runs. */
 export async function shrink(failure: Failure, maxRuns: number): Promise<Failure> {
   const rule = failure.outcome.breach?.rule;
   let best = failure;
@@ -37,7 +37,7 @@ export async function shrink(failure: Failure, maxRuns: number): Promise<Failure
   return best;
 }
 
-/** Everything somebody needs who wants to understand it. */
+/** A report with everything needed to understand the failure. */
 export function described({ plan, outcome }: Failure, tail: number): string {
   const { breach, trace } = outcome;
   const { faults, absent = [], joinsMs, ...rest } = plan;

@@ -1,4 +1,4 @@
-/** What the program of one process says to actors, here and on other nodes. */
+/** The messages that the application of one process sends to local and remote actors. */
 import type { Association } from '../../src/actors/association/association.ts';
 import type { Ref } from '../../src/actors/refs/ref.ts';
 import { AskError, type AskReason } from '../../src/errors/actors.ts';
@@ -17,17 +17,17 @@ import { areTroubled, type Scene } from './scene.ts';
 import type { Traffic } from './traffic.ts';
 import type { Watch } from './watch.ts';
 
-/** Actors that a process writes to. */
+/** How many actors a process sends to. */
 const MAX_KNOWN = 8;
-/** There and back, and what waits before it, when nothing goes wrong. */
+/** A round trip, including queueing, when there is no fault. */
 const WAY_MS = 1_500;
-/** With less room, answers may be dropped. */
+/** With a smaller queue, answers may be dropped. */
 const AMPLE_QUEUE_BYTES = 1_000_000;
 const FLOOD_MESSAGES = 24;
 const FLOOD_MESSAGE_BYTES = 6_000;
 /** More than a record holds. */
 const LARGE_BYTES = [70 * 1_024, 300 * 1_024] as const;
-/** Nothing has happened to the two nodes for so long. */
+/** Two nodes count as calm after this time without a fault. */
 const CALM_MS = 20_000;
 const TWISTS = ['throws', 'odd', 'last'] as const;
 const TURNING: ReadonlySet<ClusterEvent['type']> = new Set([
@@ -49,9 +49,9 @@ export class Speaker {
   readonly #traffic: Traffic;
   readonly #desk: Desk;
   readonly #random: SeededRandom;
-  /** For what is done besides. */
+  /** The random stream for rare actions. */
   readonly #rare: SeededRandom;
-  /** For what is done while a link is replaced. */
+  /** The random stream for actions while a link is replaced. */
   readonly #turns: SeededRandom;
   readonly #gapMs: number;
   #known: Known[] = [];
@@ -75,7 +75,7 @@ export class Speaker {
     watch.cluster.events$.subscribe((event) => this.#react(event));
   }
 
-  /** That life of another node is over for this one. */
+  /** This node considers the run of that peer ended. */
   lost(life: Life, { nodeId }: Association): void {
     const forgotten = this.#desk.forgottenBy(nodeId);
     if (forgotten > 0) this.#note(life, `${forgotten} work for ${nodeId}, which is gone`);
@@ -122,25 +122,25 @@ export class Speaker {
     else if (number < 0.08) this.#monitor(life, known);
   }
 
-  /** While one link takes the place of another: from within the event, and soon after it. */
+  /** Sends while a link is being replaced: from within the event, and soon after it. */
   #react(event: ClusterEvent): void {
     if (!('nodeId' in event) || !TURNING.has(event.type) || !chance(this.#random, 0.4)) return;
     const { life } = this.#actors;
     const there = this.#known.find(({ target }) => target.nodeId === event.nodeId);
     if (!life || !there || this.#watch.status !== 'running') return;
     this.#traffic.stir();
-    // More than the former link takes before it is closed: the rest has to go over the new one.
+    // More than the old link accepts before it is closed: the rest has to go over the new one.
     if (isReplacement(event) && chance(this.#turns, 0.3)) this.#flood(life, there);
     this.#write(life, there);
     this.#chat(there, whole(this.#random, 1, 5));
-    // What is told once only, over a link that may be about to be given up.
+    // Updates that are sent only once, over a link that may be about to be abandoned.
     if (event.type === 'peer.suspect' && chance(this.#turns, 0.5)) {
       this.#name(life, there);
       this.#monitor(life, there);
     }
   }
 
-  /** Once again soon, so many times. */
+  /** Sends `left` more messages at short intervals. */
   #chat(known: Known, left: number): void {
     if (left === 0) return;
     this.#later(between(this.#random, 0, 40), () => {
@@ -188,7 +188,7 @@ export class Speaker {
       (error: unknown) => {
         asks.end(open);
         mail.failed(letter, error);
-        // Whoever knows that an actor is gone mostly leaves it alone.
+        // A sender that knows that an actor is gone usually stops sending to it.
         if (isGone(error) && chance(random, 0.7)) this.#forget(target);
       },
     );
@@ -206,7 +206,7 @@ export class Speaker {
     return controller.signal;
   }
 
-  /** More than a record holds, at once; where it does not stand in the way of heartbeats. */
+  /** Sends a burst that exceeds a record, but only where it does not hold up heartbeats. */
   #flood(life: Life, known: Known): void {
     if (!this.#isCalm(life, known)) return;
     for (let count = FLOOD_MESSAGES; count > 0; count -= 1) {
@@ -217,7 +217,7 @@ export class Speaker {
     if (line) this.#traffic.assertWithin(life, line);
   }
 
-  /** Among others to the same actor, and to another one. */
+  /** Sends a large message between others, to the same actor and to another one. */
   #large(life: Life, known: Known): void {
     const line = life.lines.get(known.target.nodeId);
     if (!line || !this.#isCalm(life, known)) return;
@@ -236,9 +236,7 @@ export class Speaker {
     return !areTroubled(this.#scene, life.index, index, now - CALM_MS, now);
   }
 
-  /**
-   * Gives a name, or takes it from whoever has it; in the end nobody does, so that it can be seen.
-   */
+  /** Registers or unregisters a name, except in the calm phase, so that names can be checked. */
   #name(life: Life, { ref }: Known): void {
     const { plan, now } = this.#scene;
     if (now() > plan.calmMs) return;
@@ -278,7 +276,7 @@ export class Speaker {
     const label = this.#traffic.nextLabel();
     const timeoutMs = pick(random, [whole(random, 1, 500), 5_000]);
     const on = this.#place(life);
-    // With a choice, one after the other may be asked.
+    // If the node is not fixed, several may be tried in turn.
     const tries = on.includes('@') ? 1 : this.#scene.plan.nodes;
     const { asks } = this.#traffic;
     const open = asks.begin(this.#watch, life, `spawn on ${on}`, timeoutMs, tries);

@@ -1,4 +1,4 @@
-/** What can be done to the world. Plain values, so that a plan can be cut down and printed. */
+/** The actions of a simulation. Plain values, so that a plan can be shrunk and printed. */
 import type { FaultPoint } from '../../src/ports.ts';
 import type { StoreConditions } from '../../src/testing/index.ts';
 import type { Take } from './entities/post.ts';
@@ -8,7 +8,7 @@ export type Direction = readonly [from: number, to: number];
 
 export type CallName = 'connect' | 'ping' | 'roundTrip' | 'health';
 
-/** What somebody on the way does with a record: sends it twice, keeps it, or sends another's. */
+/** What a man in the middle does with a record: replays it, drops it, or sends another link's. */
 export type Forgery = 'repeat' | 'drop' | 'cross';
 
 export interface Weather {
@@ -21,28 +21,28 @@ export interface Weather {
 
 export type Action =
   | { readonly type: 'boot' | 'leave' | 'freeze' | 'thaw'; readonly node: number }
-  /** Ends the process and starts the next one under another address; its name leads there. */
+  /** Ends the process and starts the next one at another address; its name resolves to that. */
   | { readonly type: 'move'; readonly node: number; readonly address: string }
-  /** The machine gets another address while its process runs; its name leads there. */
+  /** The machine gets another address while its process runs; its name resolves to that. */
   | { readonly type: 'readdress'; readonly node: number; readonly address: string }
-  /** A crashed process resets its links; without power nobody is told. */
+  /** A crashed process resets its links; after a power loss, peers get no reset. */
   | { readonly type: 'crash'; readonly node: number; readonly hasPower: boolean }
-  /** The date on one machine jumps. */
+  /** The wall clock of one machine jumps. */
   | { readonly type: 'jump'; readonly node: number; readonly byMs: number }
-  /** Every machine stands still for a while, as under a suspended hypervisor. */
+  /** Every machine freezes for a while, as under a suspended hypervisor. */
   | { readonly type: 'suspend' | 'resume' }
   | { readonly type: 'cut' | 'mend'; readonly paths: readonly Direction[] }
   /** The kernel takes nothing more for this direction: bytes stay in the sender's process. */
   | { readonly type: 'clog' | 'unclog'; readonly path: Direction }
-  /** A firewall has forgotten the links there are: what is written to them is lost, unanswered. */
+  /** A firewall has forgotten the existing links: what is written to them is silently lost. */
   | { readonly type: 'strand'; readonly path: Direction }
-  /** Somebody on the way resets every link between the two. */
+  /** A middlebox resets every link between the two. */
   | { readonly type: 'reset'; readonly path: Direction }
   | { readonly type: 'forge'; readonly path: Direction; readonly how: Forgery }
-  /** Null: the weather is fine again. */
+  /** Null restores normal network conditions. */
   | { readonly type: 'weather'; readonly path: Direction; readonly weather: Weather | null }
   | { readonly type: 'slow'; readonly node: number; readonly bytesPerSecond: number | null }
-  /** From now on a named point of the program fails by chance; 0 ends it. */
+  /** From now on a named fault point fails with this probability; 0 ends that. */
   | {
       readonly type: 'strike';
       readonly node: number;
@@ -55,26 +55,26 @@ export type Action =
       readonly call: CallName;
       /** Null: an address where no machine is. */
       readonly target: number | null;
-      /** By its address, as if nothing else were known of it. */
+      /** Calls the target by its address instead of its id. */
       readonly isByAddress?: true;
       readonly timeoutMs: number;
     }
   | { readonly type: 'disconnect' | 'reconnect'; readonly path: Direction }
   /** Every running node is given these secrets; the first one signs. */
   | { readonly type: 'rotate'; readonly secrets: readonly string[] }
-  /** Without a server for so long, and none of the statements under way has a reply. */
+  /** The server is down for `downMs`, and no statement in flight gets a reply. */
   | { readonly type: 'store restart'; readonly downMs: number }
   | { readonly type: 'store cut' | 'store heal'; readonly nodes: readonly number[] }
-  /** Null: as usual. */
+  /** Null restores normal conditions. */
   | {
       readonly type: 'store wear';
       readonly nodes: readonly number[];
       readonly conditions: StoreConditions | null;
     }
   | { readonly type: 'store date'; readonly byMs: number }
-  /** The store ends the life of a node that is well, so that others take its shards. */
+  /** The store ends the lease of a healthy node, so that others take its shards. */
   | { readonly type: 'store evict'; readonly node: number }
-  /** All nodes ask one entity all the time. */
+  /** All nodes keep sending requests to one entity. */
   | {
       readonly type: 'throng';
       readonly key: number;

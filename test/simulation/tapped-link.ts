@@ -14,23 +14,23 @@ export interface TappedLinkRoom {
   readonly maxQueueBytes: number;
   isDecoding(): boolean;
   digest(digest: string): void;
-  /** The process tells of somebody who is dead. */
+  /** The process gossips a tombstone. */
   tombstone(entry: WireEntry): void;
   reading(link: TappedLink | null): void;
   closed(link: TappedLink): void;
-  /** Something is written though another link has taken its place. */
+  /** Something is written to a link that has been replaced. */
   relapsed(link: TappedLink): void;
-  /** Whoever was dialled knows a later life of this node, with this incarnation. */
+  /** The dialled peer knows a later run of this node, with this incarnation. */
   outdated(incarnation: number): void;
-  /** The node greets somebody as this incarnation. */
+  /** The node greets a peer with this incarnation. */
   greeting(incarnation: number): void;
   /** A whole number of records came over a link. */
   heard(link: TappedLink, chunk: Uint8Array): void;
-  /** Such a piece of another link. */
+  /** Such a chunk from another link. */
   foreign(link: TappedLink): Uint8Array | null;
 }
 
-/** A link as the node sees it, with somebody on the way who listens, and sometimes meddles. */
+/** A link as the node sees it, with a man in the middle that listens and sometimes tampers. */
 export class TappedLink implements Link {
   readonly dialled: SocketAddress | null;
   /** Monotonic ms of the last whole record that the process read. */
@@ -41,22 +41,22 @@ export class TappedLink implements Link {
   /** When the process last wrote a record. */
   wroteAtMs = 0;
   isClosed = false;
-  /** Since when the kernel takes nothing; null when it does. */
+  /** Since when the kernel has accepted no bytes; null while it accepts them. */
   cloggedAtMs: number | null = null;
   /** Since when bytes wait in the process; null when none do. */
   queuedAtMs: number | null = null;
   isEnding = false;
-  /** Nothing that is written arrives any more, and nobody says so. */
+  /** Everything that is written is silently lost. */
   isStranded = false;
   /** Something was written though too much was waiting already. */
   isOverfull = false;
-  /** What somebody will do with the next record, and what came of it. */
+  /** How the next record will be tampered with. The next two fields hold the result. */
   forgery: Forgery | null = null;
   /** When it was done; null when it was not. */
   forgedAtMs: number | null = null;
   /** A forged record was read and the link was not closed. */
   isFooled = false;
-  /** Another session of the same life has taken its place; null as long as it has not. */
+  /** When another session with the same run replaced it; null until then. */
   replacedAtMs: number | null = null;
   /** Sequence numbers of heartbeats were not 1, 2, 3 and so on. */
   isOutOfOrder = false;
@@ -65,7 +65,7 @@ export class TappedLink implements Link {
   readonly #frames = new FrameCount();
   #clog: Uint8Array[] = [];
   #clogBytes = 0;
-  /** Written since nothing waited: users' data have a limit of their own. */
+  /** User data written since the queue was last empty. It has its own limit. */
   #dataBytes = 0;
   #beats = 0;
   #writtenAtMs = 0;
@@ -125,7 +125,7 @@ export class TappedLink implements Link {
 
   write(bytes: Uint8Array): boolean {
     this.wroteAtMs = this.#room.clock.now();
-    // What was said in the turn of the change may still go out.
+    // What was sent in the tick of the replacement may still go out.
     const isReplaced = this.replacedAtMs !== null && this.wroteAtMs > this.replacedAtMs;
     if (isReplaced) this.#room.relapsed(this);
     if (typeOf(bytes) === FRAME.hello) {
@@ -154,7 +154,7 @@ export class TappedLink implements Link {
 
   destroy(): void {
     this.isClosed = true;
-    // A link that was never opened is not told of its end.
+    // A link that was never opened gets no `closed` callback.
     this.#room.closed(this);
     this.#inner.destroy();
   }
@@ -172,7 +172,7 @@ export class TappedLink implements Link {
     if (this.isEnding) this.#inner.end();
   }
 
-  /** Whether somebody on the way may act: what comes is a whole number of records. */
+  /** Tampers with a chunk only if it is a whole number of records. */
   #read(handlers: LinkHandlers, chunk: Uint8Array): void {
     const known = laterLifeIn(chunk);
     if (known !== null) this.#room.outdated(known);
@@ -191,7 +191,7 @@ export class TappedLink implements Link {
 
   #forge(how: Forgery, handlers: LinkHandlers, chunk: Uint8Array): void {
     if (how === 'drop' && !this.#hasDropped) {
-      // Seen only once something follows.
+      // A dropped record is detected only when the next one arrives.
       this.#hasDropped = true;
       this.forgedAtMs = this.#room.clock.now();
       return;
@@ -237,7 +237,7 @@ function isData(frame: Uint8Array): boolean {
   return type === FRAME.data || type === FRAME.part;
 }
 
-/** Of a refusal as stale, which comes alone. */
+/** The incarnation in a `stale` refusal, which arrives in a chunk of its own. */
 function laterLifeIn(chunk: Uint8Array): number | null {
   if (typeOf(chunk) !== FRAME.accept) return null;
   const parts = splitAnswer(chunk.subarray(HEADER_BYTES));
@@ -246,7 +246,7 @@ function laterLifeIn(chunk: Uint8Array): number | null {
 }
 
 function messagesIn(frame: Uint8Array, tagBytes: number): readonly ControlMessage[] {
-  // The greeting of whoever was dialled leaves together with its answer.
+  // The dialled node sends its greeting together with its answer.
   if (typeOf(frame) === FRAME.accept) {
     const length = new DataView(frame.buffer, frame.byteOffset).getUint32(0);
     return messagesIn(frame.subarray(HEADER_BYTES + length), tagBytes);

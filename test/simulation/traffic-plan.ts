@@ -1,9 +1,9 @@
-/** How much actors have to say to each other in one seed. */
+/** How much traffic there is between actors in one seed. */
 import type { SeededRandom } from '../../src/testing/clock/random.ts';
 import { pick } from './draw.ts';
 
 export interface TrafficPlan {
-  /** Between two moments at which a node says something, on average. */
+  /** Mean interval at which a node sends. */
   readonly gapMs: number;
 }
 

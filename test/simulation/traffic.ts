@@ -16,7 +16,7 @@ import type { Watch } from './watch.ts';
 
 /** Enough turns of the microtask queue for the longest chain of promises in the facade. */
 const TURNS = 16;
-/** The largest message that goes into a record, with all that is around it. */
+/** The largest message that goes into a record, including its overhead. */
 const MAX_MESSAGE_BYTES = 8_192;
 
 export class Traffic implements LifeListener {
@@ -26,10 +26,10 @@ export class Traffic implements LifeListener {
   readonly names: Names;
   readonly #scene: Scene;
   readonly #speakers = new WeakMap<Watch, Speaker>();
-  /** Of the largest message that was sent over it. */
+  /** The size of the largest message sent over each association. */
   readonly #largestBytes = new WeakMap<Association, number>();
   readonly #targets = new Map<string, Target>();
-  /** By what actors were started with: the lives in which that happened. */
+  /** By the label of an actor: the uids of the runs in which it was started. */
   readonly #begun = new Map<number, Set<string>>();
   #labels = 0;
   #isRestless = false;
@@ -42,7 +42,7 @@ export class Traffic implements LifeListener {
     this.names = new Names(scene);
   }
 
-  /** Whether promises may settle that have not. */
+  /** Whether pending promises may be ready to settle. */
   get isRestless(): boolean {
     return this.#isRestless || this.asks.isDue;
   }
@@ -51,13 +51,13 @@ export class Traffic implements LifeListener {
     this.#isRestless = true;
   }
 
-  /** A process begins. */
+  /** Called when a process starts. */
   born(watch: Watch, actors: WatchedActors): void {
     if (this.#scene.plan.traffic === null) return;
     this.#speakers.set(watch, new Speaker(watch, actors, this.#scene, this));
   }
 
-  /** Lets promises settle that can. */
+  /** Lets pending promises settle. */
   async settle(): Promise<void> {
     while (this.#isRestless || this.asks.isDue) {
       this.#isRestless = false;
@@ -72,16 +72,16 @@ export class Traffic implements LifeListener {
     return this.#labels;
   }
 
-  /** An actor runs that knows what it was started with. */
+  /** Called when an actor that knows its label starts. */
   started(life: Life, label: number): void {
     const uids = this.#begun.get(label) ?? new Set();
     this.#begun.set(label, uids);
-    // Elsewhere it may have been started before, where an answer was lost.
+    // It may have been started on another node before, if an answer was lost.
     if (uids.has(life.uid)) this.#note(life, 'I7', `starts the actor ${label} twice`);
     uids.add(life.uid);
   }
 
-  /** Somebody was given a reference to an actor that it has started. */
+  /** Called when a spawn has resolved with a reference. */
   spawned(life: Life, ref: Ref, role: RoleName, label: number): Target {
     const isKnown = role === 'machine' || role === 'server';
     if (isKnown && this.#begun.get(label)?.has(ref.uid) !== true) {
@@ -95,7 +95,7 @@ export class Traffic implements LifeListener {
     return target;
   }
 
-  /** What a reference that has come in a message refers to. */
+  /** Finds the target of a reference that has arrived in a message. */
   targetOf(life: Life, ref: unknown): Target | null {
     const target = ref instanceof Ref ? this.#targets.get(keyOf(ref)) : undefined;
     if (!target) this.#note(life, 'I7', `was given a reference that nobody has, ${String(ref)}`);
@@ -107,7 +107,7 @@ export class Traffic implements LifeListener {
     this.#largestBytes.set(line, Math.max(bytes, this.#largestBytes.get(line) ?? 0));
   }
 
-  /** What is wrong at this moment, by what it is about; it may be on its way. */
+  /** Current inconsistencies, by subject. They may be transient. */
   unsettled(): ReadonlyMap<string, string> {
     if (this.#scene.plan.traffic === null) return new Map();
     return new Map([...this.vigils.unheard(), ...this.names.unsettled()]);
@@ -135,12 +135,12 @@ export class Traffic implements LifeListener {
     if (watch) this.#speakers.get(watch)?.stopped(life);
   }
 
-  /** I9: no more waits than the limits of the node allow. */
+  /** I9: pending asks and queued bytes stay within the limits of the node. */
   assertWithin(life: Life, line: Association): void {
     const { maxPendingAsks, maxDataQueueBytes, maxControlQueueBytes } = life.limits;
     const { nodeId, pending } = line;
     const { open } = line.incomingAsks;
-    // Some more are kept free for asks of nodes themselves, whose service has the number 0.
+    // Extra capacity is reserved for the nodes' own asks, whose service has the number 0.
     if (pending.size > maxPendingAsks) {
       const asks = pending.all(({ target }) => target !== 0).length;
       if (asks > maxPendingAsks) this.#note(life, 'I9', `${asks} asks wait for ${nodeId}`);
@@ -149,7 +149,7 @@ export class Traffic implements LifeListener {
       const asks = [...open.values()].filter(({ by }) => by !== 0).length;
       if (asks > maxPendingAsks) this.#note(life, 'I9', `${asks} asks of ${nodeId} are open`);
     }
-    // What is refused is the first message that begins a record beyond the limit.
+    // The first message to be refused is the one that begins a record beyond the limit.
     const aheadBytes = nodeId === life.id ? 0 : maxControlQueueBytes;
     const largestBytes = MAX_MESSAGE_BYTES + (this.#largestBytes.get(line) ?? 0);
     const mostBytes = maxDataQueueBytes + aheadBytes + FIXED.maxRecordBytes + largestBytes;
@@ -159,7 +159,7 @@ export class Traffic implements LifeListener {
     }
   }
 
-  /** I10: what waited for that life waits no more. */
+  /** I10: no ask outlives the association with that run. */
   #assertOver(life: Life, line: Association): void {
     const { nodeId } = line;
     const pendingAsks = line.pending.size;

@@ -1,4 +1,4 @@
-/** What the simulation has done to whom, and when: the excuses for what nodes report. */
+/** The log of injected faults, by target and time. They excuse the failures that nodes report. */
 interface Spell {
   readonly cause: string;
   readonly fromMs: number;
@@ -27,7 +27,7 @@ export class Troubles {
     }
   }
 
-  /** At one moment only. */
+  /** Records an instantaneous fault. */
   touch(whom: string, cause: string, atMs: number): void {
     this.begin(whom, cause, atMs);
     this.end(whom, cause, atMs);
@@ -39,14 +39,14 @@ export class Troubles {
     }
   }
 
-  /** When the trouble began that goes on; null when there is none. */
+  /** When the ongoing fault began; null when there is none. */
   since(whom: string, cause: string): number | null {
     const isOpen = ({ cause: known, toMs }: Spell) =>
       known === cause && toMs === Number.POSITIVE_INFINITY;
     return this.#spells.get(whom)?.find(isOpen)?.fromMs ?? null;
   }
 
-  /** Whether there was any trouble in that time, but for some kinds. */
+  /** Whether there was any fault in that interval, ignoring the causes in `except`. */
   touched(whom: string, fromMs: number, toMs: number, ...except: readonly string[]): boolean {
     const spells = this.#spells.get(whom);
     if (!spells) return false;
@@ -58,12 +58,12 @@ export class Troubles {
     );
   }
 
-  /** Whether anybody had any trouble in that time. */
+  /** Whether any target had a fault in that interval. */
   areAny(fromMs: number, toMs: number): boolean {
     return [...this.#spells.keys()].some((whom) => this.touched(whom, fromMs, toMs));
   }
 
-  /** How much of that time it lasted, and in how many pieces. */
+  /** How much of that interval the fault lasted, and in how many episodes. */
   within(whom: string, cause: string, fromMs: number, toMs: number): Share {
     let lastedMs = 0;
     let longestMs = 0;
@@ -89,6 +89,6 @@ export function node(index: number): string {
   return `${index}`;
 }
 
-/** Of the whole store, and of the way of one node to it. */
+/** The targets for the whole store, and for the connection of one node to it. */
 export const STORE = 'store';
 export const wayToStore = (index: number) => `${STORE} ${index}`;

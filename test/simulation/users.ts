@@ -1,4 +1,4 @@
-/** What the users of nodes ask for: to call, to part and to meet again, and other secrets. */
+/** What the users of nodes do: calls, disconnects, reconnects, and secret rotation. */
 import { areTroubled } from './scene.ts';
 import type { Action, Direction } from './step.ts';
 import { node, pair } from './troubles.ts';
@@ -6,14 +6,14 @@ import type { World } from './world.ts';
 
 type Of<T extends Action['type']> = Extract<Action, { readonly type: T }>;
 
-/** A handshake under way, a little more than it may take. */
+/** A little more than a handshake in progress may take. */
 const HANDSHAKE_MS = 9_000;
 
 export class Users {
   readonly #world: World;
-  /** Pairs that were told to hang up, and by whom. */
+  /** Pairs that a user has disconnected, and from which side. */
   readonly hung = new Map<string, Direction>();
-  /** When two that had no other trouble were told to part. */
+  /** When each pair that had no other fault was disconnected. */
   readonly parted = new Map<string, number>();
 
   constructor(world: World) {
@@ -49,7 +49,10 @@ export class Users {
     }
   }
 
-  /** Long enough ago for what was under way to be over, and for no other reason. */
+  /**
+   * Whether the two were disconnected long enough ago for handshakes to be over, with no other
+   * fault.
+   */
   isHung(a: number, b: number): boolean {
     const { troubles } = this.#world;
     const now = this.#world.now();

@@ -1,13 +1,13 @@
-/** Whether a node was right to call another one dead, and whether it should have. */
+/** Checks that a node declares a peer dead only when it may, and always when it must. */
 import type { NodeDownReason } from '../../src/membership/node-info.ts';
 import { leastMs, mostMs } from './rhythm.ts';
 import { areTroubled, type Scene } from './scene.ts';
 import { node, pair } from './troubles.ts';
 import type { Watch, Word } from './watch.ts';
 
-/** Of sums of virtual times. */
+/** Tolerance for rounding in sums of virtual times. */
 const ROUNDING_MS = 0.001;
-/** The longest time between two looks of the node at its deadlines. */
+/** The longest time between two deadline checks of a node. */
 const TICK_MS = 250;
 /** A replaced link is closed by then. */
 const REPLACED_MS = 10_000;
@@ -19,7 +19,7 @@ export class Verdicts {
     this.#scene = scene;
   }
 
-  /** I4: nobody is called dead too early, or without a reason. */
+  /** I4: no node is declared dead too early, or without a reason. */
   down(watch: Watch, word: Word, reason: NodeDownReason): void {
     const { member } = watch;
     const isExcused = this.#isExcused(member.index, word.index);
@@ -29,7 +29,7 @@ export class Verdicts {
     if (reason === 'graceful_shutdown') this.#left(watch, word);
   }
 
-  /** D6: whoever lets a new life in has called the former one dead before. */
+  /** D6: a node declares the previous run of a peer dead before it admits a new one. */
   admitted(watch: Watch, { index }: Word): void {
     const there = this.#scene.watchOf(index);
     const word = there?.words.get(watch.member.node.id);
@@ -39,11 +39,11 @@ export class Verdicts {
     this.#note(there, 'D6', `has let ${word.id} in, and still holds on to the life before`);
   }
 
-  /** D4: somebody is said to hear a node; it must have been alive when it was asked. */
+  /** D4: a node that a witness vouches for must have been alive when the witness was asked. */
   fault(watch: Watch, index: number): void {
     const { silenceLimitMs } = this.#scene.plan;
     const subject = this.#scene.watchOf(index);
-    // Who complains that it hears nothing is asked about at once, long before it is silent itself.
+    // A peer that reports receiving nothing is asked about at once, long before it falls silent.
     const wasUnheard = this.#wasTroubled(watch, index, 3.3 * silenceLimitMs);
     const sinceMs = this.#scene.now() - (wasUnheard ? 3.3 : 1 / 3) * silenceLimitMs - 1_000;
     const isDead = subject === undefined || subject.status === 'stopped';
@@ -52,7 +52,7 @@ export class Verdicts {
     if (diedLongAgo) this.#note(watch, 'D4', `others vouch for n${index}, which is dead`);
   }
 
-  /** Something was done to what the node said to another one. */
+  /** Whether a fault has affected what the node sent to that peer. */
   #wasTroubled({ member }: Watch, index: number, forMs: number): boolean {
     const { troubles, now } = this.#scene;
     const sinceMs = now() - forMs;
@@ -61,7 +61,7 @@ export class Verdicts {
     );
   }
 
-  /** I5: silence after which the node must have been called dead. */
+  /** I5: the time by which a silent peer must have been declared dead. */
   overdueMs(watch: Watch, word: Word): number {
     const { intervalMs } = this.#scene.plan;
     if (!word.link) return Number.POSITIVE_INFINITY;
@@ -74,7 +74,9 @@ export class Verdicts {
     return heardAtMs + 1.1 * patienceMs + graceMs;
   }
 
-  /** D9: a node that is not heard by another must doubt the link, though it hears the other. */
+  /**
+   * D9: a node whose messages do not reach a peer must suspect the link, though it still receives.
+   */
   isBlind(watch: Watch, word: Word): boolean {
     const { plan, troubles } = this.#scene;
     const now = this.#scene.now();
@@ -99,12 +101,13 @@ export class Verdicts {
     const now = this.#scene.now();
     const { plan, troubles } = this.#scene;
     const { count } = this.#pauses(watch, link.heardAtMs);
-    // A pause shows as a late timer: what it does not show is the time until the timer was due.
+    // A pause shows as a late timer, which hides the part before the timer was due.
     const graceMs = count * (TICK_MS + Math.max(100, plan.intervalMs / 4));
     const limitMs = this.#limitMs(watch, word, leastMs);
     const patienceMs = this.#patienceMs(watch, link.heardAtMs, watch.score, limitMs);
     const dueMs = link.heardAtMs + patienceMs - graceMs;
-    // Whoever is known not to hear us, and then falls silent, has given the link up.
+    // A peer that is known to receive nothing from us, and then falls silent, has abandoned the
+    // link.
     const sinceMs = now - 4 * plan.silenceLimitMs;
     const mayBeUnheard =
       troubles.touched(pair(member.index, word.index), sinceMs, now) ||
@@ -122,7 +125,7 @@ export class Verdicts {
     }
   }
 
-  /** Another link to the same life is no loss to anybody. */
+  /** Replacing a link to the same run must not cause a nodeDown. */
   #closed(watch: Watch, word: Word): void {
     const there = this.#scene.watchOf(word.index)?.words.get(watch.member.node.id);
     const openedAtMs = word.link?.openedAtMs ?? 0;
@@ -141,7 +144,7 @@ export class Verdicts {
     this.#note(watch, 'I3', `${word.id} is down, because it has taken another link`);
   }
 
-  /** Something had arrived on a sound path, and the process had not looked yet. */
+  /** Whether data had arrived over a healthy path, and the process had not read it yet. */
   #isReadable(watch: Watch, word: Word): boolean {
     const { plan, troubles, now } = this.#scene;
     const [own, other] = [watch.member.index, word.index];
@@ -173,7 +176,7 @@ export class Verdicts {
     if (!hasLeft && !wasTroubled) this.#note(watch, 'I4', `${word.id} has not left`);
   }
 
-  /** A broken link in an otherwise sound neighbourhood. */
+  /** Whether only this link is broken, while both nodes and their other links are healthy. */
   #mustBeVouchedFor(watch: Watch, { index }: Word): boolean {
     const { plan, troubles } = this.#scene;
     const now = this.#scene.now();
@@ -199,7 +202,7 @@ export class Verdicts {
     );
   }
 
-  /** Long enough for what a fault leaves behind to be noticed on both sides. */
+  /** Looks back far enough for the effects of a fault to be noticed on both sides. */
   #isExcused(own: number, other: number): boolean {
     const { silenceLimitMs, intervalMs } = this.#scene.plan;
     const now = this.#scene.now();
@@ -212,13 +215,13 @@ export class Verdicts {
     );
   }
 
-  /** T, or a bound of what the node has learned to wait. */
+  /** T, or a bound on the limit that phi accrual has learned. */
   #limitMs(watch: Watch, word: Word, bound: typeof leastMs): number {
     const { rhythm, intervalMs, silenceLimitMs } = this.#scene.plan;
     return rhythm ? bound(rhythm, intervalMs, this.#isSteady(watch, word)) : silenceLimitMs;
   }
 
-  /** D15: over this link, every beat that was heard has come in time. */
+  /** D15: every heartbeat received over this link has come in time. */
   #isSteady(watch: Watch, { index, link }: Word): boolean {
     if (!link) return false;
     const { troubles } = this.#scene;
@@ -226,13 +229,13 @@ export class Verdicts {
     const { openedAtMs, heardAtMs } = link;
     return !(
       troubles.touched(pair(own, index), openedAtMs, heardAtMs) ||
-      // That one of them has just been started makes no beat late.
+      // That one of them has just been started makes no heartbeat late.
       troubles.touched(node(own), openedAtMs, heardAtMs, 'process') ||
       troubles.touched(node(index), openedAtMs, heardAtMs, 'process')
     );
   }
 
-  /** T, longer by what the node could not hear and by how much it doubts itself; at most 3 T. */
+  /** T, extended by the node's own pauses and by its health score; at most 3 T. */
   #patienceMs(watch: Watch, heardAtMs: number, score: number, T: number): number {
     const { lastedMs, longestMs } = this.#pauses(watch, heardAtMs);
     return T + Math.max(longestMs, Math.min(2 * T, lastedMs + (T * score) / 4));

@@ -1,6 +1,6 @@
 /**
- * N2: a monitor tells the end of its actor once, none that has not come, and tells it in the end.
- * It says `node_down` only where its node has lost the actor's node, or stops itself.
+ * N2: a monitor reports the end of its actor eventually, only once, and never falsely. It reports
+ * `node_down` only if its node has lost the actor's node, or is itself stopping.
  */
 import type { Ref } from '../../src/actors/refs/ref.ts';
 import type { Monitor } from '../../src/api/monitoring.ts';
@@ -16,7 +16,7 @@ interface Vigil {
   readonly watch: Watch;
   readonly life: Life;
   readonly target: Target;
-  /** When it began, its node was not connected with that life of the other one. */
+  /** When it began, its node was not connected with that run of the actor's node. */
   readonly wasApart: boolean;
   state: 'open' | 'told' | 'ended';
 }
@@ -31,12 +31,12 @@ export class Vigils {
     this.#scene = scene;
   }
 
-  /** Ends that were told so far. */
+  /** The number of ends reported so far. */
   get told(): number {
     return this.#told;
   }
 
-  /** The way to end it; null where no more monitors can be had. */
+  /** Returns a function that stops the monitor, or null if no more monitors can be created. */
   begin(watch: Watch, life: Life, ref: Ref, target: Target): (() => void) | null {
     const line = life.lines.get(target.nodeId);
     const wasApart = line === undefined || line.uid !== target.uid || line.isClosed;
@@ -54,13 +54,13 @@ export class Vigils {
     }
   }
 
-  /** Actors that are gone, and somebody waits to hear so, which may be on its way. */
+  /** Monitors of dead actors that have not fired; the notification may be in transit. */
   unheard(): ReadonlyMap<string, string> {
     const gone = this.#present().filter(({ target }) => !this.#isRunning(target));
     return new Map(gone.map((vigil) => [`monitor ${vigil.number}`, described(vigil)]));
   }
 
-  /** All nodes have stopped: each monitor has told something. */
+  /** After all nodes have stopped: describes a monitor that has not fired, if there is one. */
   untold(): string | undefined {
     const [vigil] = this.#present();
     return vigil && described(vigil);
@@ -86,7 +86,7 @@ export class Vigils {
     this.#open.delete(vigil);
   }
 
-  /** Of processes that are still there. */
+  /** The open monitors of processes that still exist. */
   #present(): readonly Vigil[] {
     for (const vigil of this.#open) {
       const { watch } = vigil;

@@ -1,4 +1,4 @@
-/** What one life of a node has said so far. */
+/** What one run of a node has reported so far. */
 import type { LocalCluster } from '../../src/api/cluster.ts';
 import type { ClusterStatus } from '../../src/membership/node-info.ts';
 import type { NodeClock } from '../../src/testing/clock/node-clock.ts';
@@ -6,33 +6,33 @@ import type { Member } from './member.ts';
 import type { TappedLink } from './tapped-link.ts';
 import type { Wiretap } from './wiretap.ts';
 
-/** What one node says about another. */
+/** What one node reports about a peer. */
 export interface Word {
   readonly id: string;
   readonly index: number;
-  /** The life with which a session is open. */
+  /** The run with which a session is open. */
   uid: string | null;
   link: TappedLink | null;
   isUp: boolean;
   upAtMs: number;
-  /** The life that is up. */
+  /** The run that is up. */
   upUid: string | null;
   isSuspect: boolean;
-  /** Told to the user. */
+  /** Whether nodeUp was emitted to the user. */
   isTold: boolean;
-  /** When nodeUp will be told at the latest; null when it is not held back. */
+  /** The deadline for a delayed nodeUp; null when it is not delayed. */
   heldUntilMs: number | null;
-  /** Of the last minute. */
+  /** The times of the ups and downs in the last minute. */
   transitionsMs: readonly number[];
-  /** When it must have been dialled again; null when it need not. */
+  /** The deadline for the next dial; null when none is due. */
   redialByMs: number | null;
   /** When it was lost, or last dialled since; null while there is no need. */
   dialledAtMs: number | null;
   /** When the last session ended because another one took its place. */
   replacedAtMs: number | null;
-  /** The life on which one side has hung up. */
+  /** The run that either side has disconnected on purpose. */
   hungUid: string | null;
-  /** When others were last said to hear it. */
+  /** When witnesses were last reported to reach it. */
   faultAtMs: number | null;
 }
 
@@ -42,17 +42,17 @@ export class Watch {
   readonly clock: NodeClock;
   readonly tap: Wiretap;
   readonly words = new Map<string, Word>();
-  /** How much the node has doubted itself, and since when. */
+  /** The history of the node's health score. */
   readonly scores: { readonly atMs: number; readonly score: number }[] = [{ atMs: 0, score: 0 }];
   status: ClusterStatus = 'stopped';
   statusAtMs = 0;
-  /** When the present life of the node began. */
+  /** When the current run of the node began. */
   bornAtMs = 0;
-  /** Null where nobody watches the stream. */
+  /** The latest ids from `connectedNodes$`; null without a subscriber. */
   streamed: readonly string[] | null = null;
-  /** Something was said that has not been held against the rest. */
+  /** The node has reported something that has not been audited yet. */
   isDirty = true;
-  /** When the next look is due, if nothing is said before. */
+  /** When the next audit is due, unless the node reports something earlier. */
   lookAtMs = 0;
 
   constructor(member: Member, tap: Wiretap) {
@@ -91,7 +91,7 @@ export class Watch {
     return word;
   }
 
-  /** With whom it is connected, sorted. */
+  /** The connected peers, sorted by id. */
   up(): Word[] {
     return [...this.words.values()]
       .filter(({ isUp }) => isUp)
@@ -102,7 +102,7 @@ export class Watch {
     return this.scores.at(-1)?.score ?? 0;
   }
 
-  /** The highest that was in force at some time since then. */
+  /** The highest health score since that time. */
   scoreSince(atMs: number): number {
     let highest = this.score;
     for (let at = this.scores.length - 1; at >= 0; at -= 1) {

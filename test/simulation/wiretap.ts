@@ -1,4 +1,4 @@
-/** Between a process and its network: hears when records come in, and may meddle with them. */
+/** Sits between a process and its network: observes incoming records, and may tamper with them. */
 import type {
   Clock,
   Dialled,
@@ -11,24 +11,24 @@ import type { WireEntry } from '../../src/wire/messages.ts';
 import { TappedLink } from './tapped-link.ts';
 
 export interface TapListener {
-  /** The node asks where a host is: a dial begins. */
+  /** The node resolves a host: a dial begins. */
   resolving(host: string): void;
   /** Lookups of the node hold all threads that its process has for lookups. */
   starved(): void;
   /** The node is about to dial. */
   dialling(to: SocketAddress): void;
-  /** One of its links has come to be. */
+  /** One of its links has opened. */
   opened(link: TappedLink): void;
-  /** The process tells of somebody who is dead, as seen while `isDecoding`. */
+  /** The process gossips a tombstone. Detected only while `isDecoding`. */
   tombstone(entry: WireEntry): void;
-  /** A session speaks on after another one has taken its place. */
+  /** A session keeps sending after it has been replaced. */
   relapsed(link: TappedLink): void;
-  /** The node greets as an incarnation that is too low, as it has been told. */
+  /** The node greets with an incarnation that a peer has reported as too low. */
   outdated(): void;
 }
 
 export interface TapRules {
-  /** Of each record. */
+  /** The size of the authentication tag of each record. */
   readonly tagBytes: number;
   /** Bytes that may wait for a link before something more is written. */
   readonly maxQueueBytes: number;
@@ -41,9 +41,9 @@ export class Wiretap implements Network {
   readonly #tagBytes: number;
   readonly #maxQueueBytes: number;
   readonly links = new Set<TappedLink>();
-  /** The incarnation to exceed, as others have said. */
+  /** The incarnation to exceed, as peers have reported it. */
   #latestLife = 0;
-  /** Whose bytes are being read right now. */
+  /** The link that is being read right now. */
   reading: TappedLink | null = null;
   /** When each dial began that TCP has not answered. */
   readonly #openDials = new Set<{ readonly atMs: number }>();
@@ -61,7 +61,7 @@ export class Wiretap implements Network {
     this.#listener = listener;
   }
 
-  /** Of the last heartbeat sent while `isDecoding`. */
+  /** The view digest of the last heartbeat sent while `isDecoding`. */
   digest: string | null = null;
   digestSinceMs = 0;
 
@@ -72,7 +72,7 @@ export class Wiretap implements Network {
 
   dial(to: SocketAddress, done: (result: Dialled) => void): () => void {
     this.#listener.dialling(to);
-    // Whoever has just answered, with a refusal that is worth another try, is no unanswered dial.
+    // A retry right after a retryable refusal from that host does not count as an unanswered dial.
     const begun = { atMs: this.#clock.now() };
     if (this.reading?.dialled?.host !== to.host) this.#openDials.add(begun);
     const end = () => this.#openDials.delete(begun);
@@ -113,7 +113,8 @@ export class Wiretap implements Network {
         this.reading = link;
       },
       heard: (link, chunk) => {
-        // Of the latest two, one is another link's, soon enough.
+        // Keep the latest chunk of the most recent link, so that one from another link is soon
+        // available.
         if (this.#tagBytes > 0 && this.#latest.link !== link) this.#latest = { link, chunk };
       },
       foreign: (link) => (this.#latest.link === link ? null : this.#latest.chunk),

@@ -1,7 +1,7 @@
 /**
- * Watches every node and holds what it says against what it promises.
+ * Observes every node and checks its events against its guarantees.
  *
- * A broken promise is noted, not thrown: whoever throws inside an observer is heard too late.
+ * A violation is recorded, not thrown: an error thrown inside an observer would surface too late.
  */
 import type { ClusterEvent } from '../../src/inspect/events.ts';
 import type { ClusterStatus, NodeDownReason } from '../../src/membership/node-info.ts';
@@ -14,7 +14,7 @@ import { Watch, type Word } from './watch.ts';
 import type { Wiretap } from './wiretap.ts';
 
 const MINUTE_MS = 60_000;
-/** Ups and downs in a minute that are told as they come. */
+/** The number of ups and downs in a minute that are emitted without damping. */
 const CALM_TRANSITIONS = 5;
 
 const NEXT: Readonly<Record<ClusterStatus, readonly ClusterStatus[]>> = {
@@ -24,7 +24,7 @@ const NEXT: Readonly<Record<ClusterStatus, readonly ClusterStatus[]>> = {
   stopping: ['stopped'],
 };
 
-/** What makes the lists of a node worth looking at. */
+/** Events after which the lists of a node are audited. */
 const MOVING: ReadonlySet<ClusterEvent['type']> = new Set([
   'session.opened',
   'session.closed',
@@ -36,10 +36,12 @@ const MOVING: ReadonlySet<ClusterEvent['type']> = new Set([
 export class Witness {
   readonly #scene: Scene;
   readonly #verdicts: Verdicts;
-  /** What nodes have said: all that is told follows from it, some of it later. */
+  /**
+   * Counts of `node.up` and `node.down`. All user callbacks follow from these, some of them later.
+   */
   ups = 0;
   downs = 0;
-  /** Told to users: that a node has left in good order. */
+  /** How often users were notified that a node has left gracefully. */
   goodbyes = 0;
   #changes = 0;
 
@@ -53,13 +55,13 @@ export class Witness {
     return this.#changes;
   }
 
-  /** How many users would hear of a goodbye of this node. */
+  /** How many users would be notified if this node left gracefully. */
   tellersOf(members: readonly Member[], id: string): number {
     const watches = members.flatMap(({ index }) => this.#scene.watchOf(index) ?? []);
     return watches.filter(({ words, isRunning }) => isRunning && words.get(id)?.isTold).length;
   }
 
-  /** A process begins. */
+  /** Called when a process starts. */
   watch(member: Member, tap: Wiretap): Watch {
     const watch = new Watch(member, tap);
     const { cluster } = watch;
@@ -88,7 +90,7 @@ export class Witness {
     }
     watch.isDirty = true;
     if (status === 'running') troubles.end(node(watch.member.index), 'process', now());
-    // The user hears nothing more; sessions still end.
+    // The user gets no more notifications; sessions still end.
     if (status === 'stopping') for (const word of watch.words.values()) word.isTold = false;
     if (status !== 'stopped') return;
     watch.forget();
@@ -141,7 +143,7 @@ export class Witness {
     const link = watch.tap.reading;
     this.#demand(indexOf(nodeId) < 99, watch, 'I1', `a session with a stranger, ${nodeId}`);
     this.#demand(word.uid === null, watch, 'I3', `two sessions with ${nodeId}`);
-    // What is accepted is proven by the first record only.
+    // An accepted link is authenticated only by its first record.
     const isProven = link !== null && (initiator === 'local' || link.records > 0);
     this.#demand(isProven, watch, 'I1', `a session with ${nodeId} that nobody has confirmed`);
     if (initiator === 'local') this.#dialled(watch, word, uid, link);
@@ -156,13 +158,13 @@ export class Witness {
     word.uid = uid;
     word.hungUid = null;
     word.link = link;
-    // The last word of the handshake is proven too.
+    // The last message of the handshake is authenticated too.
     if (link) link.heardAtMs = this.#scene.now();
     word.dialledAtMs = null;
     word.redialByMs = null;
   }
 
-  /** I8: who was hung up on is left alone in this life, until somebody wants it back. */
+  /** I8: a disconnected run is not dialled again until a user asks for it. */
   #dialled(watch: Watch, word: Word, uid: string, link: TappedLink | null): void {
     const { dials } = this.#scene;
     dials.met(watch, word.id, link);

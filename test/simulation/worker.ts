@@ -9,9 +9,9 @@ interface Task {
   readonly nodes: number | undefined;
   /** Leaves out the seeds whose nodes serve no entities. */
   readonly isServing?: boolean;
-  /** How many runs a failure may take to be made small; 0: it is not. */
+  /** How many runs may be spent on shrinking a failure; 0 disables shrinking. */
   readonly shrinkRuns: number;
-  /** Lines of the trace that are told of a failure. */
+  /** How many lines of the trace are reported for a failure. */
   readonly tail: number;
 }
 
@@ -37,7 +37,8 @@ async function run({ from, to, nodes, isServing, shrinkRuns, tail }: Task): Prom
 }
 
 /**
- * Nodes make thousands of errors that say no more than their names; where counts for the last one.
+ * Nodes create thousands of errors whose stacks do not matter, so only a failed run is repeated
+ * with stack traces.
  */
 async function outcomeOf(plan: Plan): Promise<Outcome> {
   const { stackTraceLimit } = Error;

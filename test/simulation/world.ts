@@ -78,7 +78,7 @@ export class World implements Scene {
     if (plan.secret !== null) this.sim.start(STRANGER);
   }
 
-  /** Those that are not left out of the plan. */
+  /** The members that are not left out of the plan. */
   get present(): readonly Member[] {
     const absent = this.plan.absent ?? [];
     return absent.length === 0
@@ -109,7 +109,7 @@ export class World implements Scene {
     }
   }
 
-  /** Lets time pass until then, or until a promise is broken. */
+  /** Advances time to `endMs`, or until an invariant is violated. */
   async advanceTo(endMs: number): Promise<void> {
     const { clock } = this.sim;
     for (let now = this.now(); now < endMs; now = this.now()) {
@@ -122,7 +122,7 @@ export class World implements Scene {
         if (this.plan.entities) await this.entities.settle();
       }
       clock.advanceTo(untilMs);
-      // Of a node in which nothing happens any more, too.
+      // Audit idle nodes, too.
       for (const watch of this.#watches.values()) this.#audit.look(watch);
       this.traffic.asks.look();
       this.shards.look();
@@ -133,7 +133,7 @@ export class World implements Scene {
     }
   }
 
-  /** The process is no more. */
+  /** Called when the process has ended. */
   forget(member: Member): void {
     const watch = this.#watches.get(member.index);
     if (!watch) return;
@@ -143,7 +143,7 @@ export class World implements Scene {
   }
 
   start(member: Member, address?: string): void {
-    // One that runs learns new secrets where they are rotated: nothing can be given to its start.
+    // A running node gets new secrets by rotation: its start accepts no configuration.
     const isUp = member.node.status === 'running' || member.node.status === 'starting';
     const config =
       isUp || this.plan.secret === null ? {} : { config: { clusterSecret: this.secrets } };
@@ -158,7 +158,7 @@ export class World implements Scene {
     );
   }
 
-  /** Whether everybody is connected with everybody else. */
+  /** Whether every node is connected with every other. */
   isMeshed(): boolean {
     return this.present.every(
       ({ index }) => this.watchOf(index)?.up().length === this.present.length - 1,
@@ -180,21 +180,21 @@ export class World implements Scene {
     return digests.size === 1 ? null : `the views differ: ${[...digests]}`;
   }
 
-  /** Who has other links than those of its sessions; a handshake has one too, for a moment. */
+  /** Nodes whose links do not match their sessions. A handshake also holds a link, briefly. */
   linkLeaks(): readonly string[] {
     const wanted = this.present.length - 1;
     const sinceMs = this.now() - HANDSHAKE_MS;
     const isLeaking = ({ node: { linkCount }, tap }: Member) => {
       const links = [...(tap?.links ?? [])];
       const young = links.filter(({ openedAtMs }) => openedAtMs > sinceMs);
-      // Of a dial that was accepted, while the answer is on its way.
+      // Links of dials that were accepted, while the answer is in transit.
       const unheard = Math.min(tap?.openDials() ?? 0, Math.max(0, linkCount - links.length));
       return linkCount - young.length - unheard !== wanted;
     };
     return this.present.filter(isLeaking).map(({ name }) => name);
   }
 
-  /** Long enough for every doubt to have passed, one point in each interval. */
+  /** Whether all health scores have had time to recover, at one point per interval. */
   isLongCalm(): boolean {
     return this.now() - this.plan.calmMs > 12 * this.plan.intervalMs + this.plan.silenceLimitMs;
   }
@@ -225,7 +225,7 @@ export class World implements Scene {
     const stranger = {
       name: STRANGER,
       address: '10.0.2.1',
-      // Real keys cost what they cost: it tries now and then.
+      // Real key exchange is expensive, so the stranger dials only now and then.
       config: {
         clusterSecret: 'a secret of nobody here',
         reconnectBaseDelayMs: 10_000,
@@ -259,7 +259,7 @@ export class World implements Scene {
     const own = (seeds[index] ?? []).map((seed) =>
       hasNames ? `${prefix(seed)}n${seed}:${PORT}` : `n${seed}`,
     );
-    // The mute ones first: the others must not wait for them.
+    // The unanswered names come first: the others must not wait for them.
     return hasMuteNames ? [...MUTE_NAMES.map((name) => `${name}:${PORT}`), ...own] : own;
   }
 

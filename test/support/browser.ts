@@ -1,4 +1,4 @@
-/** Chromium without a screen, for tests of the page. */
+/** Headless Chromium, for tests of the page. */
 import { accessSync, constants } from 'node:fs';
 import { type Browser, chromium } from 'playwright-core';
 import { describeUnless } from './describe-unless.ts';
@@ -12,7 +12,7 @@ declare global {
 
 const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome'];
 
-/** Without these it looks for updates and hosts of its maker. */
+/** Without these flags, Chromium checks for updates and contacts its vendor's hosts. */
 const QUIET = [
   ...['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking'],
   ...['--disable-component-update', '--disable-sync'],

@@ -14,7 +14,7 @@ interface Row {
   readonly ok: boolean;
 }
 
-/** A goal for a time or for a share of the processor, which a busy machine may miss. */
+/** A goal for a duration or for CPU usage, which a busy machine may miss. */
 function isAboutSpeed({ what, goal }: Row): boolean {
   return /\d m?s\b/.test(goal) || /\bof (?:one core|all cores)\b/.test(what);
 }

@@ -21,7 +21,7 @@ export interface IssueOptions {
 
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1'];
 
-/** The options of `openssl ca` for the first and the last moment of what it signs. */
+/** The options of `openssl ca` for the start and the end of the validity period. */
 const CERTIFICATE_DATES = ['-startdate', '-enddate'] as const;
 const LIST_DATES = ['-crl_lastupdate', '-crl_nextupdate'] as const;
 

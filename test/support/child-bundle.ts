@@ -30,7 +30,7 @@ export async function setup(): Promise<void> {
     ignoreAnnotations: true,
     logLevel: 'warning',
   });
-  // A run beside this one may be starting processes.
+  // A concurrent test run may be starting processes.
   const file = `${CHILD_PROGRAM}.${process.pid}`;
   writeFileSync(file, Buffer.concat([Buffer.alloc(4), outputFiles[0]?.contents ?? Buffer.of()]));
   const { status, stderr } = spawnSync(process.execPath, [CHILD_STARTER, file, 'compile'], {

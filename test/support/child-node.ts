@@ -219,7 +219,7 @@ export class ChildNode {
     return this.#call('watchStalls');
   }
 
-  /** The longest block in processor time of the child, without the time of other processes. */
+  /** The longest block, in CPU time of the child, which excludes other processes. */
   longestStallMs(): Promise<number> {
     return this.#call('longestStallMs') as Promise<number>;
   }

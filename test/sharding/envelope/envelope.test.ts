@@ -27,14 +27,14 @@ describe('an envelope', () => {
     ['without a TTL', { createdAtMs: NOW }],
     ['with neither', {}],
     ['with a TTL that does not run yet', { ttlMs: 50 }],
-  ])('%s never expires, and has nothing left', (_name, init) => {
+  ])('%s never expires, and reports a remaining TTL of 0', (_name, init) => {
     const clock = new TestClock({ startWallMs: NOW });
     const envelope = made(init, clock);
     clock.advance(1_000_000);
     expect([envelope.expired(), envelope.ttl()]).toEqual([false, 0]);
   });
 
-  test('ages, and is over only after the last moment', () => {
+  test('counts its TTL down, and expires only after the last millisecond', () => {
     const clock = new TestClock({ startWallMs: NOW });
     const envelope = made({ ttlMs: 50, createdAtMs: NOW - 10 }, clock);
     expect([envelope.expired(), envelope.ttl()]).toEqual([false, 40]);
@@ -44,19 +44,19 @@ describe('an envelope', () => {
     expect([envelope.expired(), envelope.ttl()]).toEqual([true, 0]);
   });
 
-  test('is over from the start when it is older than its TTL', () => {
+  test('is expired from the start when it is older than its TTL', () => {
     const envelope = made({ ttlMs: 50, createdAtMs: NOW - 51 });
     expect([envelope.expired(), envelope.ttl()]).toEqual([true, 0]);
   });
 
-  test('does not age by a date that jumps', () => {
+  test('does not age when the wall clock jumps', () => {
     const clock = new TestClock({ startWallMs: NOW });
     const envelope = made({ ttlMs: 50 }, clock).stamped(clock);
     clock.jumpWall(3_600_000);
     expect([envelope.expired(), envelope.ttl()]).toEqual([false, 50]);
   });
 
-  test('is stamped once, by whoever sends it', () => {
+  test('is stamped with a creation time only once', () => {
     const clock = new TestClock({ startWallMs: NOW });
     const envelope = made({ ttlMs: 50, headers: { a: 'b' } }, clock);
     clock.advance(20);
@@ -72,7 +72,7 @@ describe('an envelope', () => {
     expect(made({}, clock).stamped(clock).createdAtMs).toBe(0);
   });
 
-  test('knows the headers that were set, in the case in which they were set', () => {
+  test('returns only the headers that were set, case-sensitively', () => {
     const envelope = made({ headers: { 'trace-id': 'abc' } });
     expect([envelope.getHeader('trace-id'), envelope.getHeader('Trace-Id')]).toEqual([
       'abc',
@@ -83,7 +83,7 @@ describe('an envelope', () => {
     expect(envelope.getHeader('__proto__')).toBe(undefined);
   });
 
-  test('keeps no tie to the headers it was made of', () => {
+  test('copies the headers that it is given', () => {
     const headers: Record<string, string> = { a: '1' };
     const envelope = made({ headers });
     headers.a = '2';
@@ -117,7 +117,7 @@ describe('validation', () => {
     expect(validate).toThrow(expect.objectContaining({ header, code: 'RESERVED_HEADER' }));
   });
 
-  test('refuses each reserved name in any case of its letters', () => {
+  test('refuses each reserved name in any mix of upper and lower case', () => {
     const cased = fc
       .array(fc.boolean(), { minLength: 8, maxLength: 8 })
       .map((upper) =>

@@ -90,7 +90,7 @@ const ALL: readonly (readonly [error: ShardingError, delivered: Delivered, retry
 
 describe('an error', () => {
   test.each(ALL)(
-    '%s says what is to be done, and crosses the wire',
+    '%s has a hint and a code, and survives serialization',
     (error, delivered, retryable) => {
       expect(error).toBeInstanceOf(ClusterError);
       expect(error).toMatchObject({ delivered, retryable, name: error.constructor.name });
@@ -103,7 +103,7 @@ describe('an error', () => {
     },
   );
 
-  test('of each class is among them', () => {
+  test('of every class is in the list of tested errors', () => {
     const classes = Object.values({ ...errors, ...handlerErrors, ...carrierErrors }).filter(
       (value) => value !== ShardingError && value.prototype instanceof ShardingError,
     );
@@ -114,7 +114,7 @@ describe('an error', () => {
     expect(new Set(ALL.map(([{ code }]) => code)).size).toBe(known.size - 1);
   });
 
-  test('of a later release arrives as one that is not known', () => {
+  test('with a code of a later release arrives as an UnknownFailureError', () => {
     const failure = { code: 'MOVED', message: 'the shard has moved', delivered: 'no' };
     const error = readFailure(failure);
     expect(error).toBeInstanceOf(UnknownFailureError);
@@ -136,14 +136,14 @@ describe('a cause', () => {
     });
   });
 
-  test('has its name, text and code, and no stack', () => {
+  test('is sent with its name, message and code, but no stack', () => {
     const thrown = Object.assign(new TypeError('bad'), { code: 'E_BAD', secret: 'x' });
     const wire = writeFailure(new HandlerError(3, 'bad', { cause: thrown }));
     expect(wire.cause).toEqual({ name: 'TypeError', message: 'bad', code: 'E_BAD' });
     expect(JSON.stringify(wire)).not.toContain('.ts:');
   });
 
-  test('that leads back to itself ends somewhere', () => {
+  test('that is circular is cut off', () => {
     const loop: Error & { cause?: unknown } = new Error('loop');
     loop.cause = loop;
     const wire = writeFailure(new HandlerError(3, 'loop', { cause: loop }));
@@ -175,14 +175,14 @@ describe('a cause', () => {
     ],
     ['is a symbol', Symbol('x')],
     ['is null', null],
-  ])('that %s does no harm', (_name, thrown) => {
+  ])('that %s does not break serialization', (_name, thrown) => {
     const error = new HandlerError(3, thrownText(thrown), { cause: thrown });
     const arrived = readFailure(JSON.parse(JSON.stringify(writeFailure(error))));
     expect(arrived).toBeInstanceOf(HandlerError);
     expect(arrived.message).toMatch(/^The handler of shard 3 failed: ./);
   });
 
-  test('and a message are as long as they may be, and well-formed', () => {
+  test('and a message are truncated, and the message is made well-formed', () => {
     const thrown = new Error(`${'ž'.repeat(2_000)}`);
     const failure = writeFailure(
       new HandlerError(3, `\ud800${'x'.repeat(5_000)}`, { cause: thrown }),
@@ -193,7 +193,7 @@ describe('a cause', () => {
   });
 });
 
-test('whatever comes over the wire is read as some error', { tags: 'slow' }, () => {
+test('any value from the wire is decoded as a ShardingError', { tags: 'slow' }, () => {
   const codes = ALL.map(([{ code }]) => code);
   const failure = fc.record(
     {

@@ -103,7 +103,7 @@ describe('a machine for each key', () => {
     expect(handler.size).toBe(2);
   });
 
-  test('answers requests in the order in which they came', async () => {
+  test('answers requests in arrival order', async () => {
     const { client } = await setUp(() => counter);
     const asked = Array.from({ length: 20 }, (_, index) => {
       client.notifyKey('a', 'add', `{"by":${index}}`);
@@ -113,7 +113,7 @@ describe('a machine for each key', () => {
     expect(await Promise.all(asked)).toEqual(sums);
   });
 
-  test('that fails, fails all that wait for it, and the next message finds another one', async () => {
+  test('that fails rejects all pending requests, and the next message starts a new one', async () => {
     const { ask, clock } = await setUp(() => counter);
     await ask('a', 'read');
     const waiting = [failureOf(ask('a', 'never')), failureOf(ask('a', 'never'))];
@@ -129,7 +129,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('that ends, fails what waits for it, and is replaced', async () => {
+  test('that ends rejects its pending requests, and is replaced', async () => {
     const { ask, clock, client } = await setUp(() => counter);
     client.notifyKey('a', 'add', '{"by":2}');
     const waiting = failureOf(ask('a', 'never'));
@@ -143,7 +143,7 @@ describe('a machine for each key', () => {
   });
 
   test.each([false, true])(
-    'that ends by one of several first messages is replaced for the others; serial: %s',
+    'that one of its first messages ends is replaced for the remaining ones; serial: %s',
     async (serial) => {
       const { client, ask } = await setUp(() => counter, { serial });
       for (let time = 0; time < 5; time += 1) client.notifyKey('a', 'finish');
@@ -153,7 +153,7 @@ describe('a machine for each key', () => {
     },
   );
 
-  test('that fails by itself is replaced, too', async () => {
+  test('that fails in a delayed transition is replaced, too', async () => {
     const { ask, clock } = await setUp(() => counter);
     const waiting = failureOf(ask('a', 'wait'));
     await clock.pass(1_000);
@@ -161,7 +161,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('ends when it got no message for two minutes', async () => {
+  test('ends after two minutes without a message', async () => {
     const { ask, clock, handler, client } = await setUp(() => counter);
     client.notifyKey('a', 'add', '{"by":2}');
     expect(await ask('a', 'read')).toBe(2);
@@ -174,7 +174,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('ends when it is the least recently used of too many', async () => {
+  test('ends when it is the least recently used in a full cache', async () => {
     const { ask, handler, client } = await setUp(() => counter, { cacheSize: 2 });
     client.notifyKey('a', 'add', '{"by":2}');
     for (const key of ['a', 'b', 'c']) await ask(key, 'read');
@@ -195,7 +195,7 @@ describe('a machine for each key', () => {
     expect(stopped).toEqual(['a']);
   });
 
-  test('whose answer has no JSON fails that request', async () => {
+  test('whose answer is not JSON-serializable fails that request', async () => {
     const { ask } = await setUp(() => counter);
     const failure = await failureOf(ask('a', 'odd'));
     expect(failure).toBeInstanceOf(InvalidPayloadError);
@@ -203,7 +203,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('that drops a message says so at once, and goes on', async () => {
+  test('that has no transition for a request rejects it at once, and keeps running', async () => {
     const { client, ask } = await setUp(() => counter);
     client.notifyKey('a', 'add', '{"by":2}');
     const failure = await failureOf(ask('a', 'unknown'));
@@ -215,7 +215,7 @@ describe('a machine for each key', () => {
     expect(await ask('a', 'read')).toBe(2);
   });
 
-  test('that does not answer fails nothing but that request', async () => {
+  test('that does not answer fails only that request', async () => {
     const { client, ask, clock } = await setUp(() => counter);
     const failed = failureOf(client.requestKey('a', 'never', '', { timeoutMs: 100 }));
     await clock.pass(100);
@@ -283,12 +283,12 @@ test('timers of an actor at 50 and at 100 ms fire 20 and 10 times in a second', 
   await clock.pass(1_000);
   expect(await ask('a', 'read')).toEqual({ quick: 20, slow: 10 });
   await handler.close();
-  // The time limits of the earlier requests.
+  // Let the timeouts of the earlier requests pass.
   await clock.pass(6_000);
   expect(clock.pending).toBe(0);
 });
 
-test('an actor that asks itself waits no longer than it may, and then goes on', async () => {
+test('a request of an actor to its own key times out, and the actor continues', async () => {
   const server: Server<number, { readonly type: string }> = {
     init: () => 0,
     handleCall: async ({ type }, count) => {
@@ -306,7 +306,7 @@ test('an actor that asks itself waits no longer than it may, and then goes on', 
   expect([await asked, await made.ask('a', 'read')]).toEqual([true, 1]);
 });
 
-test('a server whose messages are checked is not asked by itself either', async () => {
+test('a server with a schema also gets SELF_REQUEST when it asks its own key', async () => {
   const server: Server<null, { readonly context: HandlerContext }> = {
     init: () => null,
     handleCall: async ({ context }) => {
@@ -323,7 +323,7 @@ test('a server whose messages are checked is not asked by itself either', async 
 });
 
 describe('other behaviors', () => {
-  test('a server: one message at a time, each with the state of the one before', async () => {
+  test('a server handles one message at a time, and passes its state on to the next', async () => {
     const server: Server<number, { readonly type: string }, { readonly by: number }> = {
       init: async () => 10,
       handleCall: async ({ type }, state) => {
@@ -341,7 +341,7 @@ describe('other behaviors', () => {
     expect(await ask('a', 'read')).toBe(10);
   });
 
-  test('a server that has as much to do as may wait refuses more, and other keys go on', {
+  test('a server with a full mailbox refuses more messages, and other keys still work', {
     tags: 'slow',
   }, async () => {
     const begun: string[] = [];
@@ -374,7 +374,7 @@ describe('other behaviors', () => {
     expect(await ask('a', 'read')).toBe(10_001);
   });
 
-  test('a server that does not start fails those that wait for it', async () => {
+  test('a server that fails to start rejects the pending request', async () => {
     let starts = 0;
     const server: Server<number> = {
       init: () => {
@@ -393,7 +393,7 @@ describe('other behaviors', () => {
     expect(await ask('a', 'read')).toBe(7);
   });
 
-  test('a function: what it returns is the answer, bytes as they are', async () => {
+  test('a function answers with its return value, and bytes are passed unchanged', async () => {
     const { ask, client } = await setUp((key) => async (event) => {
       const { type } = event as Event;
       if (type === 'break') throw new RangeError('broken');
@@ -405,7 +405,7 @@ describe('other behaviors', () => {
     expect(await failureOf(ask('a', 'break'))).toMatchObject({ cause: { message: 'broken' } });
   });
 
-  test('a function is told when nobody waits for its answer any more', async () => {
+  test('the signal of a function is aborted when the request times out', async () => {
     const signals: (AbortSignal | undefined)[] = [];
     const { client, clock } = await setUp(() => (_event, replyTo) => {
       signals.push(replyTo?.signal);
@@ -418,18 +418,18 @@ describe('other behaviors', () => {
     expect(signals.map((signal) => signal?.aborted)).toEqual([true]);
   });
 
-  test('a behavior that is found later', async () => {
+  test('a behavior may be resolved asynchronously', async () => {
     const { ask } = await setUp(async () => counter);
     expect(await ask('a', 'who')).toBe('a');
   });
 
-  test('none at all is refused', async () => {
+  test('a value that is not a behavior is refused', async () => {
     const { ask } = await setUp(() => JSON.parse('{}'));
     expect(await failureOf(ask('a', 'read'))).toBeInstanceOf(InvalidShardingOptionError);
   });
 });
 
-describe('the next actor of a key begins when the former one', () => {
+describe('the next actor of a key starts when the previous one', () => {
   /** Records its work. Each message sets the duration of its own work. */
   function slowServer(log: string[], wait: (ms: number) => Promise<void>) {
     let starts = 0;
@@ -469,7 +469,7 @@ describe('the next actor of a key begins when the former one', () => {
     return { ...made, log };
   }
 
-  test('has done what it was sent, and has ended', async () => {
+  test('has processed its messages, and has ended', async () => {
     const { client, ask, clock, log } = await serving();
     client.notifyKey('a', 'store', '{"ms":100}');
     client.notifyKey('a', 'store', '{"ms":110}');
@@ -484,7 +484,7 @@ describe('the next actor of a key begins when the former one', () => {
     ]);
   });
 
-  test('has done what nobody waits for any more', async () => {
+  test('has finished a request that had timed out', async () => {
     const { client, ask, clock, log } = await serving();
     const failed = failureOf(client.requestKey('a', 'work', '', { timeoutMs: 100 }));
     await clock.pass(100);
@@ -507,7 +507,7 @@ describe('the next actor of a key begins when the former one', () => {
     expect(log.slice(0, 3)).toEqual(['server 1 begins', 'server 1 ends', 'server 2 begins']);
   });
 
-  test('takes for ever: 30 s later', async () => {
+  test('is still busy after 30 s', async () => {
     const { client, ask, clock, log } = await serving();
     client.notifyKey('a', 'store', '{"ms":1000000}');
     await clock.quiet();
@@ -546,7 +546,7 @@ describe('the next actor of a key begins when the former one', () => {
 });
 
 describe('its options', () => {
-  test('say what an actor starts with, and what it gets', async () => {
+  test('set the input of an actor, and map messages to events', async () => {
     const { client } = await setUp(() => counter, {
       input: (key) => ({ key: `the ${key}` }),
       toEvent: ({ type }) => ({ type: type.toLowerCase() }),
@@ -554,7 +554,7 @@ describe('its options', () => {
     expect(Buffer.from(await client.requestKey('a', 'WHO', 'no JSON')).toString()).toBe('"the a"');
   });
 
-  test('keep from an actor what the schema refuses', async () => {
+  test('keep a message that fails the schema from the actor', async () => {
     const event = v.object({ type: v.string(), by: v.optional(v.number()) });
     const { ask, client, clock } = await setUp(() => counter, { schema: event });
     const failures: NotifyFailure[] = [];
@@ -571,7 +571,7 @@ describe('its options', () => {
     expect(await ask('a', 'read')).toBe(0);
   });
 
-  test('do not let an actor see what nobody waits for any more', async () => {
+  test('keep a request that is cancelled during `toEvent` from the actor', async () => {
     const seen: string[] = [];
     const controller = new AbortController();
     const { client, clock } = await setUp(() => (event) => void seen.push((event as Event).type), {
@@ -586,7 +586,7 @@ describe('its options', () => {
     expect(seen).toEqual([]);
   });
 
-  test('that make no event of a message keep it from a machine, whoever waits for it', async () => {
+  test('refuse a notify or a request when `toEvent` returns no event for a machine', async () => {
     const { client, clock } = await setUp(() => counter, { toEvent: () => 'no event' });
     const failures: NotifyFailure[] = [];
     client.failures$.subscribe((failure) => failures.push(failure));
@@ -601,7 +601,7 @@ describe('its options', () => {
     expect(await failureOf(client.requestKey('a', 'read'))).toMatchObject(refused);
   });
 
-  test('refuse data that are no JSON', async () => {
+  test('refuse data that is not JSON', async () => {
     const { client } = await setUp(() => counter);
     expect(await failureOf(client.requestKey('a', 'read', '{'))).toMatchObject({
       ...{
@@ -624,7 +624,7 @@ describe('its options', () => {
   });
 });
 
-test('a notify that breaks a machine is told, and so is what a server loses later', async () => {
+test('a notify that crashes a machine is reported, and so is a failed cast of a server', async () => {
   const failed: KeyFailure[] = [];
   const options: ActorHandlerOptions = { onError: (failure) => failed.push(failure) };
   const machines = await setUp(() => counter, options);

@@ -16,7 +16,7 @@ import { PatientClock } from '../patient-clock.ts';
 
 let finish = () => {};
 
-/** Tells its state, and waits in several ways. */
+/** Replies with its state, and waits in several ways. */
 const chart = setup({
   types: {
     events: {} as {
@@ -87,7 +87,7 @@ describe('a chart without messages for a long time', () => {
     expect(handler.size).toBe(0);
   });
 
-  test('ends though a callback listens, which may never end', async () => {
+  test('ends despite an invoked callback, which may never finish', async () => {
     const { clock, handler, send } = await setUp();
     await send('a', 'listen');
     await clock.pass(160_000);
@@ -95,7 +95,7 @@ describe('a chart without messages for a long time', () => {
   });
 });
 
-test('a chart that fails while nobody asks is reported, with its key and the error, once', async () => {
+test('a chart that fails with no pending request is reported once, with its key and the error', async () => {
   const broken = setup({
     actions: {
       fail: () => {
@@ -119,14 +119,14 @@ test('a chart that fails while nobody asks is reported, with its key and the err
 });
 
 describe('a full cache', () => {
-  test('ends charts that wait after all others', async () => {
+  test('evicts waiting charts last', async () => {
     const { failures, send, read } = await setUp({ cacheSize: 2 });
     await send('a', 'delay');
     for (const key of ['b', 'c', 'd']) await read(key);
     expect([await read('a'), failures]).toEqual(['delayed', []]);
   });
 
-  test('ends the oldest when all wait, and tells its key', async () => {
+  test('evicts the oldest chart when all are waiting, and reports its key', async () => {
     const { handler, failures, send, read } = await setUp({ cacheSize: 2 });
     for (const key of ['a', 'b', 'c']) await send(key, 'delay');
     expect(handler.size).toBe(2);
@@ -136,7 +136,7 @@ describe('a full cache', () => {
   });
 });
 
-test('a chart ends when its node gives back the shard, and does not answer when the shard returns', async () => {
+test('a chart ends when its node releases the shard, and starts afresh when the shard returns', async () => {
   const { clock, handler, node, serve, send, read } = await setUp();
   await send('a', 'delay');
   await node.stop();

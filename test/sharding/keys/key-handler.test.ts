@@ -77,7 +77,7 @@ describe('a key handler', () => {
     expect(await failureOf(client.requestShard(3, 'Ask'))).toBeInstanceOf(MissingKeyHeaderError);
   });
 
-  test('has an error of its own for no key and for an empty one', () => {
+  test('throws different errors for a missing key and an empty key', () => {
     const { handler } = recording();
     const none = () => handler(new Envelope({ shard: 1, type: 'ask' }), contextOf());
     const empty = () =>
@@ -86,7 +86,7 @@ describe('a key handler', () => {
     expect(thrownBy(empty)).toBeInstanceOf(KeyRequiredError);
   });
 
-  test('may find the key in its own way', async () => {
+  test('accepts a custom function that extracts the key', async () => {
     const { handler } = recording({ extract: ({ type }) => type.slice(0, 1) });
     expect(await ask(handler, 'ignored', 'b-thing')).toBe('b1');
     const failing = recording({
@@ -97,7 +97,7 @@ describe('a key handler', () => {
     expect(await failureOf(ask(failing.handler, 'a'))).toMatchObject({ message: 'no key here' });
   });
 
-  test('ends the least recently used, which is created anew when it is used again', async () => {
+  test('evicts the least recently used handler, and recreates it on its next use', async () => {
     const { handler, log } = recording({ cacheSize: 3 });
     for (const key of ['a', 'b', 'c', 'a', 'd']) await ask(handler, key);
     await settled(handler);
@@ -112,7 +112,7 @@ describe('a key handler', () => {
     expect([handler.size, log.length]).toEqual([26, 26]);
   });
 
-  test('keeps 1,024 unless it is told otherwise', async () => {
+  test('keeps 1,024 handlers by default', async () => {
     const { handler } = recording();
     for (let key = 0; key < 1_100; key += 1) await ask(handler, `${key}`);
     expect(handler.size).toBe(1_024);
@@ -130,7 +130,7 @@ describe('a key handler', () => {
     expect(await slow).toBe('slow');
   });
 
-  test('begins nothing for those that gave up while a key was created, and keeps no handler busy', async () => {
+  test('skips requests that time out while their handler is created, and frees their slots', async () => {
     const clock = new PatientClock();
     const limits = { clock, maxConcurrentHandlers: 2 };
     const transport = createMemoryTransport(onTestFinished, limits);
@@ -162,7 +162,7 @@ describe('a key handler', () => {
     expect(handled).toEqual(['three', 'four']);
   });
 
-  test('whose creation fails, fails those that wait for it, and tries again for the next', async () => {
+  test('rejects waiting requests when creation fails, and retries for the next request', async () => {
     let creations = 0;
     const handler = keyHandler(async () => {
       creations += 1;
@@ -180,7 +180,7 @@ describe('a key handler', () => {
     expect([await ask(handler, 'a'), creations]).toEqual(['ready', 2]);
   });
 
-  test('refuses what is no handler', async () => {
+  test('fails when `create` does not return a handler', async () => {
     const create: CreateForKey = () => JSON.parse('5');
     expect(await failureOf(ask(keyHandler(create), 'a'))).toMatchObject({
       cause: { message: 'create must return a handler, got 5' },
@@ -189,7 +189,7 @@ describe('a key handler', () => {
 });
 
 describe('the end of a handler', () => {
-  test('that it brings about itself, while it is about to go, holds back its successor, too', async () => {
+  test('by `lease.leave()` during its eviction also delays its successor', async () => {
     const log: string[] = [];
     const [failed, rest] = [new Gate(), new Gate()];
     const create: CreateForKey = (key, lease) => {
@@ -216,7 +216,7 @@ describe('the end of a handler', () => {
     await handler.close();
   });
 
-  test('comes before the next one of its key begins, and after its work', async () => {
+  test('comes after its work, and before the next handler of its key is created', async () => {
     const log: string[] = [];
     const work = new Gate();
     const closing = new Gate();
@@ -281,7 +281,7 @@ describe('the end of a handler', () => {
     expect(log).toEqual(['-b', '-a']);
   });
 
-  test('does not come between a request and one that it leads to', async () => {
+  test('does not interrupt a chain of nested requests', async () => {
     const transport = createMemoryTransport(onTestFinished);
     const handler = keyHandler(
       (key) =>
@@ -298,7 +298,7 @@ describe('the end of a handler', () => {
     expect(Buffer.from(await client.requestKey('a', 'Ask', 'bacab')).toString()).toBe('abacab');
   });
 
-  test('of all does not wait for ever for one that works: 30 s', async () => {
+  test('on `close()` waits at most 30 s for a busy handler', async () => {
     const clock = new PatientClock();
     const log: string[] = [];
     const handler = keyHandler(
@@ -314,7 +314,7 @@ describe('the end of a handler', () => {
     expect([log, clock.pending]).toEqual([['closed'], 0]);
   });
 
-  test('by itself makes room for another one at once, and is not closed', async () => {
+  test('by `lease.leave()` makes room for a new one at once, and skips its `close`', async () => {
     const log: string[] = [];
     let created = 0;
     const handler = keyHandler((_key, lease) => {
@@ -334,7 +334,7 @@ describe('the end of a handler', () => {
     expect(log).toEqual(['-a2']);
   });
 
-  test('before it has begun makes no message wait for ever', async () => {
+  test('during its creation leaves no message waiting forever', async () => {
     let created = 0;
     const handler = keyHandler(async (_key, lease) => {
       created += 1;
@@ -345,7 +345,7 @@ describe('the end of a handler', () => {
     expect(created).toBe(2);
   });
 
-  test('that fails is told, and the key can be used again', async () => {
+  test('that fails is reported to `onError`, and the key can be used again', async () => {
     const failures: KeyFailure[] = [];
     const handler = keyHandler(
       (key) => ({ handle: () => key, close: () => Promise.reject(new Error(`${key} stuck`)) }),
@@ -360,7 +360,7 @@ describe('the end of a handler', () => {
     ]);
   });
 
-  test('that fails is a warning when nobody else is told', async () => {
+  test('that fails emits a warning when there is no `onError`', async () => {
     const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warned.mockRestore());
     const close = () => Promise.reject(new Error('stuck'));
@@ -372,7 +372,7 @@ describe('the end of a handler', () => {
     ]);
   });
 
-  test('comes when it had nothing to do for long enough', async () => {
+  test('comes after it has been idle for `idleMs`', async () => {
     const clock = new PatientClock();
     const { handler, log } = recording({ idleMs: 1_000, clock });
     await ask(handler, 'a');
@@ -387,7 +387,7 @@ describe('the end of a handler', () => {
     expect(clock.pending).toBe(0);
   });
 
-  test('does not come while it works, however long', async () => {
+  test('does not come while it is busy, however long that takes', async () => {
     const clock = new PatientClock();
     const gate = new Gate();
     const log: string[] = [];
@@ -410,7 +410,7 @@ describe('the end of a handler', () => {
     expect([log, handler.size]).toEqual([['closed'], 0]);
   });
 
-  test('of all comes with closing, which refuses what is new', async () => {
+  test('comes for all keys on `close()`, after which new messages are refused', async () => {
     const { handler, log } = recording();
     await ask(handler, 'a');
     await ask(handler, 'b');
@@ -424,7 +424,7 @@ describe('the end of a handler', () => {
 });
 
 describe('a serial key handler', () => {
-  test('takes one message of a key at a time, in their order, and other keys meanwhile', async () => {
+  test('handles the messages of a key one at a time, in order, and other keys concurrently', async () => {
     const log: string[] = [];
     const gates = new Map([
       ['one', new Gate()],
@@ -449,7 +449,7 @@ describe('a serial key handler', () => {
     expect(log.slice(3)).toEqual(['a ends one', 'a begins two', 'a ends two']);
   });
 
-  test('that is closed does what it has taken, and ends its handlers then', async () => {
+  test('that is closed finishes the accepted messages, and then closes its handlers', async () => {
     const gate = new Gate();
     const log: string[] = [];
     const handler = keyHandler(
@@ -511,7 +511,7 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-test('30,000 keys through a cache of 1,000: each is created, each ended, and 1,000 are left', {
+test('30,000 keys through a cache of 1,000 leave 1,000 handlers and leak no memory', {
   tags: 'slow',
 }, async () => {
   let [alive, most, created] = [0, 0, 0];
@@ -542,7 +542,7 @@ test('30,000 keys through a cache of 1,000: each is created, each ended, and 1,0
   expect(alive).toBe(0);
 });
 
-test('whatever is asked in whatever order, a key never has two handlers, and all end', {
+test('for any order of requests, a key never has two handlers, and all handlers end', {
   tags: 'slow',
 }, async () => {
   const step = fc.record({

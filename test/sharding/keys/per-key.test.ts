@@ -15,8 +15,8 @@ async function turns(): Promise<void> {
   for (let turn = 0; turn < 20; turn += 1) await Promise.resolve();
 }
 
-describe('tasks of keys', () => {
-  test('of one key are done one after the other, in their order', async () => {
+describe('per-key tasks', () => {
+  test('of one key run sequentially, in order', async () => {
     const tasks = new PerKey();
     const log: string[] = [];
     const gates = [new Gate(), new Gate(), new Gate()];
@@ -35,7 +35,7 @@ describe('tasks of keys', () => {
     expect(tasks.size).toBe(0);
   });
 
-  test('of different keys are done at once', async () => {
+  test('of different keys run concurrently', async () => {
     const tasks = new PerKey();
     const gate = new Gate();
     const slow = tasks.run('a', () => gate.opened);
@@ -44,7 +44,7 @@ describe('tasks of keys', () => {
     await slow;
   });
 
-  test('that fail, fail alone', async () => {
+  test('that fail do not affect later tasks', async () => {
     const tasks = new PerKey();
     const thrown = failureOf(
       tasks.run('a', () => {
@@ -60,7 +60,7 @@ describe('tasks of keys', () => {
     ]);
   });
 
-  test('that are cancelled while they wait are not begun, and not waited for', async () => {
+  test('that are cancelled while queued reject at once, and never start', async () => {
     const tasks = new PerKey();
     const gate = new Gate();
     const begun: string[] = [];
@@ -77,7 +77,7 @@ describe('tasks of keys', () => {
     expect(begun).toEqual(['third']);
   });
 
-  test('that are at work go on when they are cancelled', async () => {
+  test('that are running continue when they are cancelled', async () => {
     const tasks = new PerKey();
     const controller = new AbortController();
     const gate = new Gate();
@@ -87,7 +87,7 @@ describe('tasks of keys', () => {
     expect(await working).toBe('done');
   });
 
-  test('wait in no greater number than they may', async () => {
+  test('have room in the queue of a key up to `maxWaiting`', async () => {
     const tasks = new PerKey({ maxWaiting: 1 });
     const gate = new Gate();
     expect(tasks.hasRoom('a')).toBe(true);
@@ -104,7 +104,7 @@ describe('tasks of keys', () => {
     await Promise.all([first, third]);
   });
 
-  test('that wait can be refused together, and the last one of a key is told', async () => {
+  test('that are queued can be rejected together, and `emptied` fires after the last task', async () => {
     const emptied: string[] = [];
     const tasks = new PerKey({ emptied: (key) => void emptied.push(key) });
     const gate = new Gate();
@@ -121,7 +121,7 @@ describe('tasks of keys', () => {
     expect([tasks.has('a'), emptied]).toEqual([false, ['a']]);
   });
 
-  test('are finished when closing, which refuses what is new', async () => {
+  test('are finished on `close()`, which refuses new tasks', async () => {
     const tasks = new PerKey();
     const gate = new Gate();
     const first = tasks.run('a', () => gate.opened);

@@ -17,7 +17,7 @@ async function serve(nodeName: string, seeds: readonly string[] = [], seed = '')
   return { cluster, transport, node, ran };
 }
 
-test('nodes that come and go share the shards that there are', async () => {
+test('the shards are redistributed as nodes join and leave', async () => {
   const one = await serve('one');
   const all = Array.from({ length: 64 }, (_, shard) => shard);
   expect(one.node.shards).toEqual(all);
@@ -32,7 +32,7 @@ test('nodes that come and go share the shards that there are', async () => {
     expect(node.shards).toEqual(shardsForNode(node.nodeId, nodeIds, 64));
   }
 
-  // A node with clients only owns no shards.
+  // A node that only runs clients owns no shards.
   const { cluster } = await LocalNode.start({ nodeName: 'client', seeds: nodeIds });
   const client = new Client({ transport: meshTransport(cluster), numShards: 64 });
   const answers = await Promise.all(all.map((shard) => client.requestShard(shard, 'who')));
@@ -46,7 +46,7 @@ test('nodes that come and go share the shards that there are', async () => {
   expect(seen).toEqual([64, lengthOfOne, 64]);
 });
 
-test('a node with other shards than those that are there does not begin', async () => {
+test('a node whose shard count and seed differ from those of its peers does not start', async () => {
   const one = await serve('one');
   const { cluster } = await LocalNode.start({ nodeName: 'two', seeds: [one.node.nodeId] });
   const transport = meshTransport(cluster);
@@ -71,7 +71,7 @@ test('a node with other shards than those that are there does not begin', async 
   expect(third.shards).toHaveLength(32);
 });
 
-test('a node that finds shards by another hash than those that are there does not begin', async () => {
+test('a node whose hash function differs from that of its peers does not start', async () => {
   const one = await LocalNode.start({ nodeName: 'one' });
   const { cluster } = await LocalNode.start({ nodeName: 'two', seeds: [one.id] });
   const watcher = { changed: () => {}, ended: () => {} };
@@ -87,7 +87,7 @@ test('a node that finds shards by another hash than those that are there does no
   });
 });
 
-test('nodes with different shards that meet after they began say so', async () => {
+test('nodes with different shard settings warn when they connect after their start', async () => {
   const warnings: unknown[] = [];
   const warned = vi.spyOn(process, 'emitWarning').mockImplementation((message, options) => {
     warnings.push([message, options]);
@@ -110,7 +110,7 @@ test('nodes with different shards that meet after they began say so', async () =
   ]);
 });
 
-test('a client that looks for a key in another shard is told so, and no handler sees it', async () => {
+test('a client that maps a key to another shard gets SHARDS_DIFFER, and no handler fails', async () => {
   const { transport, node } = await serve('one');
   const ask = (numShards: number, seed?: string) =>
     new Client({ transport, numShards, seed }).requestKey('tenant-1', 'who');
@@ -122,21 +122,21 @@ test('a client that looks for a key in another shard is told so, and no handler 
   expect(failures).toEqual([]);
 });
 
-test('a node that owns nothing now ends with its transport, too', async () => {
+test('a node stops and releases its shards when its transport is closed', async () => {
   const { transport, node, ran } = await serve('one');
   await transport.close();
   await ran;
   expect([node.status, node.shards]).toEqual(['stopped', []]);
 });
 
-test('a node ends when its cluster is stopped', async () => {
+test('a node stops when its cluster is stopped', async () => {
   const { cluster, node, ran } = await serve('one');
   await cluster.stop();
   await ran;
   expect(node.status).toBe('stopped');
 });
 
-test('what does not go together is refused', async () => {
+test('invalid combinations of options are refused', async () => {
   const { cluster } = new LocalNode({ nodeName: 'idle' });
   const transport = meshTransport(cluster);
   const handler = () => 'x';

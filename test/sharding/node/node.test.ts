@@ -35,7 +35,7 @@ function setUp() {
 }
 
 describe('a node', () => {
-  test('says when it is subscribed, runs until it is stopped, and then is not there', async () => {
+  test('resolves `started` once subscribed, and serves its shards until it is stopped', async () => {
     const { node, ask } = setUp();
     const one = node({ shards: [1, 2] });
     expect(one.status).toBe('idle');
@@ -51,7 +51,7 @@ describe('a node', () => {
     expect(await failureOf(ask(1))).toBeInstanceOf(NoShardSubscriberError);
   });
 
-  test('stops also while its transport has not got its shards yet', async () => {
+  test('can be stopped while its subscriptions are still pending', async () => {
     const { clock } = setUp();
     const transport: ServerTransport = {
       subscribeShard: () => new Promise(() => {}),
@@ -78,7 +78,7 @@ describe('a node', () => {
     expect(await failureOf(ask(1))).toBeInstanceOf(NoShardSubscriberError);
   });
 
-  test('runs once, however often it is told to', async () => {
+  test('runs once, however often `run()` is called', async () => {
     const { node, ask, transport } = setUp();
     const handled: string[] = [];
     const one = node({ handler: ({ type }) => void handled.push(type) });
@@ -106,7 +106,7 @@ describe('a node', () => {
     expect(await failureOf(ask(1))).toBeInstanceOf(NoShardSubscriberError);
   });
 
-  test('gives back what it has when it cannot have all', async () => {
+  test('releases its other shards when one subscription fails', async () => {
     const { node, ask, transport } = setUp();
     const picky: ServerTransport = {
       subscribeShard: async (shard, handler) => {
@@ -144,7 +144,7 @@ describe('a node', () => {
     expect(signals.map((signal) => signal?.aborted)).toEqual([true, true, true]);
   });
 
-  test('that loses one of its shards gives back the others, and says which it was', async () => {
+  test('that loses one of its shards releases the others, and names the lost one', async () => {
     const { node, ask, transport } = setUp();
     const ends = new Map<number, ((cause?: Error) => void) | undefined>();
     const fickle: ServerTransport = {
@@ -166,7 +166,7 @@ describe('a node', () => {
     await one.stop();
   });
 
-  test('that loses its only shard says why', async () => {
+  test('that loses its only shard reports the cause', async () => {
     const { node, transport } = setUp();
     let end: ((cause?: Error) => void) | undefined;
     const fickle: ServerTransport = {
@@ -184,7 +184,7 @@ describe('a node', () => {
     expect(await failed).toMatchObject({ shard: 1, cause: { message: 'not allowed' } });
   });
 
-  test('waits for its handlers when it stops, and no longer than it may', async () => {
+  test('waits for its handlers when it stops, for at most `drainTimeoutMs`', async () => {
     const { node, clock, ask } = setUp();
     const one = node({ handler: () => new Promise<undefined>(() => {}), drainTimeoutMs: 100 });
     const run = one.run();
@@ -203,7 +203,7 @@ describe('a node', () => {
     await asked;
   });
 
-  test('that stops lets its handlers end, and their answers arrive', async () => {
+  test('that stops lets its handlers finish, and their answers arrive', async () => {
     const { node, clock, ask, transport } = setUp();
     let end: (text: string) => void = () => {};
     const one = node({
@@ -238,7 +238,7 @@ describe('a node', () => {
     expect(await failureOf(node().run())).toMatchObject({ cause: new TransportClosedError() });
   });
 
-  test('says who it is before its handler is asked', async () => {
+  test('answers a request for node info without calling its handler', async () => {
     const { node, ask } = setUp();
     const handled: string[] = [];
     const one = node({ shards: [5, 1, 5, 3], handler: ({ type }) => void handled.push(type) });
@@ -249,7 +249,7 @@ describe('a node', () => {
     expect(handled).toEqual([]);
   });
 
-  test('does not call it a failure when a request is cancelled before its key has a handler', async () => {
+  test('reports no failure when a request is cancelled before its key has a handler', async () => {
     const { node, clock, transport } = setUp();
     const failures: HandlerFailure[] = [];
     let create: (handler: ServerHandler) => void = () => {};
@@ -277,7 +277,7 @@ describe('a node', () => {
     expect(failures).toEqual([]);
   });
 
-  test('does not call it a failure when the request of a cancelled handler ends with it', async () => {
+  test('reports no failure when a nested request is cancelled along with its handler', async () => {
     const { node, clock, transport } = setUp();
     const failures: HandlerFailure[] = [];
     const begun: string[] = [];
@@ -303,7 +303,7 @@ describe('a node', () => {
     expect(failures).toEqual([]);
   });
 
-  test('tells of handlers that fail, and not what they were given', async () => {
+  test('reports handler failures without the payload', async () => {
     const { node, ask, clock, transport } = setUp();
     transport.onNotifyFailure(() => {});
     const failures: HandlerFailure[] = [];
@@ -349,7 +349,7 @@ describe('a node', () => {
     await run;
   });
 
-  test('has a name of its own when it is given none', () => {
+  test('generates an id when it is given none', () => {
     const { node } = setUp();
     const named = (seed: number) => node({ nodeId: undefined, random: seededRandom(seed) }).nodeId;
     expect(named(1)).toMatch(/^node-[\w-]{6}$/);
@@ -384,7 +384,7 @@ test.each<readonly [string, object, new (...args: never[]) => Error, string]>([
   expect(() => node(options)).toThrow(text);
 });
 
-test('a subscription that comes after the node was stopped is given back', async () => {
+test('a subscription that completes after the node was stopped is released', async () => {
   const { node, transport, ask } = setUp();
   let open = () => {};
   const gate = new Promise<void>((resolve) => {

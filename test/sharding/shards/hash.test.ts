@@ -16,7 +16,7 @@ function hex({ high, low }: { readonly high: number; readonly low: number }): st
 }
 
 describe('the shard of a key', () => {
-  test('is the known one for all 123 known keys', () => {
+  test('matches all 123 test vectors', () => {
     expect(VECTORS.shardFromString).toHaveLength(123);
     for (const { key, numShards, seed, hash64: known, shard } of VECTORS.shardFromString) {
       const hash = hash64(Buffer.from(seededText(seed, key)));
@@ -28,7 +28,7 @@ describe('the shard of a key', () => {
     }
   });
 
-  test('differs for texts that only look the same', () => {
+  test('differs for composed and decomposed forms of a Unicode string', () => {
     const [composed, decomposed] = ['caf\u00e9', 'cafe\u0301'];
     expect([shardFromString(composed, 256), shardFromString(decomposed, 256)]).toEqual([227, 88]);
   });
@@ -60,7 +60,7 @@ describe('the shard of a key', () => {
     expect(call).toThrow(expect.objectContaining({ what, delivered: 'no', retryable: false }));
   });
 
-  test('may be of a key with a NUL, which is what a seed makes of one', () => {
+  test('is the same for a seed and a key as for both joined by a NUL', () => {
     expect(shardFromString('seed\0user-123', 64)).toBe(53);
     expect(shardFromString('user-123', 64, 'seed')).toBe(53);
   });
@@ -70,7 +70,7 @@ describe('the shard of a key', () => {
   });
 });
 
-test('the scores of nodes are the known ones', () => {
+test('the scores of nodes match the test vectors', () => {
   expect(VECTORS.scores).toHaveLength(15);
   for (const { shard, node, seed, score64 } of VECTORS.scores) {
     expect({ shard, node, score64: hex(new Scorer(node, seed).score(shard)) }).toEqual({

@@ -21,7 +21,7 @@ function ownersOf(table: OwnershipTable): readonly (string | undefined)[] {
 }
 
 describe('the owners of shards', () => {
-  test('are the known ones in all 13 known clusters', { tags: 'slow' }, () => {
+  test('match the test vectors of all 13 clusters', { tags: 'slow' }, () => {
     expect(VECTORS.ownership).toHaveLength(13);
     for (const { nodes, numShards, seed, ...known } of VECTORS.ownership) {
       const owners = ownersOf(tableOf(nodes, numShards, seed));
@@ -38,7 +38,7 @@ describe('the owners of shards', () => {
     }
   });
 
-  test('are nobody without nodes, and nobody else for a stranger', () => {
+  test('are undefined without nodes, and never a node outside the list', () => {
     expect(ownerOfShard(0, [])).toBe(undefined);
     expect(shardsForNode('node-1', [], 16)).toEqual([]);
     expect(shardsForNode('node-9', ['node-1', 'node-2'], 16)).toEqual([]);
@@ -51,13 +51,13 @@ describe('the owners of shards', () => {
     expect(ownerOfShard(3, ['', 'node-1'])).toBe('node-1');
   });
 
-  test('are looked for in the order of bytes, which is not that of JavaScript', () => {
+  test('are chosen from node ids in byte order, not in JavaScript string order', () => {
     expect(tableOf(['z', '\u{10000}', '\ue000', 'a'], 4).nodeIds).toEqual([
       ...['a', 'z', '\ue000', '\u{10000}'],
     ]);
   });
 
-  test('do not depend on the order in which nodes come', { tags: 'slow' }, () => {
+  test('do not depend on the order in which nodes join', { tags: 'slow' }, () => {
     const ids = ['node-1', 'node-2', 'node-3', ''];
     fc.assert(
       fc.property(fc.shuffledSubarray(ids, { minLength: 4 }), (order) => {
@@ -96,7 +96,7 @@ describe('when a node', () => {
     expect(table.leave('node-2')).toEqual([]);
   });
 
-  test('comes or goes, the table is the one of those that are left', { tags: 'slow' }, () => {
+  test('joins or leaves, the table matches the remaining nodes', { tags: 'slow' }, () => {
     const ids = ['a', 'b', 'c', 'd', '\ue000', '\u{10000}', ''];
     const steps = fc.array(fc.constantFrom(...ids), { minLength: 1, maxLength: 40, size: 'max' });
     fc.assert(
@@ -120,7 +120,7 @@ describe('when a node', () => {
 });
 
 // Hashes take nearly all the time of a change, so the test counts hashes instead of time.
-test('a tenth node that joins hashes itself with each of 4,096 shards, and one that leaves nothing', {
+test('a tenth node costs one hash for each of 4,096 shards when it joins, and none when it leaves', {
   tags: 'slow',
 }, () => {
   const table = tableOf(

@@ -9,7 +9,7 @@ const HELD = /secret|"0":115,"1":101|115,101,99/;
 const textOf = (report: RequestOutcome | NotifyFailure) =>
   `${JSON.stringify(report)} ${report.error?.message}`;
 
-test('what is told of requests has the promised fields, and nothing of what they held', async () => {
+test('reports of requests have only the documented fields, and no data or headers', async () => {
   const outcomes: RequestOutcome[] = [];
   const failures: NotifyFailure[] = [];
   const transport = memoryTransport({ onOutcome: (outcome) => outcomes.push(outcome) });

@@ -41,7 +41,7 @@ function setUp() {
   return { time, take, failures, told };
 }
 
-test('what has expired while it waited does not begin, though no timer has said so yet', async () => {
+test('a request that expired in the queue does not start, even before its timer fires', async () => {
   const { time, take, failures } = setUp();
   const begun: string[] = [];
   let end = () => {};
@@ -55,7 +55,7 @@ test('what has expired while it waited does not begin, though no timer has said 
   expect(failures()).toEqual([new EnvelopeExpiredError(7)]);
 });
 
-test('what has expired while it waited for the turn of its key does not begin either', async () => {
+test('a request that expired in the queue of its key does not start either', async () => {
   const { time, take, failures } = setUp();
   const begun: string[] = [];
   let end = () => {};
@@ -78,7 +78,7 @@ test('what has expired while it waited for the turn of its key does not begin ei
   expect(failures()).toEqual([new EnvelopeExpiredError(7)]);
 });
 
-test('what has expired on its way does not begin, and is told without what it held', () => {
+test('a request that expired in transit does not start, and is reported without its data', () => {
   const { take, failures, told } = setUp();
   const begun: string[] = [];
   take('late', remainingAfter(50, 80), ({ type }) => void begun.push(type));

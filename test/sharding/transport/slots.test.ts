@@ -48,7 +48,7 @@ function setUp(
   return { slots, begun, task };
 }
 
-test('as many work as may, as many wait as may, in the order in which they came', () => {
+test('tasks run and queue up to their limits, in arrival order', () => {
   const { slots, begun, task } = setUp(2, 2);
   const [a, b, c, d] = [task('a'), task('b'), task('c'), task('d')];
   const entered = [a, b, c, d, task('e')].map((it) => slots.admit(it));
@@ -62,7 +62,7 @@ test('as many work as may, as many wait as may, in the order in which they came'
   expect(slots.working).toBe(0);
 });
 
-test('any number that end at once go through one slot', { tags: 'slow' }, () => {
+test('100,000 tasks that finish synchronously pass through one slot', { tags: 'slow' }, () => {
   const { slots, begun, task } = setUp(1, 100_000);
   const first = task('first');
   slots.admit(first);
@@ -73,13 +73,13 @@ test('any number that end at once go through one slot', { tags: 'slow' }, () => 
   expect([begun.length, slots.working, slots.waiting.size]).toEqual([100_001, 0, 0]);
 });
 
-test('without a limit all of them work', () => {
+test('without a limit all tasks run at once', () => {
   const { slots, begun, task } = setUp(Number.POSITIVE_INFINITY, 1);
   for (let number = 0; number < 1_000; number += 1) slots.admit(task('any'));
   expect([begun.length, slots.waiting.size]).toEqual([1_000, 0]);
 });
 
-test('a shard that has as many as may keeps no other waiting, and its own begin in their order', () => {
+test('a shard at its limit does not block other shards, and its own tasks start in order', () => {
   const { slots, begun, task } = setUp(3, 100, 2);
   const of = (shard: number, ...names: string[]) => names.map((name) => task(name, { shard }));
   const [a = task(''), b = task(''), ...more] = of(1, 'a', 'b', 'c', 'd', 'e');
@@ -99,7 +99,7 @@ test('a shard that has as many as may keeps no other waiting, and its own begin 
   expect([slots.working, slots.waiting.size]).toEqual([0, 0]);
 });
 
-test('who gives up just before its turn lets the next one of its shard go first', () => {
+test('a task that is removed just before its turn lets the next one of its shard start', () => {
   const { slots, begun, task } = setUp(1, 100, 1);
   const [first, second, third] = [0, 1, 1].map((shard, at) => task(`${at}`, { shard }));
   if (!first || !second || !third) throw new Error('three tasks');
@@ -109,7 +109,7 @@ test('who gives up just before its turn lets the next one of its shard go first'
   expect(begun).toEqual(['0', '2']);
 });
 
-test('as many bytes wait as may', () => {
+test('the queue is limited by bytes', () => {
   const { slots, task } = setUp(1, 100);
   const half = task('half', { bytes: 500_000 });
   const entered = [task('any', { bytes: 5_000_000 }), half, task('more', { bytes: 500_001 })];
@@ -118,7 +118,7 @@ test('as many bytes wait as may', () => {
   expect(slots.admit(task('all', { bytes: 1_000_000 }))).toBe(true);
 });
 
-test('a slot that is lent is worked in by the next one, and nobody begins until it is given back', () => {
+test('the next task runs in a lent slot, and the limit applies again once it is taken back', () => {
   const { slots, begun, task } = setUp(1, 100, 1);
   const [a, b, c] = [task('a'), task('b'), task('c')];
   for (const it of [a, b, c]) slots.admit(it);
@@ -135,7 +135,7 @@ test('a slot that is lent is worked in by the next one, and nobody begins until 
   expect(slots.working).toBe(0);
 });
 
-test('who waits for his turn keeps no slot, counts as waiting, and goes on before those who have not begun', () => {
+test('a parked task holds no slot, counts as waiting, and resumes before new tasks start', () => {
   const { slots, begun, task } = setUp(1, 3, 1);
   const [a, b, c, d] = [task('a'), task('b'), task('c'), task('d')];
   slots.admit(a);
@@ -150,7 +150,7 @@ test('who waits for his turn keeps no slot, counts as waiting, and goes on befor
   expect([begun.slice(3), slots.working]).toEqual([['c', 'd'], 0]);
 });
 
-test('who gives up his turn, also when it has come, takes no slot along', () => {
+test('a parked task that is abandoned leaks no slot, even if it was due to resume', () => {
   for (const [perShard, hasCome] of [
     [1, true],
     [2, true],
@@ -171,7 +171,7 @@ test('who gives up his turn, also when it has come, takes no slot along', () => 
   }
 });
 
-test('who gets back his place from one that ends at once goes on, before those who have not begun', () => {
+test('a parked task gets the slot of one that finishes synchronously, before new tasks start', () => {
   const { slots, begun, task } = setUp(1, 10, 1);
   const [a, b] = [task('a'), task('b')];
   const [x, y] = [task('x', { shard: 2 }), task('y', { shard: 3 })];
@@ -242,7 +242,7 @@ class Wanderer {
   }
 }
 
-test('whoever lends, steps aside and ends whenever, nobody waits for ever', {
+test('no task waits forever, in any order of lending, parking and finishing', {
   tags: 'slow',
 }, () => {
   const worker = fc.record({ shard: fc.nat({ max: 2 }), endsAtOnce: fc.boolean() });

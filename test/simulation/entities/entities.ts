@@ -1,4 +1,4 @@
-/** Entities on the nodes: who serves them, what they are asked for, and what must hold for them. */
+/** Entities in the simulation: their hosts, the requests to them, and their invariants. */
 import { seededRandom } from '../../../src/testing/index.ts';
 import { SimulatedStore } from '../../../src/testing/simulation/simulated-store.ts';
 import type { Simulation } from '../../../src/testing/simulation/simulation.ts';
@@ -13,7 +13,7 @@ import { Ledger } from './ledger.ts';
 import type { Diary } from './post.ts';
 import { WatchedTables } from './watched-tables.ts';
 
-/** What goes wrong may show so much later. */
+/** The effects of a fault may show this much later. */
 const AFTERMATH_MS = 20_000;
 
 export class Entities {
@@ -21,7 +21,7 @@ export class Entities {
   readonly asks: Asks;
   readonly store: SimulatedStore;
   readonly keys: readonly string[];
-  /** How far the dates of two machines were apart at most. */
+  /** The largest wall clock skew between two machines so far. */
   datesApartMs = 0;
   readonly #scene: Scene;
   readonly #dates = new Map<number, number>();
@@ -64,8 +64,8 @@ export class Entities {
   }
 
   /**
-   * Lets promises settle that can: those of entities are chained for long. A tick comes after all
-   * of them, and a turn of the event loop after each event would ask the kernel for news each time.
+   * Lets pending promises settle. Those of entities form long chains. `nextTick` runs after all of
+   * them, whereas a turn of the event loop after each event would poll the kernel each time.
    */
   settle(): Promise<void> {
     return new Promise((resolve) => {
@@ -73,7 +73,7 @@ export class Entities {
     });
   }
 
-  /** A process begins. */
+  /** Called when a process starts. */
   born(watch: Watch): void {
     const { plan } = this.#scene;
     if (!plan.entities) return;
@@ -85,14 +85,14 @@ export class Entities {
     return this.keys[(this.keys.indexOf(key) + 1) % this.keys.length] ?? key;
   }
 
-  /** The date of a machine jumps. */
+  /** The wall clock of a machine jumps. */
   jumped(index: number, byMs: number): void {
     this.#dates.set(index, (this.#dates.get(index) ?? 0) + byMs);
     const dates = this.#scene.members.map((member) => this.#dates.get(member.index) ?? 0);
     this.datesApartMs = Math.max(this.datesApartMs, Math.max(...dates) - Math.min(...dates));
   }
 
-  /** Everybody asks one entity for a while. */
+  /** All nodes send requests to one entity for a while. */
   throng({ key, forMs, wish = 'none' }: Omit<Throng, 'atMs'>): void {
     const untilMs = this.#scene.now() + forMs;
     const name = this.keys[key % this.keys.length];
@@ -100,12 +100,12 @@ export class Entities {
     for (const host of this.#running()) host.throng(name, untilMs, wish);
   }
 
-  /** The store ends the life of a node without a reason. */
+  /** The store ends the lease of a node without a reason. */
   evict(index: number): void {
     for (const tables of this.#tables) tables.evict((id) => indexOf(id) === index);
   }
 
-  /** E7: all is well, so that every node reaches every entity. */
+  /** E7: without faults, every node reaches every entity. */
   probe(): void {
     for (const host of this.#running()) {
       for (const key of this.keys) {
@@ -116,13 +116,13 @@ export class Entities {
     }
   }
 
-  /** What has not been answered, or null. */
+  /** The first unanswered probe, or null. */
   silence(): string | null {
     const [first] = this.#silent;
     return first ?? null;
   }
 
-  /** Holds what entities remember against what was asked. */
+  /** Compares the states of the entities with the events that were sent. */
   async audit(): Promise<void> {
     const [host] = this.#running();
     const diaries = new Map<string, Diary>();

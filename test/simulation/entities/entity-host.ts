@@ -1,4 +1,4 @@
-/** The program of one process that serves entities, and asks them. */
+/** The application of one process, which serves entities and sends requests to them. */
 import { defineKind, type EntitiesOf, entities } from '../../../src/durable/index.ts';
 import { entity } from '../../../src/machine.ts';
 import type { Timer } from '../../../src/ports.ts';
@@ -15,7 +15,7 @@ import { type Clerk, type Diary, type Job, postMachine, type Take } from './post
 const KIND = 'posts';
 /** Long enough for every entity to have another owner. */
 const PATIENCE_MS = 10_000;
-/** Of a handshake, if the address answers. */
+/** Time for a handshake, if the address answers. */
 const DIAL_MS = 10_000;
 
 /** With `input`, the first event creates an entity, also when a message is faster than `create`. */
@@ -31,7 +31,7 @@ export class EntityHost implements Clerk {
   readonly #random: SeededRandom;
   readonly #served: EntitiesOf<ReturnType<typeof postKind>>;
   readonly #timers = new Set<Timer>();
-  /** Ends with the node. */
+  /** Aborted when the node stops. */
   #life = new AbortController();
 
   constructor(watch: Watch, scene: Scene, world: Entities, plan: EntitiesPlan) {
@@ -153,7 +153,7 @@ export class EntityHost implements Clerk {
 
   async #ask(key: string, wish: Take['wish']): Promise<boolean> {
     const forMs = between(this.#random, 0, pick(this.#random, [10, 1_000, 10_000]));
-    // What is repeated has lost its place in the order.
+    // A retried event is exempt from the order check.
     const tries = chance(this.#random, 0.2) ? whole(this.#random, 1, 3) : 1;
     const asked = this.#world.ledger.ask(key, wish, tries === 1 ? this : {});
     const once = tries === 1 ? undefined : `once ${asked.number}`;
@@ -177,7 +177,7 @@ export class EntityHost implements Clerk {
         );
       const count = typeof answer === 'number' ? answer : answer.count;
       ledger.answered(asked, count, once === undefined);
-      // An answer that has left too early shows only until the next write ends.
+      // A reply that was sent too early is detectable only until the next write ends.
       if (wish === 'keep') void this.read(key);
       return true;
     } catch (error) {
@@ -188,7 +188,7 @@ export class EntityHost implements Clerk {
     }
   }
 
-  /** The node may stop and start: what is asked of entities waits for it. */
+  /** Tracks the current run of the node, which may stop and start while requests wait. */
   get #node() {
     const { signal } = this.#life;
     return {

@@ -1,15 +1,15 @@
 /**
- * E1 to E5: what entities were asked for, and what their diaries say of it. Each event has a number
- * of its own in the whole run.
+ * E1 to E5: compares the events sent to entities with their diaries. Each event has a number that
+ * is unique in the whole run.
  */
 import { EntityError, type EntityErrorReason } from '../../../src/errors/durable.ts';
 import type { Diary, Take } from './post.ts';
 
-/** What the answers of an entity have promised so far. */
+/** What the replies of an entity have guaranteed so far. */
 interface Promised {
-  /** Of the acknowledged events. */
+  /** Numbers of the acknowledged events. */
   readonly numbers: ReadonlySet<number>;
-  /** The entity has taken at least so many events. An answer may count unacknowledged ones. */
+  /** A lower bound on the events processed. A reply may count unacknowledged ones. */
   readonly count: number;
 }
 
@@ -18,27 +18,27 @@ export interface Asked {
   readonly key: string;
   readonly wish: Take['wish'];
   readonly atMs: number;
-  /** The process that has asked. Its events for one entity have an order. */
+  /** The sending process. Its events for one entity are ordered. */
   readonly asker: object;
-  /** Before this event was asked. */
+  /** What was guaranteed before this event was sent. */
   readonly promised: Promised;
 }
 
-/** What comes of an event when nodes, links or the store are away. */
+/** The failures to expect when nodes, links or the store are unavailable. */
 const EXCUSABLE: readonly EntityErrorReason[] = ['timeout', 'cancelled', 'stopped', 'not_served'];
 
-/** A delay may ring so much later than it is due, while all is well. */
+/** How late a delay may fire when there are no faults. */
 const LATE_MS = 500;
 
-/** From a question to the end of its delay, at most. */
+/** The longest time from a request to the end of its delay. */
 const LONGEST_MS = 45_000;
 
 export interface LedgerHost {
   now(): number;
   broken(rule: string, what: string): void;
-  /** How far the dates of the nodes were apart at most. */
+  /** The largest wall clock skew between the nodes so far. */
   datesApartMs(): number;
-  /** Whether nothing was wrong with anything from then to then. */
+  /** Whether there was no fault at all in this interval. */
   wasCalm(fromMs: number, toMs: number): boolean;
 }
 
@@ -48,9 +48,9 @@ export class Ledger {
   readonly #acknowledged = new Map<string, Set<number>>();
   /** The highest count in an answer of each entity. */
   readonly #counts = new Map<string, number>();
-  /** Events that have failed: whether each attempt was said to have come to nothing. */
+  /** Failed events: whether every attempt was reported as not delivered. */
   readonly #refused = new Map<number, boolean>();
-  /** Keys of effects, by the numbers of their events. */
+  /** Idempotency keys of effects, by the numbers of their events. */
   readonly #effects = new Map<number, unknown>();
   readonly #jobs = new Map<number, unknown>();
   /** What each key stands for. */
@@ -77,9 +77,7 @@ export class Ledger {
     return asked;
   }
 
-  /**
-   * `count`: how many events the entity has taken. An event that was repeated has an old answer.
-   */
+  /** `count`: how many events the entity has processed. A retried event may get an old reply. */
   answered({ number, key, promised }: Asked, count: number, isNew: boolean): void {
     const known = this.#acknowledged.get(key) ?? new Set();
     this.#acknowledged.set(key, known.add(number));
@@ -129,7 +127,7 @@ export class Ledger {
     if (other !== work) this.#host.broken('E4', `${work} with the key of: ${other}`);
   }
 
-  /** E2: an answer is not older than what was acknowledged before the question. */
+  /** E2: a read is not older than what was acknowledged before it began. */
   read(key: string, promised: Promised, diary: Diary | undefined): void {
     const took = new Set(diary?.took);
     const missing = [...promised.numbers].filter((number) => !took.has(number));
@@ -142,7 +140,7 @@ export class Ledger {
     }
   }
 
-  /** All is well, and what was begun is over. */
+  /** Call this when all faults have ended and all work has finished. */
   audit(diaries: ReadonlyMap<string, Diary>, nextOf: (key: string) => string): void {
     for (const [key, diary] of diaries) {
       this.#events(key, diary);
@@ -180,7 +178,7 @@ export class Ledger {
   /** E3 */
   #delays(key: string, { took, rang }: Diary): void {
     const datesApartMs = this.#host.datesApartMs();
-    // A delay ends by the date of the node that has the entity by then.
+    // A delay fires by the wall clock of the node that owns the entity at that time.
     const overMs = this.#host.now() - LONGEST_MS - datesApartMs;
     const numbers = rang.map(([number]) => number);
     const wanted = this.#asked

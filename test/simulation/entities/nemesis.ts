@@ -1,10 +1,10 @@
-/** What happens to the store of entities, and to the way of nodes to it. */
+/** Faults of the entity store, and of the connections of nodes to it. */
 import type { SeededRandom } from '../../../src/testing/clock/random.ts';
 import { between, chance, pick, whole } from '../draw.ts';
 import type { Malice, Target } from '../nemesis.ts';
 import type { Direction, Fault, Step, Throng } from '../step.ts';
 
-/** Sometimes longer than a life may be silent. */
+/** A fault duration, sometimes longer than a lease lasts without renewal. */
 function spell(random: SeededRandom): number {
   return between(random, 0, pick(random, [500, 3_000, 10_000]));
 }
@@ -27,7 +27,7 @@ const part: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** Statements take their time, or they or their replies are lost. */
+/** Statements are slow, or they or their replies are lost. */
 const wear: Malice = (random, target, atMs): Fault => {
   const nodes = someNodes(random, target);
   const conditions = {
@@ -53,14 +53,15 @@ function pathsOf(node: number, target: Target): readonly Direction[] {
   ]);
 }
 
-/** Everybody asks an entity at that time, which may be one of the node. */
+/** All nodes send requests to one entity, which the faulty node may own. */
 function throng(random: SeededRandom, atMs: number, forMs: number): Throng {
   return { type: 'throng', key: whole(random, 0, 3), forMs, atMs };
 }
 
 /**
- * A node reaches nobody, and only its own program asks it, while others take over. The last replies
- * of the store may have been late, and its date may go back.
+ * A node is cut off from its peers and the store, and gets requests only from its own application,
+ * while others take over. The last replies of the store may have been late, and the wall clock of
+ * the node may jump back.
  */
 const castaway: Malice = (random, target, atMs): Fault => {
   const node = whole(random, 0, target.nodes - 1);
@@ -85,7 +86,7 @@ const castaway: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** A node stands still while others take over, and is asked as soon as it goes on. */
+/** A node is frozen while others take over, and gets requests as soon as it resumes. */
 const sleeper: Malice = (random, target, atMs): Fault => {
   const node = whole(random, 0, target.nodes - 1);
   const endMs = atMs + between(random, 5_000, 9_000);
@@ -96,7 +97,7 @@ const sleeper: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** A node loses its shards while it writes, and hears nothing of it. */
+/** A node loses its shards while it writes, and is not notified. */
 const coup: Malice = (random, target, atMs): Fault => {
   const node = whole(random, 0, target.nodes - 1);
   const paths = pathsOf(node, target);
@@ -112,7 +113,7 @@ const coup: Malice = (random, target, atMs): Fault => {
   ];
 };
 
-/** Events with this wish come faster than the store writes. */
+/** Events with this `wish` arrive faster than the store writes. */
 function rush(wish: NonNullable<Throng['wish']>): Malice {
   return (random, target, atMs): Fault => {
     const nodes = Array.from({ length: target.nodes }, (_, node) => node);
@@ -125,13 +126,13 @@ function rush(wish: NonNullable<Throng['wish']>): Malice {
   };
 }
 
-/** New work replaces the former during a write, so promises end meanwhile. */
+/** New work replaces the previous work during a write, so promises end meanwhile. */
 export const recall = rush('work');
 
-/** A later event answers a kept question while the record with the open question is written. */
+/** A later event answers a pending request while the record that holds it is written. */
 export const relay = rush('keep');
 
-/** The date of the store's machine jumps, which means nothing to entities. */
+/** The wall clock of the store's machine jumps, which must not affect entities. */
 const date: Malice = (random, _target, atMs): Fault => [
   { type: 'store date', byMs: between(random, -3_600_000, 3_600_000), atMs },
 ];

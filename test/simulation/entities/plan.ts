@@ -1,13 +1,13 @@
-/** Whether nodes serve entities in one seed, and how much these have to do. */
+/** Whether nodes serve entities in one seed, and how much load these get. */
 import type { SeededRandom } from '../../../src/testing/clock/random.ts';
 import { pick, whole } from '../draw.ts';
 
 export interface EntitiesPlan {
   /** The number of entities. Each sends messages to the next one. */
   readonly keys: number;
-  /** Between two moments at which a node sends events, on average. */
+  /** Mean interval at which a node sends events. */
   readonly gapMs: number;
-  /** An entity without work sleeps after this time. */
+  /** An idle entity is passivated after this time. */
   readonly idleMs: number;
 }
 

@@ -1,4 +1,4 @@
-/** The machine of all entities of the campaign: it remembers what happens to it. */
+/** The machine of all entities of the campaign. It records everything that happens to it. */
 import {
   assign,
   createMachine,
@@ -22,12 +22,12 @@ export interface Take {
    * `keep`: the next event answers this one.
    */
   readonly wish: 'none' | 'ring' | 'work' | 'send' | 'keep';
-  /** Of the delay, or of the promise. */
+  /** Duration of the delay or of the promise. */
   readonly forMs: number;
   readonly replyTo?: ReplyTo<number | Late>;
 }
 
-/** The answer to a kept question. The count includes the later event that has answered. */
+/** The reply to a kept request. The count includes the later event that has answered it. */
 interface Late {
   readonly type: 'late';
   readonly count: number;
@@ -39,7 +39,7 @@ interface Ring {
   readonly dueMs: number;
 }
 
-/** What the child of an entity tells its parent. */
+/** What the child of an entity sends to its parent. */
 interface Heard {
   readonly type: 'heard';
   readonly number: number;
@@ -58,31 +58,31 @@ export interface Job {
 
 export interface Diary {
   readonly key: string;
-  /** Numbers of the events taken, in their order. */
+  /** Numbers of the processed events, in order. */
   readonly took: readonly number[];
-  /** The same numbers, by way of a child; 0 is its start. */
+  /** The same numbers, echoed by a child; 0 marks the start of the child. */
   readonly heard: readonly number[];
-  /** Delays that have passed: the number, when it was due, and when it came. */
+  /** Delays that have fired: the number, when it was due, and when it fired. */
   readonly rang: readonly (readonly [number: number, dueMs: number, atMs: number])[];
   /** The last promise that was begun. */
   readonly job: Job;
   /** Promises that have ended: the number of each, and the number in its result. */
   readonly done: readonly (readonly [number: number, result: number])[];
-  /** So many messages went to the next entity. */
+  /** The number of messages sent to the next entity. */
   readonly sent: number;
   /** Numbers of the messages of other entities, by their keys. */
   readonly parcels: Readonly<Record<string, readonly number[]>>;
-  /** The question that waits for the next event. */
+  /** The pending request that the next event answers. */
   readonly kept?: Take['replyTo'];
 }
 
 /** What the machine needs of the process it runs in. */
 export interface Clerk {
-  /** The time of the simulation, whatever the date of the node. */
+  /** The time of the simulation, regardless of the wall clock of the node. */
   now(): number;
   next(key: string): ReturnType<typeof entity>;
   acted(entity: string, number: number, effectKey: unknown): void;
-  /** Resolves with the number of the job; ends with the signal. */
+  /** Resolves with the number of the job; the signal cancels it. */
   work(job: Job, effectKey: unknown, signal: AbortSignal): Promise<number>;
 }
 

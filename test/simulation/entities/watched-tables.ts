@@ -1,4 +1,4 @@
-/** E6: the owners of a shard write one after the other, and no life is ended that goes on. */
+/** E6: the owners of a shard write in epoch order, and no live lease is ended. */
 import type {
   EntityName,
   LeaseId,
@@ -11,17 +11,17 @@ import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts
 import type { ListedNode } from '../../../src/ports.ts';
 
 export interface TablesHost {
-  /** Somebody has read the table of nodes. */
+  /** Called when the table of nodes is read. */
   listed(nodes: readonly ListedNode[]): void;
   now(): number;
   broken(rule: string, what: string): void;
-  /** How long the whole store was away since then. */
+  /** How long the whole store was unavailable since then. */
   awayMs(sinceMs: number): number;
-  /** Whether nothing was wrong with that node, nor with its way to the store, since then. */
+  /** Whether neither that node nor its connection to the store had a fault since then. */
   wasCalm(node: string, sinceMs: number): boolean;
 }
 
-/** A life renews each second, and may be silent for 4 s. */
+/** A lease is renewed each second, and lasts 4 s without renewal. */
 const SILENT_MS = 3_500;
 
 interface Known {
@@ -30,11 +30,11 @@ interface Known {
   readonly beat: number;
 }
 
-/** Keeps a record of its own, whatever the tables believe. */
+/** Tracks leases and epochs independently of the tables under test. */
 export class WatchedTables extends MemoryTables {
   readonly #host: TablesHost;
   readonly #lives = new Map<LeaseId, Known>();
-  /** The last epoch of each life in each shard. */
+  /** The last epoch of each lease in each shard. */
   readonly #tenures = new Map<string, number>();
   /** The epoch in which each entity was written last. */
   readonly #written = new Map<string, number>();
@@ -44,7 +44,7 @@ export class WatchedTables extends MemoryTables {
     this.#host = host;
   }
 
-  /** Ends the lives of a node, which may be well. */
+  /** Ends the leases of a node, even a healthy one. */
   evict(isWanted: (node: string) => boolean): void {
     for (const [life, { node }] of [...this.#lives]) {
       if (!isWanted(node)) continue;
@@ -75,7 +75,7 @@ export class WatchedTables extends MemoryTables {
   override end(life: LeaseId, beat: number | null): boolean {
     const isOver = super.end(life, beat);
     const known = this.#lives.get(life);
-    // A node ends its own life without a beat.
+    // A node ends its own lease without passing a renewal count.
     if (isOver && beat !== null && known) this.#judge(known, beat);
     if (isOver) this.#lives.delete(life);
     return isOver;

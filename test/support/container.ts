@@ -1,4 +1,4 @@
-/** Does the steps of a Dockerfile in a folder, for machines without Docker. */
+/** Runs the steps of a Dockerfile in a folder, for machines without Docker. */
 import { execSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ export interface Container {
   remove(): void;
 }
 
-/** `context`: the folder with the Dockerfile. `more`: files that belong there, too. */
+/** `context`: the folder with the Dockerfile. `more`: additional files for that folder. */
 export function buildContainer(context: string, more: readonly string[]): Container {
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-container-'));
   const files = [...readdirSync(context).map((name) => join(context, name)), ...more];
@@ -45,7 +45,7 @@ function copy(files: readonly string[], patterns: readonly string[], to: string)
   }
 }
 
-/** Without what `npm run` and the test runner set for the programs that they start. */
+/** The environment without the variables that `npm run` and the test runner set. */
 function ownEnv(): NodeJS.ProcessEnv {
   const { NODE_ENV: _, NODE_OPTIONS: __, INIT_CWD: ___, ...env } = process.env;
   return env;

@@ -1,6 +1,6 @@
 import { describe, test } from 'vitest';
 
-/** What becomes of tests that need something. `problem` names what is missing, if anything is. */
+/** Decides how to treat tests with a prerequisite. `problem` names what is missing, if anything. */
 export function fateOf(problem: string | null, mustRun: boolean): 'run' | 'fail' | 'skip' {
   if (problem === null) return 'run';
   return mustRun ? 'fail' : 'skip';

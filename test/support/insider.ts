@@ -32,7 +32,7 @@ interface Frame {
 
 let lives = 0;
 
-/** A later life of the node with this name. */
+/** The identity of a later run of the node with this id. */
 export function laterLife(id = 'evil@127.0.0.99:4999'): Identity {
   lives += 1;
   return { id, uid: randomBytes(16).toString('hex'), incarnation: Date.now() + lives };
@@ -158,7 +158,7 @@ export class Insider {
 
   #open(opener: Opener, type: number, sealed: Uint8Array): void {
     const body = opener.open(type, sealed);
-    // Answers of actors are ignored, since this client sends no asks.
+    // Replies from actors are ignored, since this client sends no asks.
     if (body && type === FRAME.data) return;
     const decoded = body && decodeControl(body);
     if (!decoded?.ok) throw new Error(`a legitimate node sent a wrong record of type ${type}`);

@@ -1,8 +1,8 @@
 /**
  * Records the events of one node with their times, and waits for more events.
  *
- * The times come from the machine's monotonic clock, shared by all processes. Every wait has a time
- * limit. After the limit, the error shows the whole journal.
+ * The times come from the machine's monotonic clock, shared by all processes. Every wait has a
+ * timeout, whose error shows the whole journal.
  */
 import type { ClusterEvent, ClusterStatus, NodeDownReason } from '../../src/index.ts';
 import { deadlineMs } from './timing.ts';

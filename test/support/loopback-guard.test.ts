@@ -1,4 +1,4 @@
-/** The guard stands on mocks in all of these tests, so even a broken guard would send nothing. */
+/** The guard wraps mocks in all of these tests, so even a broken guard would send nothing. */
 import { spawnSync } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -55,7 +55,7 @@ function guardedMocks(servers = ['192.0.2.53']) {
   return { tcp: new Tcp(), udp: new Udp(), dns, os, passed, told };
 }
 
-/** What Node.js would learn from the `lookup` of the dial that has reached the mock. */
+/** The result that Node.js would get from the `lookup` of the dial that reached the mock. */
 function lookedUp([call]: readonly unknown[][]): Promise<unknown> {
   const [{ host, lookup }] = call as [{ host: string; lookup: LookupFunction }];
   return new Promise((resolve) =>
@@ -85,7 +85,7 @@ describe('a dial', () => {
     [[{ host: '192.0.2.7', port: 1, lookup: () => {} }], '192.0.2.7'],
     [[1, 'shop.example'], 'shop.example'],
     [['1', '127.0.0.1.example'], '127.0.0.1.example'],
-  ])('%j is told, and fails without an address', async (args, host) => {
+  ])('%j is reported, and fails without resolving to an address', async (args, host) => {
     const { tcp, passed, told } = guardedMocks();
     tcp.connect(...args);
     expect(told).toEqual([`a dial of ${host} port 1`]);
@@ -96,23 +96,26 @@ describe('a dial', () => {
   test.each([
     ['127.0.0.2', '127.0.0.2', []],
     ['192.0.2.7', 'ENETUNREACH', ['a dial of 192.0.2.7 port 1']],
-  ])('with a lookup of its own is judged by the answer %s', async (answer, result, refusals) => {
-    const { tcp, passed, told } = guardedMocks();
-    const lookup: LookupFunction = (_host, _options, done) => done(null, answer, 4);
-    tcp.connect({ host: 'shop.example', port: 1, lookup });
-    expect(await lookedUp(passed)).toBe(result);
-    expect(told).toEqual(refusals);
-  });
+  ])(
+    'with a custom `lookup` is judged by the lookup result %s',
+    async (answer, result, refusals) => {
+      const { tcp, passed, told } = guardedMocks();
+      const lookup: LookupFunction = (_host, _options, done) => done(null, answer, 4);
+      tcp.connect({ host: 'shop.example', port: 1, lookup });
+      expect(await lookedUp(passed)).toBe(result);
+      expect(told).toEqual(refusals);
+    },
+  );
 });
 
 describe('a lookup', () => {
-  test.each(['localhost', '192.0.2.7'])('of %s passes, since it asks no server', (host) => {
+  test.each(['localhost', '192.0.2.7'])('of %s passes, since it queries no server', (host) => {
     const { dns, passed, told } = guardedMocks();
     dns.lookup(host);
     expect({ passed, told }).toEqual({ passed: [[host]], told: [] });
   });
 
-  test('of another name is told and fails, in each form', async () => {
+  test('of any other name is reported and fails, in each form', async () => {
     const { dns, passed, told } = guardedMocks();
     const resolver = new dns.Resolver();
     const results = await Promise.allSettled([
@@ -151,7 +154,7 @@ test('a datagram passes only to loopback', async () => {
   expect(told).toEqual(['a datagram to 192.0.2.7']);
 });
 
-test('the machine shows no route and no address but loopback', async () => {
+test('the machine appears to have no route and no address except loopback', async () => {
   const { udp, os, passed, told } = guardedMocks();
   udp.connect(9, '192.0.2.7');
   expect(await once(udp, 'error')).toMatchObject([{ code: 'ENETUNREACH' }]);
@@ -216,7 +219,7 @@ test('the children of every test have the guard, whatever their environment', {
   }
 });
 
-test('`promisify` still finds its own form of `execFile`, which passes the guard on', async () => {
+test('`promisify` still finds the custom form of `execFile`, which passes the guard on', async () => {
   const echo = () =>
     Object.assign(() => {}, { [promisify.custom]: async (...args: unknown[]) => args });
   const names = ['spawn', 'spawnSync', 'exec', 'execSync', 'fork'];

@@ -120,12 +120,12 @@ export class Lab {
     this.part([host], this.#allBut(host));
   }
 
-  /** Answers packets from `from` to `to` with a reset. */
+  /** Rejects packets from `from` to `to` with a reset. */
   rejectWithReset(from: Host, to: Host): void {
     filter(to, [`-A INPUT -s ${from.address} -p tcp -j REJECT --reject-with tcp-reset`]);
   }
 
-  /** Leads connections from `from` to `to` to the host `actual` instead. */
+  /** Redirects connections from `from` to `to` to the host `actual`. */
   redirect(from: Host, to: Host, actual: Host): void {
     filter(from, [`-A OUTPUT -d ${to.address} -p tcp -j DNAT --to ${actual.address}`], 'nat');
   }

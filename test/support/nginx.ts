@@ -1,4 +1,4 @@
-/** An nginx of the test's own, with the settings of Debian's package. */
+/** A private nginx for one test, with the settings of Debian's package. */
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ export async function startNginx(site: string): Promise<string> {
   const folders = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (name) => `${name}_temp_path ${folder}/${name};`,
   );
-  // The sites of the machine stay out, and all that nginx writes goes into the folder.
+  // Excludes the machine's own sites, and keeps all files that nginx writes in the folder.
   const settings = readFileSync(SETTINGS, 'utf8')
     .replace(/^\s*(user|pid|error_log|access_log|include(?!.*mime\.types)) .*$/gm, '')
     .replace(/^http \{/m, () => `http { access_log off; ${folders.join(' ')}\n${own}`);
@@ -38,7 +38,7 @@ export async function startNginx(site: string): Promise<string> {
     await nginx.exit();
     rmSync(folder, { recursive: true });
   });
-  // It writes the file of its process id when it listens.
+  // nginx writes its PID file once it is listening.
   await until(() => existsSync(`${folder}/pid`) || nginx.child.exitCode !== null, { everyMs: 20 });
   if (nginx.child.exitCode !== null) throw new Error(`nginx has not started${nginx.log}`);
   return `http://${address}`;

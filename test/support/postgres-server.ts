@@ -4,7 +4,7 @@ import { describeUnless } from './describe-unless.ts';
 
 export { PostgresServer } from '../../campaigns/support/postgres-server.mjs';
 
-/** Without a server skipped with the reason; in CI that is a failure. */
+/** Without a server, skips the tests and prints the reason. In CI they fail instead. */
 export function describePostgres(name: string, tests: () => void): void {
   const problem = programFolder() === null ? 'PostgreSQL is not installed' : null;
   describeUnless(problem, name, tests, { tags: ['slow'] });

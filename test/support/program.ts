@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { spawn } from '../../campaigns/support/child-process.mjs';
 import { deadlineMs } from './timing.ts';
 
-/** Only a hanging program needs this time, even on a slow machine. */
+/** Only a program that hangs reaches this timeout, even on a slow machine. */
 const DEADLINE_MS = 60_000;
 
 export interface ProgramOptions {

@@ -12,10 +12,10 @@ const problem = await openDatabase(':memory:').then(
   (error: Error) => error,
 );
 
-/** What is thrown where neither Node nor a package has SQLite. */
+/** The error thrown when neither Node.js nor a package provides SQLite. */
 const missingSqlite = problem ?? null;
 
-/** Without SQLite skipped with the reason; in CI that is a failure. */
+/** Without SQLite, skips the tests and prints the reason. In CI they fail instead. */
 export function describeSqlite(name: string, tests: () => void): void {
   describeUnless(missingSqlite?.message ?? null, name, tests);
 }

@@ -1,4 +1,4 @@
-/** Runs the commands of a page as a user types them. */
+/** Runs the commands of a manual page as a user types them. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -6,10 +6,10 @@ import { expect, onTestFinished } from 'vitest';
 import { addNamespaces, deleteNamespace, ip, run } from './network-namespace.ts';
 import { Program } from './program.ts';
 
-/** Only hanging commands need this time, even those that install or build. */
+/** Only a command that hangs reaches this timeout, even one that installs or builds. */
 export const COMMANDS_LIMIT_MS = 300_000;
 
-/** Without what the test runner and an outer `npm run` set for the programs that they start. */
+/** Omits the variables that the test runner and an outer `npm run` set for child processes. */
 const { NODE_ENV: _, NODE_OPTIONS: __, INIT_CWD: ___, ...ENV } = process.env;
 
 /**
@@ -32,7 +32,7 @@ export class Terminal {
     this.env = { ...ENV, PATH: `${this.#programs}:${ENV.PATH}` };
   }
 
-  /** Puts a shell script in the place of a program. */
+  /** Replaces a program with a shell script. */
   replace(program: string, script: string): void {
     mkdirSync(this.#programs, { recursive: true });
     writeFileSync(join(this.#programs, program), `#!/bin/sh\n${script}\n`);
@@ -79,7 +79,7 @@ export class Terminal {
     process.kill(Number(pid), 'SIGINT');
   }
 
-  /** The body of an answer, as a program of this terminal gets it. */
+  /** The body of a response, as a program in this terminal receives it. */
   async fetch(url: string, method = 'GET'): Promise<string> {
     const program = `fetch('${url}', { method: '${method}' }).then((answer) => answer.text())`;
     return (await this.run(`node -e "${program}.then((text) => process.stdout.write(text))"`))

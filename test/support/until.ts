@@ -5,8 +5,8 @@ const { performance, setImmediate, setTimeout } = globalThis;
 const DEADLINE_MS = 60_000;
 
 /**
- * Waits until the condition holds. Looks in each turn of the event loop, so that a test sees a
- * passing state, too. `everyMs` is for a condition that costs more, such as a request.
+ * Waits until the condition holds. Polls on every tick of the event loop, so that a test also sees
+ * a transient state. `everyMs` is for a condition that costs more, such as a request.
  */
 export async function until(
   condition: () => boolean | Promise<boolean>,

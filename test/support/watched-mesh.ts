@@ -124,12 +124,12 @@ export class WatchedMesh {
     for (const { journal } of this.nodes) {
       const from = this.#marks.get(journal);
       expect(journal.downs(from).filter(({ nodeId }) => ids.has(nodeId))).toEqual([]);
-      // A new link takes the place of a link that was silent for a moment, and loses nothing.
+      // A new link replaces a link that was briefly silent, and loses nothing.
       const closed = journal.events('session.closed', from);
       const lost = closed.filter(({ nodeId, cause }) => ids.has(nodeId) && cause !== 'replaced');
       expect(lost).toEqual([]);
       expect(journal.events('observer.failed', from)).toEqual([]);
-      // A member can lie that nobody reaches a node. The node then prints one warning per start.
+      // A member can falsely claim that a node is unreachable. That node then warns once per start.
       const printed = journal.all((entry) => (entry.type === 'stderr' ? entry.text : undefined));
       expect(printed.filter((text) => !text.includes('[CHARTMESH_ADDRESS]'))).toEqual([]);
     }

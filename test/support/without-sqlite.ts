@@ -1,4 +1,4 @@
-/** Variables of the environment that hide SQLite from a program and its children. */
+/** Environment variables that hide SQLite from a program and its children. */
 export const WITHOUT_SQLITE = hiding(['better-sqlite3', 'libsql']);
 
 /** The same, as after `npm install` on Node.js 20. */

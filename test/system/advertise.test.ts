@@ -23,7 +23,7 @@ const INTERFACES: Interface[] = [
   { name: 'eth0', address: '192.168.1.7', family: 'IPv4', internal: false },
 ];
 
-/** The advertised host on a machine with these routes, and the questions to the kernel. */
+/** The advertised host on a machine with these routes, and the route lookups in the kernel. */
 function advertised(
   input: Partial<AdvertiseInput>,
   routes: Record<string, string> = {},
@@ -56,7 +56,7 @@ function advertised(
 const seeds = (...hosts: string[]) => hosts.map((host) => ({ host, port: 4369 }));
 
 describe('the advertised host', () => {
-  it('is the configured one, without a question to the kernel', () => {
+  it('is the configured one, without a route lookup', () => {
     expect(advertised({ advertiseHost: 'me.example' })).toEqual({ host: 'me.example', asked: [] });
     expect(advertised({ bindHost: '10.1.1.1' })).toEqual({ host: '10.1.1.1', asked: [] });
     expect(advertised({ bindHost: 'localhost' }).host).toBe('localhost');
@@ -71,7 +71,7 @@ describe('the advertised host', () => {
     expect({ host, asked }).toEqual({ host: '10.0.0.2', asked: ['10.0.0.5'] });
   });
 
-  it('prefers nothing over IPv6 when bound to all of IPv6', () => {
+  it('prefers IPv6 when bound to the IPv6 wildcard address', () => {
     const routes = { '2001:db8::5': '2001:db8::2', '10.0.0.5': '10.0.0.2' };
     const input = { bindHost: '::', seeds: seeds('seed.local') };
     expect(advertised(input, routes).host).toBe('2001:db8::2');
@@ -96,7 +96,7 @@ describe('the advertised host', () => {
     expect(advertised({}, {}, INTERFACES.slice(0, 3)).host).toBe('127.0.0.1');
   });
 
-  it('differs between machines that start before their network, for their ids must differ', () => {
+  it('differs between machines that start before their network is up, so that their ids differ', () => {
     const outside = seeds('127.0.0.1', 'seed.local');
     const lastResort = [1, 2].map((seed) => lastResortFor(outside, seededRandom(seed)));
     expect(new Set(lastResort).size).toBe(2);
@@ -128,7 +128,7 @@ describe('the advertised host', () => {
         systemSources.routeSource(to, resolve);
       });
     expect(await source('127.0.0.1')).toBe('127.0.0.1');
-    // A socket may not connect to the broadcast address of loopback without asking for that.
+    // A socket may not connect to the loopback broadcast address unless it enables broadcast.
     expect(await source('127.255.255.255')).toBeNull();
   });
 });

@@ -12,7 +12,7 @@ const fired = (delayMs: number) =>
   });
 
 describe('the system clock', () => {
-  it('is not touched by fake timers', async () => {
+  it('is not affected by fake timers', async () => {
     vi.useFakeTimers({
       now: 0,
       toFake: ['setTimeout', 'clearTimeout', 'setImmediate', 'Date', 'performance'],
@@ -32,7 +32,7 @@ describe('the system clock', () => {
     expect(systemClock.now() - before).toBeGreaterThanOrEqual(5);
   });
 
-  it('agrees with other processes on how long the machine has run', () => {
+  it('agrees with other processes on the uptime of the machine', () => {
     const machineMs = () => systemClock.now() - systemClock.machineStartedAt;
     const before = machineMs();
     const program = 'console.log(Number(process.hrtime.bigint()) / 1e6)';
@@ -41,7 +41,7 @@ describe('the system clock', () => {
     expect(there).toBeLessThan(machineMs());
   });
 
-  it('does not fire what is cleared, nor a timer of a month at once', async () => {
+  it('does not fire a cleared timer, and does not fire a one-month timer immediately', async () => {
     const seen: string[] = [];
     systemClock.clearTimeout(systemClock.setTimeout(() => seen.push('cleared'), 1));
     const month = systemClock.setTimeout(() => seen.push('month'), 30 * 86_400_000);
@@ -51,7 +51,7 @@ describe('the system clock', () => {
     expect(seen).toEqual([]);
   });
 
-  it('ends the turn before any timer, and the poll after it', async () => {
+  it('runs `endOfTurn` callbacks after the current code, and `afterPoll` callbacks after those', async () => {
     const seen: string[] = [];
     await new Promise<void>((resolve) => {
       systemClock.afterPoll(() => {

@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { Program } from '../support/program.ts';
 
-/** Two nodes exchange 50 MiB of arrays, and the program prints what it can notice of V8. */
+/** Two nodes exchange 50 MiB of arrays, and the program prints the observable effects on V8. */
 const PROGRAM = `
   import { constants, PerformanceObserver } from 'node:perf_hooks';
   import { setImmediate as turn } from 'node:timers/promises';

@@ -6,7 +6,7 @@ const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 const bytes = (text: string) => new TextEncoder().encode(text);
 
 describe('key agreement', () => {
-  it('gives both sides one secret of 32 bytes, another one each time', () => {
+  it('gives both sides the same 32-byte secret, and a different one each time', () => {
     const [a, b] = [systemKeys.pair(), systemKeys.pair()];
     const shared = a.agree(b.publicKey);
     expect(a.publicKey.length).toBe(32);
@@ -16,7 +16,7 @@ describe('key agreement', () => {
   });
 
   // Node.js can block for ever if it exports a key while the garbage collector frees the pair.
-  it('exports no key of a pair that has just been made', () => {
+  it('exports no key of a newly generated pair', () => {
     const { publicKey } = generateKeyPairSync('x25519');
     const exported = vi.spyOn(Object.getPrototypeOf(publicKey), 'export');
     systemKeys.pair();
@@ -43,7 +43,7 @@ describe('the stretched secret', () => {
     );
   });
 
-  it('differs by secret and by cluster, and cannot be changed by who got it', {
+  it('differs by secret and by cluster, and is not affected when a caller mutates the result', {
     tags: 'slow',
   }, () => {
     const first = systemKeys.stretch(bytes('s'), 'a');

@@ -39,7 +39,7 @@ function process() {
 }
 
 describe('lookups', () => {
-  it('hold one thread at a time, whatever the name server does', () => {
+  it('occupy one thread at a time, whatever the name server does', () => {
     const { clock, threads, resolve } = process();
     for (let round = 0; round < 100; round += 1) {
       for (let name = 1; name <= 5; name += 1) resolve(`mute${name}`);
@@ -48,7 +48,7 @@ describe('lookups', () => {
     expect(threads.most).toBe(1);
   });
 
-  it('find a name soon while others hang', () => {
+  it('resolve a name promptly while other lookups hang', () => {
     const { clock, threads, answers, resolve } = process();
     for (const host of ['mute1', 'mute2', 'mute3', 'early']) resolve(host);
     clock.advance(2_000);
@@ -64,7 +64,7 @@ describe('lookups', () => {
     ]);
   });
 
-  it('leave a name that hung alone until the name server answers for it', () => {
+  it('skip a name whose lookup hung until the name server answers for it', () => {
     const { clock, lookedUp, isMute, answers, resolve } = process();
     resolve('mute');
     clock.advance(10_000);
@@ -77,7 +77,7 @@ describe('lookups', () => {
     expect([lookedUp, answers.get('mute')]).toEqual([['mute', 'mute'], 'found at 15040']);
   });
 
-  it('try such a name again after five minutes, since it may come from another source', () => {
+  it('retry such a name after five minutes, since it may resolve from another source', () => {
     const { clock, lookedUp, resolve } = process();
     resolve('mute');
     clock.advance(310_000);
@@ -85,7 +85,7 @@ describe('lookups', () => {
     expect(lookedUp).toEqual(['mute', 'mute']);
   });
 
-  it('share one answer among all who ask at the same time, but for those who cancel', () => {
+  it('share one result among concurrent callers, except those that cancel', () => {
     const { clock, lookedUp, answers, resolve } = process();
     resolve('a')();
     resolve('a');

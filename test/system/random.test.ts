@@ -5,7 +5,7 @@ import { systemRandom } from '../../src/system/random.ts';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
-it('gives fresh bytes of any length, from the pool and beyond it', () => {
+it('returns fresh bytes of any length, within and beyond the pool size', () => {
   const drawn = new Set<string>();
   for (let i = 0; i < 1_000; i += 1) drawn.add(hex(systemRandom.bytes(32)));
   expect(drawn.size).toBe(1_000);
@@ -15,14 +15,14 @@ it('gives fresh bytes of any length, from the pool and beyond it', () => {
   expect(new Set(systemRandom.bytes(4_096)).size).toBeGreaterThan(200);
 });
 
-it('gives bytes that the owner may keep and change', () => {
+it('returns bytes that the caller may keep and mutate', () => {
   const first = systemRandom.bytes(16);
   const before = hex(first);
   systemRandom.bytes(16).fill(0);
   expect(hex(first)).toBe(before);
 });
 
-it('gives floats from zero to one', () => {
+it('returns floats between zero and one', () => {
   const floats = Array.from({ length: 1_000 }, () => systemRandom.float());
   expect(floats.every((x) => x >= 0 && x < 1)).toBe(true);
 });

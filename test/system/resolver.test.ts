@@ -10,7 +10,7 @@ const resolve = (host: string) =>
   });
 
 describe('the system resolver', () => {
-  it.each(['10.0.0.1', '::1'])('answers %s with itself, later', async (host) => {
+  it.each(['10.0.0.1', '::1'])('resolves %s to itself, asynchronously', async (host) => {
     const seen: Resolved[] = [];
     systemResolver.resolve(host, (result) => seen.push(result));
     expect(seen).toEqual([]);
@@ -18,12 +18,12 @@ describe('the system resolver', () => {
     expect(seen.length).toBe(1);
   });
 
-  it('knows localhost', async () => {
+  it('resolves localhost', async () => {
     const result = await resolve('localhost');
     expect(result.ok && result.addresses.some((a) => a === '127.0.0.1' || a === '::1')).toBe(true);
   });
 
-  it('says when a name has no address', async () => {
+  it('reports a name that has no address', async () => {
     // A real lookup would ask the name server of the machine.
     const error = Object.assign(new Error('getaddrinfo ENOTFOUND'), { code: 'ENOTFOUND' });
     const lookup = vi.spyOn(dns, 'lookup').mockImplementation((...args: unknown[]) => {
@@ -38,7 +38,7 @@ describe('the system resolver', () => {
     expect(await resolve('nobody.invalid')).toEqual({ ok: false, error });
   });
 
-  it('is silent once cancelled', async () => {
+  it('does not call back once cancelled', async () => {
     const seen: Resolved[] = [];
     systemResolver.resolve('10.0.0.1', (result) => seen.push(result))();
     systemResolver.resolve('localhost', (result) => seen.push(result))();

@@ -6,7 +6,7 @@ const MIB = 1_048_576;
 /** A heap with arrays of 1 MiB. An array that survives two collections is old, and stays. */
 class ModelHeap implements Heap {
   usedMib = 10;
-  /** The program holds each array until so many more have arrived. */
+  /** The program holds each array until this many more have arrived. */
   heldArrays = 0;
   oldArrays = 0;
   /** The number of messages at each collection that the collector started. */
@@ -36,14 +36,14 @@ class ModelHeap implements Heap {
     }
   }
 
-  /** The numbers of messages between collections, without repetitions. */
+  /** The numbers of messages between collections, without consecutive duplicates. */
   get steps(): number[] {
     const steps = this.collectedAt.map((at, index) => at - (this.collectedAt[index - 1] ?? 0));
     return steps.filter((step, index) => step !== steps[index - 1]);
   }
 }
 
-test('collects when 4 MiB of arrays have come since the first look after a collection', () => {
+test('collects when 4 MiB of arrays have arrived since the first check after a collection', () => {
   const heap = new ModelHeap();
   heap.receive(16);
   expect(heap.collectedAt).toEqual([5, 10, 15]);
@@ -58,7 +58,7 @@ test('messages without arrays cause no collection', () => {
 test.each([
   [128, 17],
   [4_000, 33],
-])('with a heap of %i MiB, the step is %i MiB', (usedMib, step) => {
+])('with a heap of %i MiB, the collection interval is %i MiB', (usedMib, step) => {
   const heap = new ModelHeap();
   heap.usedMib = usedMib;
   heap.receive(200);
@@ -69,7 +69,7 @@ test.each([
   [4, [5]],
   [7, [5, 7]],
   [20, [5, 7, 33]],
-])('while the program holds %i arrays, the steps are %j', (heldArrays, steps) => {
+])('while the program holds %i arrays, the collection intervals are %j', (heldArrays, steps) => {
   const heap = new ModelHeap();
   heap.heldArrays = heldArrays;
   heap.receive(150);
@@ -77,7 +77,7 @@ test.each([
 });
 
 test.each([6, 12, 30])(
-  'under a tenth of the arrays grow old while the program holds %i',
+  'under a tenth of the arrays reach the old generation while the program holds %i',
   (heldArrays) => {
     const heap = new ModelHeap();
     heap.usedMib = 50;
@@ -87,7 +87,7 @@ test.each([6, 12, 30])(
   },
 );
 
-test('the least step returns after the program has stopped holding arrays', () => {
+test('the interval returns to its minimum after the program stops holding arrays', () => {
   const heap = new ModelHeap();
   heap.heldArrays = 20;
   heap.receive(100);
@@ -98,7 +98,7 @@ test('the least step returns after the program has stopped holding arrays', () =
   expect(heap.steps.at(-1)).toBe(5);
 });
 
-test('a collection of V8 itself begins a new step, also before its arrays are freed', () => {
+test('a collection by V8 itself starts a new interval, even before its arrays are freed', () => {
   const heap = new ModelHeap();
   heap.receive(4);
   heap.usedMib = 9;

@@ -64,7 +64,7 @@ test('the exporter has each metric and label of the rules', async () => {
   }
 });
 
-test('a store without an answer ends no alert, and is told', async () => {
+test('a store outage is reported, and clears no alert', async () => {
   const { scrape, outage } = await shop();
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 0');
   outage.isOn = true;
@@ -72,13 +72,13 @@ test('a store without an answer ends no alert, and is told', async () => {
   expect(await scrape()).toContain('chartmesh_entity_halted{entity="orders"} 1');
 });
 
-test('a node that has stopped does not pass for one that counts', async () => {
+test('a stopped node reports its kind as uncounted', async () => {
   const { scrape, cluster } = await shop();
   await cluster.stop();
   expect(await scrape()).toContain('chartmesh_entity_uncounted{entity="orders"} 1');
 });
 
-test('the other kinds of a store tell of one that no node serves, until one does', {
+test('other kinds in the store report an unserved kind until a node serves it', {
   tags: 'slow',
 }, async () => {
   const { scrape, cluster, orders } = await shop();
@@ -114,7 +114,7 @@ describeUnless(promtool ? null : 'promtool is not installed', 'promtool', () => 
     expect(run('check', 'rules', RULES)).toContain('SUCCESS: 9 rules found');
   });
 
-  test('sees each alert fire once for a kind, whatever the number of nodes', {
+  test('sees each alert fire once per kind, whatever the number of nodes', {
     tags: 'slow',
   }, () => {
     expect(run('test', 'rules', pathOf('test/telemetry/alert-cases.yml'))).toContain('SUCCESS');

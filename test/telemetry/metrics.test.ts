@@ -39,7 +39,9 @@ async function startPair() {
   return { a, b };
 }
 
-test('a node tells what it does, in seconds and without keys', { tags: 'slow' }, async () => {
+test('a node reports its activity, with times in seconds and without keys', {
+  tags: 'slow',
+}, async () => {
   const collected = new Collected();
   const { a, b } = await startPair();
   onTestFinished(telemetry(a.cluster));
@@ -125,7 +127,7 @@ test('a node tells what it does, in seconds and without keys', { tags: 'slow' },
   expect([...told.keys()].sort()).toEqual([...all.keys()].sort());
   for (const [name, points] of all) {
     const attributes = new Set(points.flatMap((point) => Object.keys(point.attributes)));
-    // The text below the table says that it comes with each `outcome` of a failure.
+    // The text below the table says that `error.type` accompanies each failed `outcome`.
     if (attributes.has('outcome')) attributes.delete('error.type');
     expect([...attributes].sort(), name).toEqual(told.get(name)?.toSorted());
   }
@@ -142,7 +144,7 @@ test('a node counts its links through the store', { tags: 'slow' }, async () => 
   await expect.poll(links).toBe(1);
 });
 
-test('nothing is measured before the call, and after its end', async () => {
+test('nothing is measured before `telemetry()` is called or after it is ended', async () => {
   const collected = new Collected();
   const { a } = await startPair();
   a.cluster.actors.behaviors.register('echo', (message: unknown) => message);
@@ -161,7 +163,7 @@ test('nothing is measured before the call, and after its end', async () => {
   expect(await asks()).toBe(1);
 });
 
-test('gauges end with zeros, and the next call has values again', async () => {
+test('gauges drop to zero when telemetry ends, and have values again after the next call', async () => {
   const collected = new Collected();
   const { a } = await startPair();
   const connected = async () => {
@@ -176,7 +178,7 @@ test('gauges end with zeros, and the next call has values again', async () => {
   expect(await connected()).toBe(1);
 });
 
-/** Notes each call of a registered SDK, and of all that the SDK gives away. */
+/** Records each call to a registered SDK, and to every object that the SDK returns. */
 function notedSdk(name: string, calls: string[]): never {
   const sdk: unknown = new Proxy(() => {}, {
     get: (_, key) => notedSdk(`${name}.${String(key)}`, calls),
@@ -188,7 +190,7 @@ function notedSdk(name: string, calls: string[]): never {
   return sdk as never;
 }
 
-test('a message makes no call of an SDK, unless somebody measures its node', async () => {
+test('a message causes no SDK call unless telemetry is enabled for its node', async () => {
   const calls: string[] = [];
   onTestFinished(() => {
     for (const registered of [trace, metrics]) registered.disable();
@@ -212,7 +214,7 @@ test('a message makes no call of an SDK, unless somebody measures its node', asy
   expect(calls).toContain('tracers.getTracer().startSpan');
 });
 
-test('without an SDK the call leaves messages as they are', async () => {
+test('without an SDK, `telemetry()` leaves messages unchanged', async () => {
   const { a } = await startPair();
   const { counters } = ActorsOwner.internals(a.cluster.actors) ?? {};
   telemetry(a.cluster)();
@@ -225,7 +227,7 @@ test('without an SDK the call leaves messages as they are', async () => {
   expect((await collected.metrics()).size).toBeGreaterThan(0);
 });
 
-test('what is no cluster is refused', () => {
+test('an argument that is not a cluster is refused', () => {
   const nothing: unknown = {};
   expect(() => telemetry(nothing as LocalCluster)).toThrow('needs Cluster, or the result of');
 });

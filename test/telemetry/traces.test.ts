@@ -1,4 +1,4 @@
-/** A trace goes on in what other nodes do for it. */
+/** A trace propagates to the work that other nodes do for it. */
 import { context, createTraceState, ROOT_CONTEXT, SpanKind, trace } from '@opentelemetry/api';
 import { expect, onTestFinished, test } from 'vitest';
 import { sendTo, setup } from 'xstate';
@@ -12,7 +12,7 @@ import { Collected } from '../support/telemetry.ts';
 /** Each test has a provider of its own. */
 const tracer = () => trace.getTracer('the program');
 
-/** A span of the program on the node that works. */
+/** An application span on the node that does the work. */
 function work(name = 'work'): void {
   tracer().startSpan(name).end();
 }
@@ -31,7 +31,7 @@ async function startPair() {
   const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
   await a.journal.waitForUp(b.id, 5_000);
   for (const { cluster } of [a, b]) onTestFinished(telemetry(cluster));
-  /** Runs an ask within a span, and returns the names from a span of the work up to that one. */
+  /** Runs an ask within a span, and returns the span names from the work's span up to that one. */
   const trail = async (ask: () => Promise<unknown>, last = 'work') => {
     await context.with(CALLER, () =>
       tracer().startActiveSpan('shop', async (span) => {
@@ -60,7 +60,7 @@ async function startPair() {
 
 const TRAIL = ['work', 'handle pay', 'ask pay', 'shop'];
 
-test('an ask takes the trace to functions, servers and machines on another node', async () => {
+test('an ask propagates the trace to functions, servers and machines on another node', async () => {
   const { a, b, collected, trail } = await startPair();
   const { behaviors } = b.cluster.actors;
   behaviors.register('function', async () => {
@@ -111,7 +111,7 @@ test('a failed ask fails both spans', async () => {
   expect(failed.map(({ attributes }) => attributes['error.type'])).toEqual(['failed', 'failed']);
 });
 
-test('a keyed request takes the trace to the actor of the key', async () => {
+test('a keyed request propagates the trace to the actor of the key', async () => {
   const { a, b, trail } = await startPair();
   const handler = actorHandler(() => ({
     init: () => null,
@@ -128,7 +128,7 @@ test('a keyed request takes the trace to the actor of the key', async () => {
   expect(await trail(() => client.requestKey('user-1', 'pay'))).toEqual(TRAIL);
 });
 
-test('an event takes the trace to an entity, its actions and the entities it writes to', {
+test('an event propagates the trace to an entity, its actions and the entities it sends to', {
   tags: 'slow',
 }, async () => {
   const { a, b, collected, trail } = await startPair();

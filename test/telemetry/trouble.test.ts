@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { TROUBLE_GAUGES } from '../../src/telemetry/trouble.ts';
 
-test('the lag of a feed is the age of its oldest step in seconds, and never below 0', () => {
+test('the lag of a feed is the age of its oldest transition in seconds, and never below 0', () => {
   const feeds = [
     { name: 'mail', waiting: 3, heldUp: 1, since: 7_500 },
     { name: 'empty', waiting: 0, heldUp: 0, since: null },

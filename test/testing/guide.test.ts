@@ -13,7 +13,7 @@ const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
 const guide = read('docs/testing.md');
 const blocks = everyBlockOf('docs/testing.md', 'ts');
 
-describe('the guide to testing', () => {
+describe('the testing guide', () => {
   it('shows only programs that run', () => {
     const known = ['test/testing/guide.test.ts', 'examples/simulated-partition.ts']
       .map(read)
@@ -32,7 +32,7 @@ describe('the guide to testing', () => {
     }
   });
 
-  it('has a word for everything that a simulation can do', () => {
+  it('lists every public member of a simulation', () => {
     const sim = createSimulation();
     const listed = tableRows(section(guide, 'Members of a simulation')).flatMap(([call = '']) =>
       backticked(call).map((text) => /^\w+/.exec(text)?.[0] ?? ''),
@@ -64,7 +64,7 @@ it('survives the loss of its seed', async () => {
   await sim.waitForConvergence();
 });
 
-it('counts who is there', async () => {
+it('counts the connected nodes', async () => {
   const counts = new Map<string, number>();
   const sim = createSimulation({
     onStart: ({ name, cluster, clock }) => {
@@ -114,7 +114,7 @@ it('ends a trial after thirty days, although nodes die', async () => {
   expect(await sim.settle(ann.snapshot())).toMatchObject({ value: 'expired' });
 });
 
-it('measures the way to a node, or says why it cannot', async () => {
+it('measures the round trip to a node, or reports why it cannot', async () => {
   const sim = createSimulation({ nodes: 2 });
   onTestFinished(() => sim.dispose());
   sim.start();
@@ -127,7 +127,7 @@ it('measures the way to a node, or says why it cannot', async () => {
   await expect(sim.settle(cluster.roundTrip(id))).rejects.toMatchObject({ reason: 'timeout' });
 });
 
-it('rides out bad weather', async () => {
+it('recovers from a degraded network', async () => {
   const sim = createSimulation({ network: { latencyMs: { min: 20, max: 40 }, loss: 0.02 } });
   onTestFinished(() => sim.dispose());
   sim.start();

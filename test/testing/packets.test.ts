@@ -57,7 +57,7 @@ describe('packets below a stream', () => {
     size: 'max',
   });
 
-  it('lose, double and overtake each other, while every byte arrives once and in order', () => {
+  it('are lost, duplicated and reordered, while every byte arrives once and in order', () => {
     fc.assert(
       fc.property(fc.nat(1_000), troubles, writes, (seed, conditions, lengths) => {
         const { clock, network, near, farSeen } = connection(seed);
@@ -68,7 +68,7 @@ describe('packets below a stream', () => {
           near.write(numbers(length, sent));
           sent += length;
           clock.advance(at % 3);
-          // Conditions may change while packets are under way.
+          // Conditions may change while packets are in flight.
           if (at === 10) network.setConditions(A, B, ONE_MS);
           if (at === 20) network.setConditions(A, B, { ...ONE_MS, ...conditions });
         }
@@ -89,7 +89,7 @@ describe('packets below a stream', () => {
     ['nothing is in the way', {}, 1],
     ['all are lost at first: again after 202 ms, and 404 ms later', { loss: 1 }, 607],
     ['there is room for 1,000 bytes a second, and a header has 66', { bytesPerSecond: 1_000 }, 68],
-  ])('arrive when they can, as when %s', (_, conditions, expectedMs) => {
+  ])('arrive at the expected time when %s', (_, conditions, expectedMs) => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, ...conditions });
     const sentMs = clock.now();
@@ -99,7 +99,7 @@ describe('packets below a stream', () => {
     expect(clock.now() - sentMs).toBe(expectedMs);
   });
 
-  it('of which one is lost hold up those behind it, until three of them say so', () => {
+  it('wait behind a lost packet, until three of them trigger a fast retransmit', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, loss: 1 });
     near.write(Uint8Array.of(1));
@@ -112,7 +112,7 @@ describe('packets below a stream', () => {
     expect(farSeen.bytes).toEqual([1, 2, 3, 4]);
   });
 
-  it('are missed no sooner when no acknowledgement can return', () => {
+  it('get no fast retransmit when no acknowledgement can return', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, loss: 1 });
     near.write(Uint8Array.of(1));
@@ -125,7 +125,7 @@ describe('packets below a stream', () => {
     expect(farSeen.bytes).toEqual([1, 2, 3, 4]);
   });
 
-  it('are really doubled, and really late', () => {
+  it('are really duplicated and really delayed', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, duplicate: 1 });
     const before = clock.pending;
@@ -142,7 +142,7 @@ describe('packets below a stream', () => {
     expect(Math.max(...times)).toBeGreaterThan(8);
   });
 
-  it('share what the path can carry: other connections wait', () => {
+  it('share the bandwidth of the path: other connections wait', () => {
     const { clock, network, near, farSeen } = connection();
     network.setConditions(A, B, { ...ONE_MS, bytesPerSecond: 10_000 });
     near.write(new Uint8Array(20_000));
@@ -156,7 +156,7 @@ describe('packets below a stream', () => {
 });
 
 describe('the end of a connection', () => {
-  it('stays unknown to the other side when its reset is lost, until that sends something', () => {
+  it('goes unnoticed by the peer when the reset is lost, until the peer sends something', () => {
     const { clock, network, near, far, nearSeen } = connection();
     network.setConditions(B, A, { ...ONE_MS, loss: 1 });
     far.destroy();
@@ -169,7 +169,7 @@ describe('the end of a connection', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('is told once more to whoever still sends', () => {
+  it('is signalled by another reset to a peer that is still sending', () => {
     const { clock, network, near, far, nearSeen } = connection();
     near.write(Uint8Array.of(1));
     network.setConditions(B, A, { ...ONE_MS, loss: 1 });
@@ -179,7 +179,7 @@ describe('the end of a connection', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('is told again when that is lost, too, as what found nobody is sent again', () => {
+  it('is signalled again when that reset is lost too, because the data is retransmitted', () => {
     const { clock, network, near, far, nearSeen } = connection();
     network.setConditions(B, A, { ...ONE_MS, loss: 1 });
     far.destroy();
@@ -202,7 +202,7 @@ describe('the end of a connection', () => {
     expect(farSeen).toMatchObject({ bytes: [], closed: [{ code: 'ECONNRESET' }] });
   });
 
-  it('comes late when its FIN is lost, since that is sent again', () => {
+  it('comes late when its FIN is lost, since the FIN is retransmitted', () => {
     const { clock, network, near, nearSeen, farSeen } = connection();
     network.cutOneWay(A, B);
     near.end();
@@ -224,7 +224,7 @@ describe('the end of a connection', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ETIMEDOUT' }]);
   });
 
-  it('comes to both sides when something in between resets it', () => {
+  it('reaches both sides when a middlebox resets it', () => {
     const { clock, network, nearSeen, farSeen } = connection();
     network.resetLinks(A, B);
     clock.advance(0);
@@ -237,7 +237,7 @@ describe('the end of a connection', () => {
 });
 
 describe('a path', () => {
-  it('that stalls keeps what is under way and what follows, and delivers it in order', () => {
+  it('that stalls holds packets in flight and later ones, and delivers them in order', () => {
     const { clock, network, near, far, nearSeen, farSeen } = connection();
     near.write(Uint8Array.of(1));
     network.stall(A, B);
@@ -261,7 +261,7 @@ describe('a path', () => {
   });
 
   it.each<PathConditions>([{}, { duplicate: 1e-9 }])(
-    'that is cut for a moment loses what is under way, with %o',
+    'that is cut for a moment loses what is in flight, with %o',
     (conditions) => {
       const { clock, network, near, farSeen } = connection();
       network.setConditions(A, B, { ...ONE_MS, ...conditions });
@@ -275,7 +275,7 @@ describe('a path', () => {
     },
   );
 
-  it('that stalls and is cut loses what it has kept', () => {
+  it('that stalls and is then cut loses what it was holding', () => {
     const { clock, network, near, farSeen } = connection();
     network.stall(A, B);
     near.write(Uint8Array.of(1));
@@ -287,7 +287,7 @@ describe('a path', () => {
     expect(farSeen.bytes).toEqual([1]);
   });
 
-  it('of a machine without power loses its last words', () => {
+  it('from a machine that loses power drops the last bytes written', () => {
     const { clock, network, far, nearSeen } = connection();
     far.write(Uint8Array.of(1));
     network.vanish(B);
@@ -295,7 +295,7 @@ describe('a path', () => {
     expect(nearSeen).toEqual({ bytes: [], closed: [] });
   });
 
-  it('of a machine to itself cannot be cut', () => {
+  it('from a machine to itself cannot be cut', () => {
     const { clock, network } = connection();
     const results: unknown[] = [];
     network.cut(B, B);
@@ -304,7 +304,7 @@ describe('a path', () => {
     expect(results).toMatchObject([{ ok: true }]);
   });
 
-  it('that is cut loses what is under way, and nothing that has arrived', () => {
+  it('that is cut loses what is in flight, and nothing that has arrived', () => {
     const { clock, network, clockB, near, farSeen } = connection();
     clockB.freeze();
     near.write(Uint8Array.of(1));
@@ -344,7 +344,7 @@ describe('a path', () => {
 });
 
 describe('a slow receiver', () => {
-  it('reads so many bytes a second, and the sender has to wait', () => {
+  it('reads a limited number of bytes per second, and the sender has to wait', () => {
     const { clock, network, near, farSeen } = connection();
     network.slowReceiver(B, 1_000);
     near.write(new Uint8Array(200_000));

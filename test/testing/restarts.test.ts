@@ -1,4 +1,4 @@
-/** Orders to stop and to start nodes. Neither the node nor the waiting test may forget an order. */
+/** Commands to stop and start nodes. Neither the node nor the waiting test may lose a command. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createSimulation, type Simulation } from '../../src/testing/index.ts';
 
@@ -25,7 +25,7 @@ describe('waiting for convergence', () => {
     expect(counts(sim)).toEqual([1, 1]);
   });
 
-  it('includes all of them when the whole cluster is restarted', async () => {
+  it('includes all nodes when the whole cluster is restarted', async () => {
     const sim = await converged(3);
     sim.stop();
     sim.start();
@@ -34,7 +34,7 @@ describe('waiting for convergence', () => {
     expect(counts(sim)).toEqual([2, 2, 2]);
   });
 
-  it('does not count on a node that was told to stop while frozen', async () => {
+  it('excludes a node that was asked to stop while frozen', async () => {
     const sim = await converged(3);
     sim.freeze('n2');
     sim.stop('n2');
@@ -46,7 +46,7 @@ describe('waiting for convergence', () => {
     expect(statuses(sim)).toEqual(['running', 'stopped', 'running']);
   });
 
-  it('does not count on a node that was told to stop while it started', async () => {
+  it('excludes a node that was asked to stop while starting', async () => {
     const sim = await converged();
     sim.stop('n2');
     await sim.advance(5_000);
@@ -81,7 +81,7 @@ describe('waiting for convergence', () => {
       },
       'n1 is stopping, n2 is frozen',
     ],
-  ])('of nobody fails: %s', async (_when, prepare, who) => {
+  ])('fails when no node is running: %s', async (_when, prepare, who) => {
     const sim = createSimulation({ nodes: 2 });
     prepare(sim);
     const before = sim.clock.now();
@@ -92,7 +92,7 @@ describe('waiting for convergence', () => {
     expect(sim.clock.now()).toBe(before);
   });
 
-  it('of nobody fails when the last one is killed meanwhile', async () => {
+  it('fails when the last node is killed during the wait', async () => {
     const sim = createSimulation({ nodes: 2 });
     sim.start('n1');
     sim.cut('n1', 'n2');
@@ -121,7 +121,7 @@ describe('a start is not lost', () => {
     expect(sim.trace.filter((line) => line.endsWith(' n2 stopped'))).toHaveLength(1);
   });
 
-  it('by a node that had stopped before it was frozen and told to stop again', async () => {
+  it('by a node that had stopped before it was frozen and asked to stop again', async () => {
     const sim = await converged();
     sim.stop('n2');
     await sim.advance(5_000);
@@ -130,7 +130,7 @@ describe('a start is not lost', () => {
     expect(statuses(sim)).toEqual(['running', 'running']);
   });
 
-  it('unless it is taken back, or needless', async () => {
+  it('unless it is cancelled or redundant', async () => {
     const sim = await converged();
     for (const verb of ['freeze', 'stop', 'start', 'stop', 'thaw'] as const) sim[verb]('n2');
     await sim.advance(60_000);
@@ -140,7 +140,7 @@ describe('a start is not lost', () => {
     expect(sim.trace.filter((line) => line.endsWith(' n1 stopped'))).toEqual([]);
   });
 
-  it('but has what it was given last', async () => {
+  it('but uses the options of the latest call', async () => {
     const sim = await converged();
     sim.stop('n2');
     sim.start('n2', { address: '10.0.0.8' });

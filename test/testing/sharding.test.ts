@@ -3,7 +3,7 @@ import { Envelope } from '../../src/sharding/envelope/envelope.ts';
 import { createMemoryTransport } from '../../src/testing/sharding.ts';
 import { failureOf } from '../sharding/failure-of.ts';
 
-test('a memory transport of a test is closed at once when that ends, whatever still works', async () => {
+test("a test's memory transport closes as soon as the test ends, even with a request in flight", async () => {
   const ends: (() => Promise<void>)[] = [];
   const transport = createMemoryTransport((end) => ends.push(end));
   await transport.subscribeShard(1, () => new Promise<undefined>(() => {}));

@@ -43,7 +43,7 @@ test.each([
   ['TCP between members', () => tcpNetwork(), true],
   ['TLS', () => tlsNetwork({ kind: 'anonymous' }), false],
 ] as const)(
-  'over %s, a sender without a pause does not keep timers and other links waiting',
+  'over %s, a sender that never pauses does not starve timers and other links',
   async (_, network, isKept) => {
     const { dialled, accepted, close } = await linked(network());
     if (isKept) accepted.keep();
@@ -88,8 +88,8 @@ function work(ms: number): void {
 }
 
 /**
- * The order in which three strangers and a member are read, with a bar at each end of a turn of the
- * event loop.
+ * The order in which three unauthenticated clients and a member are read, with a bar at the end of
+ * each tick of the event loop.
  */
 async function heardTogether(strangerMs: number, turnMs: number): Promise<string> {
   const network = tcpNetwork();
@@ -126,11 +126,13 @@ async function heardTogether(strangerMs: number, turnMs: number): Promise<string
   return heard;
 }
 
-test('of strangers who speak at once one is heard in each turn, and members before them', async () => {
+test('members are read first, then concurrent unauthenticated clients, one per tick', async () => {
   expect(await heardTogether(20, 0)).toMatch(/^m\|*a\|b\|c\|$/);
 });
 
-test('where turns are long, strangers need not wait for one each', { tags: 'slow' }, async () => {
+test('when ticks are long, several unauthenticated clients are read in one tick', {
+  tags: 'slow',
+}, async () => {
   expect(await heardTogether(0, 200)).toMatch(/^m\|?abc\|$/);
 });
 
@@ -183,14 +185,14 @@ test.each([
   ['TCP', () => tcpNetwork()],
   ['TLS', () => tlsNetwork({ kind: 'anonymous' })],
 ] as const)(
-  'over %s, members who take long to be heard do not add up: timers come in between',
+  'over %s, slow reads from members do not add up: timers run in between',
   async (_, network) => {
     const heard = await membersTogether(network, [10, 10, 10]);
     expect(heard.split('|').toSorted()).toEqual(['0', '1', '2']);
   },
 );
 
-test('dialled links read into one buffer, and a member that waits for its turn keeps its bytes', async () => {
+test('dialled links read into one buffer, and a member whose read is queued keeps its bytes', async () => {
   const links = await Promise.all([0, 1, 2].map(() => linked(tcpNetwork())));
   const heard: string[] = [];
   const buffers: unknown[] = [];
@@ -210,7 +212,7 @@ test('dialled links read into one buffer, and a member that waits for its turn k
     while (heard.length < texts.length) await new Promise(setImmediate);
     return heard.toSorted();
   };
-  // After a slow turn, chunks wait as copies.
+  // After a slow tick, chunks are queued as copies.
   for (let tries = 0; tries < 100 && new Set(buffers.slice(-3)).size !== 1; tries += 1) {
     await say('1', '2', '3');
   }
@@ -224,7 +226,7 @@ test('dialled links read into one buffer, and a member that waits for its turn k
   }
 });
 
-test('time limits are judged after members have been heard who wait for their turn', async () => {
+test('timeouts are evaluated only after the queued reads of members', async () => {
   const { clock } = systemPorts();
   const heard = await membersTogether(
     () => tcpNetwork(),
@@ -234,7 +236,7 @@ test('time limits are judged after members have been heard who wait for their tu
   expect(heard).toMatch(/^[0-4|]+judged$/);
 });
 
-test('the end of a stranger is told, though it hung up and was cut off before its turn', async () => {
+test('an unauthenticated link reports its close, even if both ends close while its read is queued', async () => {
   const links = await Promise.all(Array.from({ length: 8 }, () => linked(tcpNetwork())));
   const ends = links.map(
     ({ accepted }) =>
@@ -248,7 +250,7 @@ test('the end of a stranger is told, though it hung up and was cut off before it
   for (const { dialled } of links) dialled.write(Uint8Array.of(1));
   await turns(2);
   for (const { dialled } of links) dialled.destroy();
-  // Some strangers have been read, and all have closed.
+  // Some clients have been read, and all have closed.
   await turns(2);
   for (const { accepted } of links) accepted.destroy();
   await Promise.all(ends);

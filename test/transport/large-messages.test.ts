@@ -86,7 +86,7 @@ test.each([
   expect(await exchange(messages(count, length))).toEqual(Array(count).fill(true));
 });
 
-test('a chunk that waits for its turn is not overwritten by the reads of another link', async () => {
+test('a queued chunk is not overwritten by the reads of another link', async () => {
   const pairs = [await pair(NO_KEYS), await pair(NO_KEYS)];
   keepQueue();
   const exchanges = pairs.map(({ exchange }, at) => exchange(messages(4, 300_000 + at)));
@@ -100,7 +100,7 @@ test('a receiver may transfer its array at once', { tags: 'slow' }, async () => 
   for (const bytes of messages(5, 200_000)) expect(await exchange([bytes])).toEqual([true]);
 });
 
-test('uncaught errors in the turns of reads change no array', async () => {
+test('uncaught errors in the same tick as a read corrupt no array', async () => {
   const usual = process.listeners('uncaughtException');
   const errors: unknown[] = [];
   process.removeAllListeners('uncaughtException').on('uncaughtException', (e) => errors.push(e));
@@ -119,7 +119,7 @@ test('uncaught errors in the turns of reads change no array', async () => {
   await vi.waitUntil(() => errors.length === 60, DEADLINE_MS);
 });
 
-test('timers get a turn after each full read', { tags: 'slow' }, async () => {
+test('timers can run after each full read', { tags: 'slow' }, async () => {
   const { exchange, chunks } = await pair(NO_KEYS);
   const turns: number[] = [];
   const count = () => {
@@ -132,7 +132,7 @@ test('timers get a turn after each full read', { tags: 'slow' }, async () => {
   expect(Math.max(...turns)).toBeLessThan(4 * 65_536);
 });
 
-test('timers get a turn after a slow handler, or after two whose messages came in one read', {
+test('timers can run after a slow handler, or after two whose messages came in one read', {
   tags: 'slow',
 }, async () => {
   const turns = [0];

@@ -1,10 +1,10 @@
-/** Dialled links read into one buffer, and lose no byte by that. */
+/** Dialled links share one read buffer without losing bytes. */
 import { expect, onTestFinished, test } from 'vitest';
 import { connectSharing } from '../../src/transport/shared-buffer.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
 import { endTurn, sockets } from './sockets.ts';
 
-/** The chunks that a dialled link hands on, one for each text. */
+/** The chunks that a dialled link delivers, one for each string. */
 async function chunksOf(texts: readonly string[], isKept: boolean): Promise<Uint8Array[]> {
   const { near, far } = await sockets(connectSharing);
   const link = tcpLink(far.pause());
@@ -23,17 +23,17 @@ async function chunksOf(texts: readonly string[], isKept: boolean): Promise<Uint
   return chunks;
 }
 
-test('the chunks of a handshake stay as they came', async () => {
+test('the chunks of a handshake are not overwritten', async () => {
   expect((await chunksOf(['a', 'b', 'c'], false)).map(String)).toEqual(['a', 'b', 'c']);
 });
 
-test('a kept link hands on parts of the shared buffer', async () => {
-  // A chunk that has to wait for its turn is a copy.
+test('after `keep()`, a link delivers slices of the shared buffer', async () => {
+  // A chunk that has to be queued is a copy.
   const chunks = await chunksOf(Array(20).fill('a'), true);
   expect(chunks.map(({ buffer }) => buffer.byteLength)).toContain(65_536);
 });
 
-test('slow members hear all bytes in order before the end of their links', {
+test('slow members receive all bytes in order before their links close', {
   tags: 'slow',
 }, async () => {
   const sent = Buffer.alloc(1_000_000).map((_, at) => at % 251);
@@ -48,7 +48,7 @@ test('slow members hear all bytes in order before the end of their links', {
     };
     link?.keep();
     near.end(bytes);
-    // The end of this side must not start reads while a chunk waits.
+    // Ending this side must not start reads while a chunk is queued.
     const ending = setInterval(() => chunks.length > 0 && link?.end(), 1);
     onTestFinished(() => clearInterval(ending));
     const error = await new Promise((closed) => link?.open({ data, drain: () => {}, closed }));

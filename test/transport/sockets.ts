@@ -27,7 +27,7 @@ export async function sockets(
   return { near, far };
 }
 
-/** Blocks the process for longer than the reads of one turn may take. */
+/** Blocks the process for longer than the read budget of one tick. */
 export function endTurn(): void {
   const until = performance.now() + 6;
   while (performance.now() < until);

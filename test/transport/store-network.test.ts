@@ -70,7 +70,7 @@ describe.each([
   ['plain', undefined],
   ['with TLS', withTls],
 ])('a link through the store, %s,', (_, wrap) => {
-  test('delivers each byte once although packets repeat, and ends without an error', async () => {
+  test('delivers each byte once despite duplicate packets, and ends without an error', async () => {
     const { world, until, connect, near, far } = pair(wrap);
     world.fault = (parcels) => [...parcels, ...parcels];
     const [a, b] = await connect();
@@ -99,7 +99,7 @@ describe.each([
     expect(b.size()).toBe(0);
   });
 
-  test('is forgotten a minute after its end, if the peer has died', async () => {
+  test('is discarded a minute after its end, if the peer has died', async () => {
     const { time, world, turns, connect, near } = pair(wrap);
     const [a] = await connect();
     await turns(20);
@@ -145,7 +145,7 @@ test('with TLS, the store sees no content, and both ends have the same binding',
   expect(b.link.channelBinding).toEqual(a.link.channelBinding);
 });
 
-test('a dial is refused when nobody listens, and malformed packets are ignored', async () => {
+test('a dial is refused when nothing is listening, and malformed packets are ignored', async () => {
   const { dial, far } = pair();
   far.receive([new Uint8Array(5)]);
   expect(far.collect()).toEqual([]);

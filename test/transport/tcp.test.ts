@@ -63,11 +63,14 @@ describe('tcp', () => {
     ['localhost', 4369],
     ['', 4369],
     ['::%', 4369],
-  ])('answers a dial to %s port %s instead of throwing or resolving', async (host, port) => {
-    expect(await dial(host, port)).toMatchObject({ ok: false, failure: 'unreachable' });
-  });
+  ])(
+    'reports a dial to %s port %s as unreachable, without throwing or a DNS lookup',
+    async (host, port) => {
+      expect(await dial(host, port)).toMatchObject({ ok: false, failure: 'unreachable' });
+    },
+  );
 
-  it('answers an impossible port of a listener instead of throwing', async () => {
+  it('reports an invalid listener port instead of throwing', async () => {
     const codes: unknown[] = [];
     network.listen(
       { host: '127.0.0.1', port: 65_536 },
@@ -78,7 +81,7 @@ describe('tcp', () => {
     expect(codes).toEqual(['ERR_SOCKET_BAD_PORT']);
   });
 
-  it('gives an IPv4 caller of a dual-stack listener its IPv4 address', async () => {
+  it('reports the IPv4 address of an IPv4 client of a dual-stack listener', async () => {
     const { links, port } = await listening('::');
     const result = await dial('127.0.0.1', port);
     closers.push(() => result.ok && result.link.destroy());
@@ -87,7 +90,7 @@ describe('tcp', () => {
     expect(links[0]?.local).toEqual({ host: '127.0.0.1', port });
   });
 
-  it('survives callers that are gone before they are accepted', async () => {
+  it('survives clients that disconnect before they are accepted', async () => {
     const { links, port } = await listening('127.0.0.1');
     for (let i = 0; i < 50; i += 1) {
       const socket = connect({ host: '127.0.0.1', port });
@@ -102,7 +105,7 @@ describe('tcp', () => {
     await setImmediate();
   });
 
-  it('closes when the other side ends, even one that has sent all it had', async () => {
+  it('closes when the other side ends, after delivering all its data', async () => {
     const { socket, link, seen, open } = await accepted();
     open();
     socket.resume();

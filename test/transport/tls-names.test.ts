@@ -43,7 +43,7 @@ describe('a certificate', () => {
     expect(problem(names, claim)).toMatch(/^its certificate names .*, and neither the host /);
   });
 
-  it('cannot hide a name inside another, as a careless reader would find it', () => {
+  it('cannot embed a name in another one, where a naive parser would find it', () => {
     const hidden = 'x, URI:chartmesh://default/a, y';
     const { cert } = authority.issue('a', '@names', { more: `[names]\nDNS=${hidden}\n` });
     const certificate = new X509Certificate(cert).toLegacyObject();
@@ -51,7 +51,7 @@ describe('a certificate', () => {
     expect(nameProblem(certificate, CLAIM)).toMatch(/^its certificate names /);
   });
 
-  it('shows the first of many names', () => {
+  it('with many names has only the first ones shown in the error', () => {
     const names = Array.from({ length: 20 }, (_, at) => `DNS:b${at}.example`);
     const shown = /^its certificate names (.*)\.\.\., and neither /.exec(
       problem(names.join()) ?? '',
@@ -59,7 +59,7 @@ describe('a certificate', () => {
     expect(shown?.[1]).toBe(names.join(', ').slice(0, 200));
   });
 
-  it('says what it names and what is missing', () => {
+  it('gets an error that says what it names and what is missing', () => {
     expect(problem('DNS:b.example')).toBe(
       'its certificate names DNS:b.example, and neither the host 10.0.0.1 nor ' +
         'chartmesh://default/a: issue one with the right subjectAltName',

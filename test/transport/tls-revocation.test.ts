@@ -12,7 +12,7 @@ wN6U/DVRZnXSdA==
 -----END X509 CRL-----
 `;
 
-/** Version 1, of another CA. The year of its end has four digits. */
+/** Version 1, from another CA. Its expiry year has four digits. */
 const OTHER_2056 = `
 -----BEGIN X509 CRL-----
 MIGXMEAwCgYIKoZIzj0EAwIwEjEQMA4GA1UEAwwHZm9yZWlnbhcNMjYwMTAyMDMw
@@ -31,14 +31,14 @@ dOp7l2UpcAIgPzH97hxBrLMnjurSlMDeKVkcx407Ifa2Npmicuq39YQ=
 -----END X509 CRL-----
 `;
 
-describe('lists of revoked certificates', () => {
+describe('certificate revocation lists', () => {
   it.each([
     ['with extensions', [ROOT_2026], '2026-12-31T23:59:58.000Z'],
     ['without, and a far end', [OTHER_2056], '2056-02-03T04:05:06.000Z'],
     ['of several CAs', [OTHER_2056 + ROOT_2026], '2026-12-31T23:59:58.000Z'],
     ['of several CAs, one by one', [ROOT_2026, OTHER_2056], '2026-12-31T23:59:58.000Z'],
     ['of which one never ends', [ROOT_2026, OTHER_ENDLESS], '2026-12-31T23:59:58.000Z'],
-  ])('%s end when the first of them does', (_, texts, end) => {
+  ])('%s expire when the first of them does', (_, texts, end) => {
     expect(new Date(listsEndAt(texts)).toISOString()).toBe(end);
   });
 
@@ -46,7 +46,7 @@ describe('lists of revoked certificates', () => {
     ['there is none', []],
     ['it does not say when', [OTHER_ENDLESS]],
     ['its CA has another that does not', [OTHER_2056, OTHER_ENDLESS]],
-  ])('never end when %s', (_, texts) => {
+  ])('never expire when %s', (_, texts) => {
     expect(listsEndAt(texts)).toBeNaN();
   });
 

@@ -81,7 +81,7 @@ function dialFrom(network: Network, port: number): Promise<Link> {
 }
 
 describe('a link over TLS', () => {
-  it('vouches for no node before TLS is agreed, then for the node in the certificate', async () => {
+  it('vouches for no node before the TLS handshake, then for the node in the certificate', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const near = await dial(CERTIFIED, port);
     const far = await accepted();
@@ -112,18 +112,21 @@ describe('a link over TLS', () => {
   it.each([
     ['certificates of another CA', CERTIFIED, FOREIGN],
     ['certificates where none are wanted', CERTIFIED, ANONYMOUS],
-  ])('says nothing to a server with %s, except why it hangs up', async (_, server, client) => {
-    const { port, accepted } = await listening(server);
-    const near = await dial(client, port);
-    const [nearSeen, farSeen] = [opened(near), opened(await accepted())];
-    near.write(Buffer.from('for trusted ears only'));
-    await until(() => nearSeen.closed.length + farSeen.closed.length === 2);
-    expect(nearSeen.closed).toMatchObject([{ fault: 'certificate' }]);
-    expect(near.channelBinding).toBeNull();
-    expect(Buffer.from(farSeen.text).toString('hex')).toBe('000000010508');
-  });
+  ])(
+    'sends nothing to a server with %s, except the reason for closing',
+    async (_, server, client) => {
+      const { port, accepted } = await listening(server);
+      const near = await dial(client, port);
+      const [nearSeen, farSeen] = [opened(near), opened(await accepted())];
+      near.write(Buffer.from('for trusted ears only'));
+      await until(() => nearSeen.closed.length + farSeen.closed.length === 2);
+      expect(nearSeen.closed).toMatchObject([{ fault: 'certificate' }]);
+      expect(near.channelBinding).toBeNull();
+      expect(Buffer.from(farSeen.text).toString('hex')).toBe('000000010508');
+    },
+  );
 
-  it('is not bound to a client that is not trusted, and vouches for none of its claims', async () => {
+  it('has no channel binding to an untrusted client, and vouches for none of its claims', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const client = foreign.issue('a', 'IP:127.0.0.1');
     const near = await dial(
@@ -193,7 +196,7 @@ describe('a link over TLS', () => {
       'it presented no certificate, or a CA in `tls.ca` of this node was issued by another one ' +
         'that is missing there: compare its `tls.cert` and the own `tls.ca`',
     ],
-  ])('judges %s alike, whoever dials', async (_, judge, judged, verdict) => {
+  ])('gives the same verdict on %s, whichever side dials', async (_, judge, judged, verdict) => {
     const judgeOf = (certificates: TlsCertificates) =>
       ({ kind: 'certificates', certificates }) as const;
     const inbound = await listening(judgeOf(judge));
@@ -250,7 +253,7 @@ describe('a link over TLS', () => {
     expect(third.closed).toMatchObject([{ fault: 'certificate' }]);
   });
 
-  it('survives callers that are gone before they are accepted', async () => {
+  it('survives clients that disconnect before they are accepted', async () => {
     const { links, port } = await listening(CERTIFIED);
     for (let i = 0; i < 20; i += 1) {
       const socket = connect({ host: '127.0.0.1', port });

@@ -12,13 +12,13 @@ const machine = setup({
 }).createMachine({});
 
 const kind = defineKind({ name: 'orders', machine, history: { keepMs: 1 }, feeds: ['sales'] });
-// @ts-expect-error a history needs its time
+// @ts-expect-error a history needs a retention time
 defineKind({ name: 'orders', machine, history: true });
 // @ts-expect-error only defineKind has a history
 entities(Cluster, { name: 'orders', machine, store: memoryStore(), history: { keepMs: 1 } });
 
 const order = entities<typeof kind>(Cluster, { name: 'orders' }).get('o-17');
-// @ts-expect-error pages follow the number of a step
+// @ts-expect-error the page cursor is the number of a transition
 order.history({ after: 'o-16' });
 
 const entries: HistoryEntry<typeof kind>[] = await order.history({ after: 3, limit: 10 });
@@ -28,7 +28,7 @@ for (const { event, emitted, at } of entries) {
   if (event.type === 'xstate.init') continue;
   // @ts-expect-error an entry has no replyTo
   if (event.type === 'pay') event.replyTo.send('late');
-  // @ts-expect-error the machine takes nothing of this type
+  // @ts-expect-error the machine accepts no event of this type
   if (event.type === 'ship') continue;
   for (const fact of emitted) {
     if (fact.type === 'sold') fact.cents satisfies number;

@@ -33,7 +33,7 @@ Cluster.start({ store: memoryStore() });
 Cluster.start({ store: memoryStore(), port: 4001, tls: true });
 // @ts-expect-error without a store a node has no default name
 Cluster.start({ port: 4001 });
-// @ts-expect-error a client of a database is no store
+// @ts-expect-error a database client is not a store
 Cluster.start({ store: { query: async () => ({ rows: [] }) } });
 
 rooms.create('12', input, { timeoutMs: 1_000 });
@@ -46,9 +46,9 @@ rooms.create('12', { hotel: 'lido' });
 rooms.create('12', { ...input, beds: '2' });
 // @ts-expect-error the result of `input` is not the input of the machine
 defineKind({ name: 'rooms', machine: room, input: (key) => ({ key }) });
-// @ts-expect-error the store is that of the node
+// @ts-expect-error the store belongs to the node, not to the kind
 defineKind({ name: 'rooms', machine: room, store: memoryStore() });
-// @ts-expect-error a kind does not become the options of the other form
+// @ts-expect-error a kind cannot be spread into the options of the form with its own store
 entities(Cluster, { ...roomKind, store: memoryStore() });
 
 const twelve = await rooms.create('12', input);
@@ -63,7 +63,7 @@ twelve.ask({ type: 'book' });
 twelve.ask({ type: 'leave', tip: 1 });
 // @ts-expect-error the field belongs to another event
 twelve.ask({ type: 'leave', by: 'ann' });
-// @ts-expect-error only XState makes this event
+// @ts-expect-error only XState creates this event
 twelve.ask({ type: 'xstate.done.actor.pay' });
 // @ts-expect-error `send` is checked like `ask`
 twelve.send({ type: 'book', nights: '2' });
@@ -71,7 +71,7 @@ twelve.send({ type: 'book', nights: '2' });
 const schema = v.object({ type: v.literal('book'), nights: v.number() });
 const forGuests = entities(Cluster, defineKind({ name: 'rooms', machine: room, schema })).get('12');
 typeOf(await forGuests.ask({ type: 'book', nights: 2 })).is<{ cents: number }>();
-// @ts-expect-error the schema does not let this event in
+// @ts-expect-error the schema does not accept this event
 forGuests.ask({ type: 'clean', by: 'ann' });
 // @ts-expect-error the machine does not know the event of the schema
 defineKind({ name: 'rooms', machine: room, schema: v.object({ type: v.literal('pay') }) });

@@ -47,7 +47,7 @@ typeOf(await loans.count({ where: { days: 2, isLong: true, note: null } })).is<n
 loans.list({ in: 'lend' });
 // @ts-expect-error an inner state is named with its parent
 loans.list({ in: 'overdue' });
-// @ts-expect-error the context has this field, and the index has not
+// @ts-expect-error the context has this field, but the index does not
 loans.list({ where: { books: 1 } });
 // @ts-expect-error this index has numbers
 loans.count({ where: { days: '2' } });
@@ -73,7 +73,7 @@ defineKind({ name: 'loans', machine: loan, index: { note: ({ context }) => conte
 
 const asker = entities<typeof loanKind>(Cluster, { name: 'loans' });
 asker.list({ where: { reader: 'ada' } });
-// @ts-expect-error a node that only asks has the types, too
+// @ts-expect-error a node that only sends requests has the types, too
 asker.list({ where: { writer: 'ada' } });
 
 const untyped = createMachine({ initial: 'on', states: { on: {} } });

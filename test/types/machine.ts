@@ -69,18 +69,18 @@ entity('room', '12');
 sendTo(entity('rooms', '12'), { type: 'leave' });
 // @ts-expect-error the event of another kind
 sendTo(() => entity('rooms', '12'), { type: 'count' });
-// @ts-expect-error the zone of the process is no default
+// @ts-expect-error the time zone does not default to that of the process
 cron('0 3 * * *');
 
 const machine = guest.createMachine({ context: { room: entity('rooms', '1') } });
 machine.provide({ actors: { book: fromPromise(async () => ({ cents: 1 })) } });
-// @ts-expect-error a stand-in with the wrong answer
+// @ts-expect-error a stub with the wrong result type
 machine.provide({ actors: { book: fromPromise(async () => 'yes') } });
 
 // Two kinds may name each other.
 setup({ actors: { count: askEntity('guests', 'count') } });
 setup({ types: { events: {} as GuestEvent } }).createMachine({
   entry: sendTo(() => entity('rooms', '12'), { type: 'leave', guest: 'ann' }),
-  // @ts-expect-error the answer is a number
+  // @ts-expect-error the result is a number
   on: { count: { actions: reply(() => 'one') } },
 });

@@ -29,18 +29,18 @@ room.post({ type: 'leave' }, { tx: ofFeed });
 room.post({ type: 'leave' }, { tx: pool });
 // @ts-expect-error the same for a creation
 rooms.create('12', { beds: 2 }, { tx: pool });
-// @ts-expect-error a creation is named by its key
+// @ts-expect-error a creation is deduplicated by its key
 rooms.create('12', { beds: 2 }, { once: 'c-1' });
-// @ts-expect-error the answer of an ask would come only after the commit
+// @ts-expect-error the reply to an ask would come only after the commit
 room.ask({ type: 'leave' }, { tx: client });
 // @ts-expect-error a field has the wrong type
 room.post({ type: 'book', nights: 'two' });
 // @ts-expect-error no such event
 room.post({ type: 'stay' });
-// @ts-expect-error `by` is a text
+// @ts-expect-error `by` is a string
 room.post({ type: 'leave' }, { by: { id: 'ann' } });
 
 rooms.resend({ ids: (await rooms.deadLetters({ key: '12' })).map(({ id }) => id) });
 rooms.discard({ all: true });
-// @ts-expect-error all letters have to be asked for
+// @ts-expect-error discarding all dead letters must be explicit
 rooms.discard({});

@@ -67,7 +67,7 @@ defineKind({ ...second, migrate: { 1: { inputs: { fine: () => ({ cents: 1 }) } }
 // @ts-expect-error a migration has no such part
 defineKind({ ...second, migrate: { 1: { state: { out: 'lent' } } } });
 
-// Only the last migration leads to the present machine.
+// Only the last migration leads to the current machine.
 defineKind({
   ...second,
   version: 3,
@@ -76,7 +76,7 @@ defineKind({
 
 const first = { name: 'loans', machine: loan } as const;
 defineKind({ ...first, migrate: { 2: { states: { lost: 'back' } } } });
-// @ts-expect-error the way down leads to the present machine, too
+// @ts-expect-error a downgrade leads to the current machine, too
 defineKind({ ...first, migrate: { 2: { states: { lost: 'lost' } } } });
 
 const reader = setup({ actors: { loan, collect } }).createMachine({});
@@ -84,7 +84,7 @@ const readers = { name: 'readers', machine: reader, version: 2 } as const;
 defineKind({ ...readers, migrate: { 1: { children: { loan: { states: { out: 'lent' } } } } } });
 // @ts-expect-error the child has no such state
 defineKind({ ...readers, migrate: { 1: { children: { loan: { states: { out: 'lend' } } } } } });
-// @ts-expect-error a step is no machine
+// @ts-expect-error a step is not a machine
 defineKind({ ...readers, migrate: { 1: { children: { collect: {} } } } });
 
 const store = memoryStore();

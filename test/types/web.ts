@@ -60,7 +60,7 @@ toNode(api);
 
 const client = connect<typeof api>('/api');
 const order = client.entity('orders', 'o-1');
-// What `useSelector` of @xstate/react asks of an actor.
+// What `useSelector` of @xstate/react requires of an actor.
 order satisfies Pick<AnyActorRef, 'subscribe' | 'getSnapshot'>;
 client.connection satisfies Pick<AnyActorRef, 'subscribe' | 'getSnapshot'>;
 (await order.ask({ type: 'add', cents: 1 })) satisfies string;
@@ -82,7 +82,7 @@ client.entity('reports', 'r-1').send({ type: 'pay' });
 order.send({ type: 'add', cents: '1' });
 // @ts-expect-error a misspelt field
 order.ask({ type: 'add', cents: 1, cent: 1 });
-// @ts-expect-error a client sends what the schema takes, and not what it gives
+// @ts-expect-error a client sends the input of the schema, not its output
 order.create({ euros: 4.2 });
 // @ts-expect-error this kind offers no creation
 client.entity('carts', 'c-1').create();
@@ -97,13 +97,13 @@ state.hasTag('edible');
 // @ts-expect-error this delay is not shown
 state.delays.fraudCheck;
 
-// @ts-expect-error the schema does not give what the machine takes
+// @ts-expect-error the output of the schema is not what the machine accepts
 expose(orders, { ...closed, events: { add: v.object({ cents: v.string() }) } });
 // @ts-expect-error the event has data, so it needs a schema
 expose(orders, { ...closed, events: { add: null } });
 // @ts-expect-error the machine has no such event
 expose(orders, { ...closed, events: { pay: null, steal: null } });
-// @ts-expect-error a promise is no permission
+// @ts-expect-error a rule must not return a promise
 expose(orders, { ...closed, read: async () => false });
 // @ts-expect-error the input lacks the owner
 expose(orders, { ...closed, create: { schema: null, allow: () => true, input: () => ({}) } });

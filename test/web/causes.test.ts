@@ -1,4 +1,4 @@
-/** Mistakes and outages of which a page sees little. The log has their causes. */
+/** Mistakes and outages that a page sees little of. The log has their causes. */
 import * as v from 'valibot';
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
@@ -39,7 +39,7 @@ async function padsOf(shop: Shop) {
   };
 }
 
-test('a `caller` that hangs is reported, and its request may be repeated', async () => {
+test('a `caller` that hangs is reported, and its request may be retried', async () => {
   const shop = await Shop.open({ caller: never });
   const { error } = await shop.ask('ann', { type: 'pay' });
   expect(error).toEqual({ reason: 'unavailable', delivered: 'no', id: shop.errors[0]?.id });
@@ -54,13 +54,13 @@ test('a schema that hangs is reported', async () => {
   expect(String(shop.errors[0]?.error)).toContain('A schema did not return');
 });
 
-test('the end of a login in seconds, as tokens have it, is reported', async () => {
+test('a login expiry given in seconds, as in tokens, is reported', async () => {
   const shop = await Shop.open({ caller: () => ({ id: 'ann', until: 1_800_000_000 }) });
   expect(await shop.ask('ann', { type: 'pay' })).toMatchObject({ status: 500 });
   expect(String(shop.errors[0]?.error)).toContain('`until` of a caller is in seconds');
 });
 
-test('what the rules let pass and the schema of the kind refuses is reported', async () => {
+test('data that the rules allow but the schema of the kind refuses is reported', async () => {
   const shop = await Shop.open();
   const post = await padsOf(shop);
   const answer = await post({ type: 'grow', size: 11 });
@@ -68,7 +68,7 @@ test('what the rules let pass and the schema of the kind refuses is reported', a
   expect(shop.errors).toMatchObject([{ error: { reason: 'invalid' } }]);
 });
 
-test('a cluster that does not run is reported, for a stream and for an event', async () => {
+test('a cluster that is not running is reported, for a stream and for an event', async () => {
   const shop = await Shop.open();
   await shop.settle(shop.sim.node('n1').cluster.stop());
   const frames = await shop.watch({ user: 'ann' }, ['o-1', 'o-2']);
@@ -80,7 +80,7 @@ test('a cluster that does not run is reported, for a stream and for an event', a
   expect(shop.errors).toHaveLength(2);
 });
 
-test('a stream that is shorter than `askMs` tells of an entity without a state', {
+test('a stream shorter than `askMs` reports an entity without a state as unavailable', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.open({ limits: { streamMs: 5_000 } });
@@ -106,7 +106,7 @@ test('so does a stream whose caller is checked again after a few seconds', async
   expect(shop.errors[0]).toMatchObject({ error: { reason: 'stopped' } });
 });
 
-test('an unavailable entity does not end its stream before the others are told', async () => {
+test('an unavailable entity does not end its stream before the other entities are reported', async () => {
   const shop = await Shop.open({ nodes: 2 });
   const ordersOn = (node: string) => entities(shop.sim.node(node).cluster, orderKind);
   const broken = expose(ordersOn('n1'), { read: () => true, view: () => new Set() });

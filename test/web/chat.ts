@@ -15,7 +15,7 @@ interface Report {
   readonly token: string;
 }
 
-/** The attempt that runs. */
+/** The running attempt. */
 const attempt = { report: (_report: Report) => {}, end: (_error?: Error) => {} };
 
 const write = step(

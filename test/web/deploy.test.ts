@@ -1,4 +1,4 @@
-/** An entity at rest keeps its record through a deploy, and yet its readers get another state. */
+/** An idle entity keeps its record through a deploy, yet its readers get a different state. */
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
@@ -17,12 +17,12 @@ const second = (factor: number) =>
     migrate: { 1: { context: ({ cents }: { cents: number }) => ({ cents: cents * factor }) } },
   });
 
-/** Deploys one kind after the other. After each a watcher joins; the result is the last one's. */
+/** Deploys the kinds in order. A watcher joins after each. Returns what the last watcher sees. */
 async function seenAfter(kinds: readonly (typeof first)[]): Promise<Seen | null | undefined> {
   const sim = createSimulation({ seed: 1, nodes: 1 + kinds.length });
   onTestFinished(() => sim.dispose());
   sim.start('n1');
-  // The process of the watchers serves no entities, as a guest.
+  // Like a guest, the process of the watchers serves no entities.
   const tills = entities<typeof first>(sim.node('n1').cluster, { name: 'tills' });
   const ends: ((() => void) | undefined)[] = [];
   let told: Seen | null | undefined;
@@ -58,7 +58,7 @@ test.each([
   },
 );
 
-test('a watcher that joins others after a corrected deploy gets the present delays', {
+test('a watcher that joins others after a corrected deploy gets the current delays', {
   tags: 'slow',
 }, async () => {
   const timed = (version: number, delays: Record<string, null> = {}) =>

@@ -54,7 +54,7 @@ test('only `true` allows', async () => {
   expect(await shop.settle(post('ask', 'b'))).toBe(403);
 });
 
-test('a rule that gives a promise is a fault of the server', async () => {
+test('a rule that returns a promise is a server error', async () => {
   const { shop, post, errors } = await boards({ send: async () => false });
   expect(await shop.settle(post('ask', 'b'))).toBe(500);
   expect(errors).toEqual([expect.stringContaining('`send` must not return a promise')]);
@@ -73,13 +73,17 @@ test.each([
     'asks for own ones',
     (context: object) => !['ann', 'bob'].some((n) => Object.hasOwn(context, n)),
   ],
-])('a rule that %s holds in the step of its event', { tags: 'slow' }, async (_, isFree) => {
-  const { shop, post } = await boards({
-    send: (facts: { context: object }) => isFree(facts.context),
-  });
-  const both = Promise.all([post('ask', 'b'), post('ask', 'b', 'bob')]);
-  expect((await shop.settle(both)).sort()).toEqual([200, 403]);
-});
+])(
+  'a rule that %s still holds when its event is processed',
+  { tags: 'slow' },
+  async (_, isFree) => {
+    const { shop, post } = await boards({
+      send: (facts: { context: object }) => isFree(facts.context),
+    });
+    const both = Promise.all([post('ask', 'b'), post('ask', 'b', 'bob')]);
+    expect((await shop.settle(both)).sort()).toEqual([200, 403]);
+  },
+);
 
 test('a view that fails makes its entity unavailable, and is reported once a second', {
   tags: 'slow',
@@ -92,7 +96,9 @@ test('a view that fails makes its entity unavailable, and is reported once a sec
   expect(errors).toEqual([expect.stringContaining('BigInt')]);
 });
 
-test('an answer that fails is told as delivered', { tags: 'slow' }, async () => {
+test('a failing `answers` function is reported as a failure with the event delivered', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open();
   const handle = entities(shop.sim.node('n1').cluster, boardKind);
   const exposed = expose(handle, { ...open, create: () => true, answers: { sign: () => 1n } });
@@ -118,7 +124,7 @@ test.each([
   expect(() => Reflect.apply(expose, null, [handle, { ...open, ...rules }])).toThrow(text);
 });
 
-test('`expose` needs a kind with its machine, and `web` sound options', async () => {
+test('`expose` needs a kind with its machine, and `web` needs valid options', async () => {
   const shop = await Shop.open();
   const closed = { read: () => false, view: () => ({}) };
   expect(() => expose(shop.orders(), closed)).toThrow('needs the machine of "orders"');
@@ -159,7 +165,7 @@ test.each([
 });
 
 test.each(['https://shop.test:80', 'http://[::1]:5173', 'capacitor://localhost'])(
-  '`web` lets in the listed origin %s',
+  '`web` accepts the listed origin %s',
   async (origin) => {
     const api = await webFor(origin);
     const preflight = { method: 'OPTIONS', headers: { origin } };

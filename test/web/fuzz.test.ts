@@ -1,4 +1,4 @@
-/** Requests with random parts, made from valid ones. `SEED` tries others. */
+/** Requests with random parts, derived from valid ones. Set `SEED` to try others. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SECRET } from './orders.ts';
@@ -43,7 +43,7 @@ const requests = fc.tuple(
   fc.oneof({ arbitrary: json, weight: 8 }, damaged, fc.uint8Array(), fc.json()),
 );
 
-test('no input fails the handler, shows a secret, or changes the order of another', {
+test("no input crashes the handler, leaks a secret, or changes another user's order", {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.open({ limits: { requestBurst: 10_000 } });

@@ -1,4 +1,4 @@
-/** A step that only changes the order of a Set, a Map or the keys of an object is a change. */
+/** A transition that only reorders a Set, a Map or the keys of an object counts as a change. */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { connect } from '../../src/client/index.ts';
@@ -69,13 +69,16 @@ test.each(FORMS)('a page shows the new order of %s at once', async (_, turnsOf) 
   expect(page.getSnapshot().can({ type: 'move' })).toBe(false);
 });
 
-test.each(FORMS)('a right that the order of %s gives ends with that order', async (_, turnsOf) => {
-  const { sim, game, page, hooks } = await open(turnsOf);
-  hooks.checked = () => {
-    hooks.checked = () => {};
-    game.send({ type: 'pass' });
-  };
-  const failure = { reason: 'forbidden', delivered: 'no' };
-  await expect(sim.settle(page.ask({ type: 'move' }))).rejects.toMatchObject(failure);
-  expect((await sim.settle(game.snapshot()))?.context.moves).toBe(0);
-});
+test.each(FORMS)(
+  'a permission that depends on the order of %s ends when that order changes',
+  async (_, turnsOf) => {
+    const { sim, game, page, hooks } = await open(turnsOf);
+    hooks.checked = () => {
+      hooks.checked = () => {};
+      game.send({ type: 'pass' });
+    };
+    const failure = { reason: 'forbidden', delivered: 'no' };
+    await expect(sim.settle(page.ask({ type: 'move' }))).rejects.toMatchObject(failure);
+    expect((await sim.settle(game.snapshot()))?.context.moves).toBe(0);
+  },
+);

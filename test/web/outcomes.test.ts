@@ -70,7 +70,7 @@ async function open() {
   return { sim, pads, errors, client, settle, pad: client.entity('pads', 'p') };
 }
 
-test('an event or a creation is told as delivered, although its state cannot be read', async () => {
+test('an event or a creation is reported as delivered, although its state cannot be read', async () => {
   const { client, pad, settle } = await open();
   const stored = { reason: 'failed', delivered: 'yes' };
   expect(await settle(pad.ask({ type: 'fill', size: TOO_LARGE }))).toMatchObject(stored);
@@ -102,7 +102,7 @@ test('a machine that keeps a click waiting for an unlisted reply is reported', a
   expect(errors[0]).toMatch(/"hold".*keeps its replyTo at .*asker/);
 });
 
-test('the next login does not see what a schema has quoted of the last one', async () => {
+test('the next login does not see input of the previous one that a schema error quotes', async () => {
   const { sim, client, pad, settle } = await open();
   const card = { type: 'fill', size: '4111' as never } as const;
   await settle(pad.ask(card));
@@ -119,7 +119,7 @@ test('the next login does not see what a schema has quoted of the last one', asy
   expect(shown()).toEqual(['invalid', undefined]);
 });
 
-test('a key that is no text is missing, and spares the other entities of its page', async () => {
+test('a non-string key is reported as missing, without affecting other entities of its page', async () => {
   const { sim, client, pad } = await open();
   const all = [pad, client.entity('pads', undefined as never), client.entity('pads', 7 as never)];
   for (const entity of all) entity.subscribe(() => {});

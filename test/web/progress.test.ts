@@ -1,4 +1,4 @@
-/** The reports of steps, on their way to a page. */
+/** Progress reports of steps, on their way to a page. */
 import { expect, expectTypeOf, test } from 'vitest';
 import { expose } from '../../src/web/index.ts';
 import { Chat, machine, TRANSCRIPT } from './chat.ts';
@@ -41,7 +41,7 @@ test('a retry replaces the text, and a reloaded page gets it whole', { tags: 'sl
   expect((await chat.page('ann')).getSnapshot().progress).toEqual({ write: 'Hello' });
 });
 
-test('nothing leaves without a rule, and a rule decides for each reader', async () => {
+test('no report is sent without a rule, and a rule decides for each reader', async () => {
   const chat = await Chat.open();
   const [ann, bob, eve] = [
     await chat.watch('ann'),
@@ -56,7 +56,7 @@ test('nothing leaves without a rule, and a rule decides for each reader', async 
   expect(eve.slice(1)).toMatchObject([{ state: { status: 'missing' } }]);
 });
 
-test('a report that the rule hides again leaves the page', async () => {
+test('a report that the rule hides again is removed from the page', async () => {
   const chat = await Chat.open();
   const page = await chat.page('ann');
   await chat.report('Hello');

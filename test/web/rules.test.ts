@@ -1,4 +1,4 @@
-/** Mistakes in rules, and races between a stream and an answer, as a page sees them. */
+/** Mistakes in rules, and races between a stream and a response, as a page sees them. */
 import * as v from 'valibot';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createMachine, setup } from 'xstate';
@@ -86,7 +86,7 @@ async function open(rules: object = {}, kind = roomKind) {
   await settle(rooms.create('r', undefined));
   const tell = (type: 'toggle' | 'visit') => settle(rooms.get('r').ask({ type }));
   const requests: string[] = [];
-  /** While an action has a promise here, its responses hand nothing on. */
+  /** While an action has a promise here, its responses are held back. */
   const held = new Map<string, Promise<void>>();
   const hold = (action: string) => {
     let release = () => {};
@@ -151,7 +151,7 @@ test('what a view writes into bytes or an error reaches no other caller', async 
   ]);
 });
 
-test('a right that sorts an array of the context lets its event run', async () => {
+test('a `read` rule that sorts an array of the context lets its event run', async () => {
   const read = ({ caller, context }: Facts) => context.members.sort().includes(caller.id);
   const { watched, settle } = await open({ read });
   const page = await watched('ann');
@@ -159,7 +159,7 @@ test('a right that sorts an array of the context lets its event run', async () =
   expect(page.getSnapshot().context).toEqual({ isOn: true, visits: 0 });
 });
 
-test('a guard that sorts an array of the context hides no step from watchers', async () => {
+test('a guard that sorts an array of the context hides no transition from watchers', async () => {
   const view = ({ context }: Facts) => context.members.join();
   const { sim, rooms, watched, settle } = await open({ view, events: { greet: null } });
   const pages = [await watched('ann'), await watched('bob')];
@@ -203,7 +203,7 @@ test.each([
 test.each([
   [1, true, 'runs'],
   [3, false, 'refused'],
-])('`can` knows the default %i of the schema of the kind', async (count, can, outcome) => {
+])('`can` applies the default %i from the schema of the kind', async (count, can, outcome) => {
   const schema = v.object({ type: v.literal('invite'), count: v.optional(v.number(), count) });
   const kind = defineKind({ name: 'rooms', machine: room, schema });
   const { watched, settle } = await open({ events: { invite: null } }, kind as never);
@@ -307,7 +307,7 @@ test.each([
   expect(requests).toEqual([]);
 });
 
-test('an event takes null, dates, bytes and the fields of an instance along', async () => {
+test('an event can carry null, dates, bytes and the fields of an instance', async () => {
   const events = { seat: v.object({ members: v.any() }) };
   const { watched, settle } = await open({ events, view: viewOfMembers });
   const page = await watched('ann');
@@ -320,7 +320,7 @@ test('an event takes null, dates, bytes and the fields of an instance along', as
   expect(page.getSnapshot().context).toEqual(sent);
 });
 
-test('a right on a field that never rests is reported with the name of the field', async () => {
+test('a rule that reads a constantly changing field is reported with the name of the field', async () => {
   let disturb = () => {};
   const send = ({ context }: Facts) => {
     disturb();
@@ -333,7 +333,7 @@ test('a right on a field that never rests is reported with the name of the field
   expect(errors).toEqual([expect.stringContaining('context.lamp')]);
 });
 
-test('the state of an answer gives way, although the stream has skipped it and its end', async () => {
+test('the state from a response is replaced, even if the stream skipped it and its reversal', async () => {
   const { sim, watched, settle, tell, hold } = await open();
   const page = await watched('ann');
   const release = hold('watch');
@@ -357,7 +357,7 @@ test.each([
   expect(requests).toEqual(['watch', 'ask']);
 });
 
-test('a late answer for the last login leaves the page of the next one its state', async () => {
+test('a late response for the previous login does not disturb the state of the next login', async () => {
   const { sim, entityOf, settle, hold } = await open();
   const document = Object.assign(new EventTarget(), { hidden: false });
   const globals = { document, navigator: {}, location: {}, addEventListener: () => {} };
@@ -380,7 +380,7 @@ test('a late answer for the last login leaves the page of the next one its state
 test.each([
   ['has made its entity', false],
   ['has found its entity', true],
-])('a creation that %s, and lost its answer, does not undo `forget`', async (_, isThere) => {
+])('a creation that %s, and lost its response, does not undo `forget`', async (_, isThere) => {
   const create = { schema: null, allow: () => true, input: () => undefined };
   const { sim, entityOf, settle, hold, rooms, requests } = await open({ create });
   if (!isThere) await settle(rooms.forget('r'));

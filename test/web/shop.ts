@@ -1,4 +1,4 @@
-/** A shop on simulated nodes, each with a handler, and a proxy that takes them in turn. */
+/** A shop on simulated nodes, each with a handler, behind a round-robin proxy. */
 import { onTestFinished } from 'vitest';
 import { type ConnectOptions, connect } from '../../src/client/index.ts';
 import type { Frame } from '../../src/client/protocol.ts';
@@ -32,7 +32,7 @@ export function requestOf(action: string, body: unknown, headers: object = { use
   });
 }
 
-/** Takes the frames of a response as they come. */
+/** Collects the frames of a response as they arrive. */
 export function framesOf(response: Response): Frame[] {
   const frames: Frame[] = [];
   const take = async () => {
@@ -123,7 +123,7 @@ export class Shop {
     return this.answerTo(requestOf('ask', body, { user }));
   }
 
-  /** The response, which nobody reads yet. */
+  /** The response, with its body still unread. */
   stream(headers: object, keys = ['o-1'], node = 'n1'): Promise<Response> {
     const wanted = keys.map((key) => ({ kind: 'orders', key }));
     return this.settle(this.api(node)(requestOf('watch', { entities: wanted }, headers)));
@@ -142,7 +142,7 @@ export class Shop {
     this.sim.start(node);
   }
 
-  /** As `fetch`, it fails when its signal aborts, the process is killed, or the page is offline. */
+  /** Like `fetch`, fails when its signal aborts, the process is killed, or the page is offline. */
   readonly fetch = async (url: string, init: RequestInit): Promise<Response> => {
     const all = [...this.#processes.values()];
     const process = all[this.requests.length % all.length];

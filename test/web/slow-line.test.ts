@@ -10,7 +10,7 @@ const machine = createMachine({
   on: { add: { actions: assign({ count: ({ context }) => context.count + 1 }) } },
 });
 
-/** A page whose request has just begun anew, and whose entity `other` has changed meanwhile. */
+/** A page whose request has just restarted, and whose entity `other` has changed meanwhile. */
 async function open() {
   const sim = createSimulation({ seed: 1, nodes: 1 });
   sim.start();
@@ -29,7 +29,7 @@ async function open() {
   await sim.settle(Promise.all(['own', 'other'].map((key) => counters.create(key, undefined))));
   const client = connect<typeof api>('http://counters.test', {
     async fetch(url, init) {
-      // Longer than a page waits for a stream to confirm an answer.
+      // Longer than a page waits for a stream to confirm a response.
       if (url.endsWith('/watch')) await new Promise<void>((go) => sim.clock.setTimeout(go, 3_000));
       return api(new Request(url, init));
     },
@@ -42,14 +42,14 @@ async function open() {
     client.entity('counters', `row${at}`).subscribe(() => {}),
   );
   await sim.advance(4_000);
-  // As a component that mounts, this begins another request.
+  // Like a component that mounts, this starts another request.
   client.entity('counters', 'third').subscribe(() => {});
   await sim.advance(100);
   await sim.settle(counters.get('other').ask({ type: 'add' }));
   return { sim, own, other, rows };
 }
 
-test('entities that leave a page do not keep a slow stream from telling the others', async () => {
+test('entities that leave a page do not keep a slow stream from updating the others', async () => {
   const { sim, other, rows } = await open();
   for (const row of rows) {
     row.unsubscribe();
@@ -58,7 +58,7 @@ test('entities that leave a page do not keep a slow stream from telling the othe
   expect(other.getSnapshot()).toMatchObject({ context: 1, stale: false });
 });
 
-test('clicks do not keep a slow stream from telling the other entities', {
+test('clicks do not keep a slow stream from updating the other entities', {
   tags: 'slow',
 }, async () => {
   const { sim, own, other } = await open();

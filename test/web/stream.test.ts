@@ -5,7 +5,7 @@ import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
 const ANN = { user: 'ann' };
 const MISSING = { status: 'missing' };
 
-test('each caller gets its own view, and no frame for a step that it cannot see', {
+test('each caller gets its own view, and no frame for a transition that it cannot see', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.open({ nodes: 2 });
@@ -23,7 +23,9 @@ test('each caller gets its own view, and no frame for a step that it cannot see'
   expect(JSON.stringify([ann, clerk, bob])).not.toMatch(new RegExp(`${SECRET}|fraudCheck|owner`));
 });
 
-test('a right in the context ends with its step, and may come back', { tags: 'slow' }, async () => {
+test('a transition can revoke a permission based on the context, and another can restore it', {
+  tags: 'slow',
+}, async () => {
   const shop = await Shop.open();
   const frames = await shop.watch(ANN);
   await shop.tell({ type: 'transfer', to: 'bob' });
@@ -37,7 +39,7 @@ test('a right in the context ends with its step, and may come back', { tags: 'sl
   expect(JSON.stringify(frames)).not.toContain('for Bob');
 });
 
-test('a stream ends with its token', async () => {
+test('a stream ends when its token expires', async () => {
   const shop = await Shop.open();
   const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 3_000 });
   await shop.sim.advance(2_400);
@@ -46,7 +48,7 @@ test('a stream ends with its token', async () => {
   expect(frames.map(({ type }) => type)).toEqual(['hello', 'state', 'bye']);
 });
 
-test('no state leaves after the end of the token, although the date has jumped', async () => {
+test('no state is sent after the token expires, even if the wall clock has jumped', async () => {
   const shop = await Shop.open();
   const frames = await shop.watch({ ...ANN, until: shop.sim.clock.wallNow() + 30_000 });
   shop.sim.jumpWall('n1', 31_000);
@@ -64,7 +66,7 @@ test('a stream pings, and ends within a minute, so that `caller` runs again', as
   expect(frames.at(-1)).toEqual({ type: 'bye' });
 });
 
-test('`forget` hides an entity, also a finished one, and the next one has another life', {
+test('`forget` hides an entity, even a finished one, and the next one is a new generation', {
   tags: 'slow',
 }, async () => {
   const shop = await Shop.open({ nodes: 2 });
@@ -95,7 +97,7 @@ test('a slow reader gets the newest state, and delays no other', { tags: 'slow' 
   expect(statesIn(late)).toMatchObject([{ context: { cents: 20 } }]);
 });
 
-test('a reader that takes nothing frees its place, and gets no state afterwards', async () => {
+test('a reader that reads nothing loses its slot, and gets no state afterwards', async () => {
   const shop = await Shop.open({ limits: { streamsPerCaller: 1 } });
   const stuck = await shop.stream(ANN);
   await shop.sim.advance(60_000);
@@ -105,7 +107,7 @@ test('a reader that takes nothing frees its place, and gets no state afterwards'
   expect(frames.map(({ type }) => type)).toEqual(['hello', 'bye']);
 });
 
-test('streams are limited for a caller and for all, and one that ends frees its place', async () => {
+test('streams are limited per caller and in total, and one that ends frees its slot', async () => {
   const shop = await Shop.open({ limits: { streamsPerCaller: 2, streams: 3 } });
   const statusOf = async (user: string) => (await shop.stream({ user })).status;
   const cancelled = await shop.stream(ANN);
@@ -126,7 +128,7 @@ test('streams are limited for a caller and for all, and one that ends frees its 
   expect([await statusOf('ann'), await statusOf('ann')]).toEqual([200, 200]);
 });
 
-test('a stream has at most 100 entities, and a bad key spares the others', async () => {
+test('a stream has at most 100 entities, and a bad key does not affect the others', async () => {
   const shop = await Shop.open();
   const keys = ['o-1', '', '\0', ...Array.from({ length: 97 }, (_, n) => `none-${n}`)];
   const statuses = statesIn(await shop.watch(ANN, keys)).map(({ status }) => status);
@@ -176,7 +178,7 @@ test('an entity that cannot be read is unavailable, and its stream ends soon', a
   shop.sim.restore();
 });
 
-test('a reader with several open reads gets each frame once', async () => {
+test('a reader with several pending reads gets each frame once', async () => {
   const shop = await Shop.open();
   const reader = (await shop.stream(ANN)).body?.getReader();
   const reads = Promise.all(Array.from({ length: 5 }, () => reader?.read()));
@@ -185,7 +187,7 @@ test('a reader with several open reads gets each frame once', async () => {
   expect((await reads).map((read) => read?.done)).toEqual([false, false, false, true, true]);
 });
 
-test('`close` ends all streams, and sends later requests elsewhere', async () => {
+test('`close` ends all streams, and responds to later requests with 503', async () => {
   const shop = await Shop.open();
   const frames = await shop.watch(ANN);
   shop.api().close();

@@ -71,7 +71,7 @@ test('the rules of a guest see no entity of another version', { tags: 'slow' }, 
   expect(String(errors[0])).toContain('has version 2, and the rules here are for 1');
 });
 
-test('the sender of too large a body gets the refusal, and a TRACE its own', {
+test('the sender of an oversized body receives a 413, and a TRACE request a 400', {
   tags: 'slow',
 }, async () => {
   const url = await serve(toNode((await guestOf(orderKind)).api));
@@ -92,7 +92,7 @@ test.each([
   ['nobody', async () => undefined],
   ['a parser of JSON', json],
   ['a parser of text', text],
-])('the handler gets the request of Node.js, and a body that %s has read', async (_, parse) => {
+])('the handler gets the Node.js request, and a body that %s has read', async (_, parse) => {
   const listener = toNode(async (got, req: IncomingMessage & { user: string }) =>
     Response.json([req.user, await got.json()], { status: 201 }),
   );
@@ -127,7 +127,7 @@ test('after `close`, a proxy that keeps its connection alive does not keep the s
   await expect.poll(() => isClosed, { timeout: 10_000 }).toBe(true);
 });
 
-test('a client that leaves ends the stream', async () => {
+test('a client that disconnects ends the stream', async () => {
   let isCancelled = false;
   const body = new ReadableStream({
     start: (controller) => controller.enqueue(new Uint8Array(1)),
@@ -141,7 +141,7 @@ test('a client that leaves ends the stream', async () => {
   await expect.poll(() => isCancelled).toBe(true);
 });
 
-test('a reader that takes nothing gets no more, and loses its socket after 30 s', async () => {
+test('a reader that reads nothing gets no more data, and loses its socket after 30 s', async () => {
   const timers = new Map<() => void, number>();
   const clock = {
     ...systemClock,

@@ -1,4 +1,4 @@
-/** What the handler lets in and out. */
+/** What the handler accepts and what it reveals. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterNotStartedError } from '../../src/errors.ts';
 import { WEB_LIMITS } from '../../src/limits/web.ts';
@@ -53,7 +53,7 @@ describe('an event', () => {
     },
   );
 
-  test('that its schema refuses gets the faults, and nothing else of the schema', async () => {
+  test('that its schema refuses gets the validation issues, and nothing else from the schema', async () => {
     const shop = await Shop.open();
     const { error } = await shop.ask('ann', { type: 'add', cents: -1 });
     const issues = [{ message: 'Invalid value: Expected >=0 but received -1', path: ['cents'] }];
@@ -73,7 +73,7 @@ describe('an event', () => {
     expect(JSON.stringify([shipped, late])).not.toContain(SECRET);
   });
 
-  test('of a stranger gets the same answer as one for a key or a kind without an entity', async () => {
+  test('of an unauthorized caller gets the same response as one for an unknown key or kind', async () => {
     const shop = await Shop.open();
     for (const more of [{}, { key: 'o-2' }, { kind: 'invoices' }, { kind: '__proto__' }]) {
       expect(await shop.ask('bob', { type: 'pay' }, more)).toEqual(refusal(404, 'missing'));
@@ -88,7 +88,7 @@ describe('an event', () => {
     expect(shop.errors).toMatchObject([{ error: { reason: 'threw' } }]);
   });
 
-  test('is unavailable while the store is away', async () => {
+  test('is unavailable during a store outage', async () => {
     const shop = await Shop.open();
     shop.sim.store.cut('n1');
     expect(await shop.ask('ann', ADD.event)).toEqual(refusal(503, 'unavailable'));
@@ -103,7 +103,7 @@ describe('an event', () => {
 });
 
 describe('`once`', () => {
-  test('runs an event once, on whichever node it is repeated', { tags: 'slow' }, async () => {
+  test('runs an event once, on whichever node it is retried', { tags: 'slow' }, async () => {
     const shop = await Shop.open({ nodes: 2 });
     for (const node of ['n1', 'n2', 'n1']) {
       expect(await shop.answerTo(requestOf('ask', ADD), node)).toMatchObject({ answer: 5 });
@@ -113,7 +113,7 @@ describe('`once`', () => {
     expect(await shop.stored()).toMatchObject({ cents: 5 });
   });
 
-  test('belongs to its caller', async () => {
+  test('is scoped to its caller', async () => {
     const shop = await Shop.open();
     await shop.ask('ann', ADD.event, { once: 'a' });
     expect(await shop.ask('bob', ADD.event, { once: 'a' })).toEqual(refusal(404, 'missing'));
@@ -129,14 +129,14 @@ describe('`once`', () => {
     await expect(shop.settle(repeated)).rejects.toMatchObject({ reason: 'once_conflict' });
   });
 
-  test('tells the success of an event that has ended the right of its caller', async () => {
+  test('reports the success of an event that has revoked the permission of its caller', async () => {
     const shop = await Shop.open();
     const giveAway = () => shop.ask('ann', { type: 'transfer', to: 'bob' }, { once: 'a' });
     const success = { status: 200, caller: 'ann', state: { status: 'missing' } };
     expect([await giveAway(), await giveAway()]).toEqual([success, success]);
   });
 
-  test('runs nothing again in a later life of the key', async () => {
+  test('does not run the event again in a later generation of the entity', async () => {
     const shop = await Shop.open();
     await shop.answerTo(requestOf('ask', ADD));
     await shop.settle(shop.orders().forget('o-1'));
@@ -146,7 +146,7 @@ describe('`once`', () => {
   });
 });
 
-describe('a right', () => {
+describe('a permission', () => {
   /** Ann adds 60 cents, one every few milliseconds, while the server sends events, too. */
   async function race(other: (n: number) => { type: 'review' } | { type: 'transfer'; to: string }) {
     const shop = await Shop.open({ nodes: 2 });
@@ -162,7 +162,7 @@ describe('a right', () => {
     return { done: responses.filter(({ ok }) => ok).length, stored: await shop.stored() };
   }
 
-  test('holds in the step of its event, while the order changes hands', {
+  test('still holds when its event is processed, while the order changes owner', {
     tags: 'slow',
   }, async () => {
     const { done, stored } = await race((n) => ({ type: 'transfer', to: n % 2 ? 'ann' : 'bob' }));
@@ -170,7 +170,7 @@ describe('a right', () => {
     expect(stored).toMatchObject({ intrusions: 0, cents: done });
   });
 
-  test('is not disturbed by changes that no rule has read', { tags: 'slow' }, async () => {
+  test('is not affected by changes that no rule has read', { tags: 'slow' }, async () => {
     expect(await race(() => ({ type: 'review' }))).toMatchObject({ done: 60 });
   });
 });
@@ -179,7 +179,7 @@ describe('a creation', () => {
   const create = (shop: Shop, user: string, key: string, data: unknown) =>
     shop.answerTo(requestOf('create', { kind: 'orders', key, data }, { user }));
 
-  test('takes its input from the rule, and may be repeated', async () => {
+  test('takes its input from the rule, and may be retried', async () => {
     const shop = await Shop.open();
     const created = { status: 200, state: { value: 'open', context: { cents: 7 } } };
     expect(await create(shop, 'bob', 'o-2', { cents: 7, owner: 'ann' })).toMatchObject(created);
@@ -205,7 +205,7 @@ describe('a creation', () => {
   });
 });
 
-describe('a request of a foreign page', () => {
+describe('a cross-origin request', () => {
   const from = (site: string, origin: string) => ({ user: 'ann', 'sec-fetch-site': site, origin });
 
   test.each(['cross-site', 'same-site', 'none'])('is refused when it is %s', async (site) => {
@@ -227,7 +227,7 @@ describe('a request of a foreign page', () => {
     },
   );
 
-  test('is let in from a listed origin, like one of the own page and one of a program', async () => {
+  test('is accepted from a listed origin, like a same-origin or non-browser request', async () => {
     const shop = await Shop.open({ origins: ['https://app.test'] });
     const listed = from('cross-site', 'https://app.test');
     for (const headers of [listed, from('same-origin', 'https://shop.test'), { user: 'ann' }]) {
@@ -252,7 +252,7 @@ describe('a request of a foreign page', () => {
 });
 
 describe('a caller', () => {
-  test('is needed, with a login that has not ended', async () => {
+  test('is required, with a login that has not expired', async () => {
     const shop = await Shop.open();
     for (const headers of [{}, { user: 'ann', until: '0' }]) {
       const outcome = await shop.answerTo(requestOf('ask', ADD, headers));
@@ -263,13 +263,13 @@ describe('a caller', () => {
   test.each([
     [{ user: 'a'.repeat(257) }, 'the id of a caller must be a string of 1 to 256 bytes'],
     [{ user: 'ann', until: 'tomorrow' }, '`until` of a caller must be milliseconds since 1970'],
-  ])('that is malformed is a fault of the server', async (headers, reason) => {
+  ])('that is malformed is a server error', async (headers, reason) => {
     const shop = await Shop.open();
     expect(await shop.answerTo(requestOf('ask', ADD, headers))).toMatchObject({ status: 500 });
     expect(shop.errors).toMatchObject([{ error: { reason } }]);
   });
 
-  test('gets its first state for a page that is rendered on the server', async () => {
+  test('gets its initial state for a server-rendered page', async () => {
     const shop = await Shop.open();
     const read = (headers: Record<string, string>) =>
       shop.settle(shop.api().read(new Request('http://shop.test/', { headers }), 'orders', 'o-1'));
@@ -293,7 +293,7 @@ describe('the limit', () => {
     expect(await shop.answerTo(sized(65_537))).toEqual(refusal(413, 'too_large'));
   });
 
-  test('on bytes ends the reading of an endless body', async () => {
+  test('on bytes stops the reading of an endless body', async () => {
     const shop = await Shop.open();
     let chunks = 0;
     const endless = streamed(
@@ -315,7 +315,7 @@ describe('the limit', () => {
     expect(shop.sim.clock.now() - began).toBe(10_000);
   });
 
-  test('of a login holds for a body that comes after its end', async () => {
+  test('on the lifetime of a login applies to a body that arrives after it expires', async () => {
     const shop = await Shop.open();
     const { clock } = shop.sim;
     const { readable, writable } = new TransformStream();
@@ -341,7 +341,7 @@ describe('the limit', () => {
     expect(await shop.answerTo(requestOf('ask', body))).toEqual(refusal(400, 'bad_request'));
   });
 
-  test('on the rate refuses one caller at once, and lets it in again', async () => {
+  test('on the rate refuses one caller immediately, and admits it again later', async () => {
     const shop = await Shop.open();
     const passing = async (user: string, count: number) => {
       const request = () => shop.api()(requestOf('watch', {}, { user }));
@@ -359,7 +359,7 @@ describe('the limit', () => {
 test.each([
   ['no `onError`', undefined],
   ['an `onError` that throws', () => Promise.reject(new Error('no log'))],
-])('with %s an error is a warning of one line', async (_, onError) => {
+])('with %s an error is logged as a one-line warning', async (_, onError) => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   const caller = () => Promise.reject(new Error('first\nsecond'));

@@ -29,7 +29,7 @@ const values = fc.letrec((tie) => ({
 })).value;
 
 describe('a value', () => {
-  test('comes back as it was', { tags: 'slow' }, () => {
+  test('survives a round trip', { tags: 'slow' }, () => {
     fc.assert(
       fc.property(values, (value) => {
         const decoded = decode(encode(value));
@@ -39,7 +39,7 @@ describe('a value', () => {
     );
   });
 
-  test('comes back from the middle of a larger buffer', () => {
+  test('is decoded from the middle of a larger buffer', () => {
     const bytes = encode(['text that is longer than the short path takes', Uint8Array.of(1, 2)]);
     const around = Buffer.concat([Buffer.alloc(7, 0xc1), bytes, Buffer.alloc(9, 0xc1)]);
     expect(decode(around.subarray(7, 7 + bytes.length))).toEqual({
@@ -48,14 +48,14 @@ describe('a value', () => {
     });
   });
 
-  test('keeps its byte strings when the bytes it came in are overwritten', () => {
+  test('keeps its byte strings when the input buffer is overwritten', () => {
     const bytes = Buffer.from(encode([Uint8Array.of(1, 2)]));
     const decoded = decode(bytes);
     bytes.fill(0);
     expect(decoded).toEqual({ ok: true, value: [Uint8Array.of(1, 2)] });
   });
 
-  test('has byte strings that are no Buffers, wherever they came from', () => {
+  test('has byte strings that are not Buffers, wherever they came from', () => {
     const decoded = decode(Buffer.from(encode(Buffer.from('x'))));
     expect(decoded.ok && Object.getPrototypeOf(decoded.value)).toBe(Uint8Array.prototype);
   });
@@ -93,7 +93,7 @@ describe('hostile bytes', () => {
     expect(decodeHex(hex).ok).toBe(false);
   });
 
-  test('deep nesting ends neither the process nor the turn', () => {
+  test('deep nesting is refused without a crash or an exception', () => {
     for (const depth of [65, 5_000, 70_000]) {
       expect(decode(new Uint8Array(depth).fill(0x91))).toMatchObject({ ok: false });
       expect(decodeHex(`${'81a161'.repeat(depth)}00`)).toEqual({ ok: false, reason: 'too deep' });
@@ -123,7 +123,7 @@ describe('hostile bytes', () => {
     );
   });
 
-  test('one hostile body leaves the next one alone', () => {
+  test('one hostile body does not affect the next one', () => {
     decodeHex('92 d47240 91a161 40');
     expect(decodeHex('92 40 41')).toEqual({ ok: true, value: [0x40, 0x41] });
   });

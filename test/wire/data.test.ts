@@ -48,7 +48,7 @@ function send(writer: Writer, target: number, payload: unknown): void {
   writer.payload(payload);
 }
 
-test('a tally comes out between the messages', () => {
+test('a tally is decoded in order with the messages', () => {
   const journal = new Journal();
   const bytes = body((writer) => {
     writeTally(writer, 2 ** 40 + 3);
@@ -63,7 +63,7 @@ test('a tally comes out between the messages', () => {
 
 const LARGE_ASK = 2 ** 47 + 5;
 
-test('messages of every kind come out in order, as they were put in', () => {
+test('messages of every kind are decoded unchanged and in order', () => {
   const journal = new Journal();
   const bytes = body((writer) => {
     send(writer, 7, { a: 1 });
@@ -91,7 +91,7 @@ test('messages of every kind come out in order, as they were put in', () => {
   ]);
 });
 
-test('nothing is delivered after the line was closed in the middle of a record', () => {
+test('nothing is delivered after the connection was closed in the middle of a record', () => {
   const journal = new Journal();
   journal.closeAfter = 1;
   const bytes = body((writer) => {
@@ -117,7 +117,7 @@ describe('a record is refused', () => {
   });
 });
 
-test('an error in a handler is not taken for one of the other side', () => {
+test('an error in a handler is not mistaken for an error of the peer', () => {
   const journal = new Journal();
   journal.sent = () => {
     throw new Error('a bug');

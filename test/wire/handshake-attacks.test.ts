@@ -14,13 +14,13 @@ import {
   run,
 } from './nodes.ts';
 
-describe('with any bit flipped on the way', () => {
+describe('with any bit flipped in transit', () => {
   test.each([
     ['H1', 0],
     ['H2', 1],
     ['H3', 2],
     ['H4', 3],
-  ])('%s is refused by somebody', (_, message) => {
+  ])('%s is refused by at least one side', (_, message) => {
     const bits = (run(dialer(), acceptor()).frames[message]?.length ?? 0) * 8;
     expect(bits).toBeGreaterThan(250);
     const passed: number[] = [];
@@ -36,7 +36,7 @@ describe('with any bit flipped on the way', () => {
   test.each([
     ['H1', 0],
     ['H2', 1],
-  ])('%s is refused by somebody without a secret too', (_, message) => {
+  ])('%s is refused by at least one side without a secret too', (_, message) => {
     const none = { psks: [] };
     const bits = (run(dialer(none), acceptor(none)).frames[message]?.length ?? 0) * 8;
     // Fewer bits: with and without a secret, the same code reads the fields.
@@ -47,7 +47,7 @@ describe('with any bit flipped on the way', () => {
   });
 });
 
-describe('recorded messages', () => {
+describe('replayed messages', () => {
   const recorded = run(dialer(), acceptor()).frames.map((bytes) => opened(bytes));
   const [h1, h2, h3, h4] = recorded;
   const nothing: [number, Uint8Array] = [0, raw('')];
@@ -72,7 +72,7 @@ describe('recorded messages', () => {
     expect(d.accepted(...(h4 ?? nothing))).toEqual({ ok: false, failure: 'auth' });
   });
 
-  test('a proof is taken once', () => {
+  test('a proof is accepted only once', () => {
     const a = acceptor();
     a.hello(...(h1 ?? nothing));
     expect(a.proved(...(h3 ?? nothing)).ok).toBe(true);
@@ -80,7 +80,7 @@ describe('recorded messages', () => {
   });
 });
 
-test('a proof that cannot be one is refused before keys are exchanged', () => {
+test('a malformed proof is refused before keys are exchanged', () => {
   let exchanges = 0;
   const agree = () => {
     exchanges += 1;
@@ -94,13 +94,13 @@ test('a proof that cannot be one is refused before keys are exchanged', () => {
 });
 
 describe('reflection', () => {
-  test('a node that meets its own greeting says so', () => {
+  test('a node that receives its own greeting fails with `self`', () => {
     const config = configOf('a');
     const outcome = run(dialer(config), acceptor(config));
     expect(outcome).toMatchObject({ dialer: 'self', acceptor: 'self' });
   });
 
-  test('a dialer that meets its own life says so', () => {
+  test('a dialer that receives its own uid fails with `self`', () => {
     const other = acceptor({ self: { ...configOf('b').self, uid: '9'.repeat(32) } });
     const d = dialer({ self: { ...configOf('a').self, uid: '1'.repeat(32) } });
     const greeted = other.hello(...opened(d.hello()));
@@ -109,7 +109,7 @@ describe('reflection', () => {
     expect(d.challenged(type, raw(text))).toEqual({ ok: false, failure: 'self' });
   });
 
-  test("the dialer's messages do not answer the dialer", () => {
+  test("the dialer's own messages are not accepted as replies", () => {
     const d = dialer();
     expect(d.challenged(...opened(d.hello()))).toEqual({ ok: false, failure: 'protocol' });
     const again = dialer();

@@ -53,7 +53,7 @@ const ONE_OF_EACH: readonly ControlMessage[] = [
 ];
 
 describe('a batch', () => {
-  test('comes back in order', () => {
+  test('is decoded in order', () => {
     const decoded = decodeControl(encodeControl(ONE_OF_EACH));
     expect(decoded).toEqual({ ok: true, messages: ONE_OF_EACH, unknown: 0 });
   });
@@ -85,7 +85,7 @@ describe('a batch', () => {
     });
   });
 
-  test('is this on the wire', () => {
+  test('has these exact bytes on the wire', () => {
     const body = encodeControl([HEARTBEAT, { type: 'bye' }]);
     expect(decode(body)).toEqual({
       ok: true,
@@ -106,7 +106,7 @@ test('a heartbeat takes at most 90 bytes, header and tag included', () => {
   expect(sealer.seal(16, encodeControl([largest])).length).toBeLessThanOrEqual(90);
 });
 
-describe('growth', () => {
+describe('forward compatibility', () => {
   test('surplus fields are ignored', () => {
     expect(decodeControl(encode([4, [77, 'new', {}]]))).toEqual({
       ok: true,
@@ -120,7 +120,7 @@ describe('growth', () => {
     });
   });
 
-  test('an optional message that is not known is skipped and counted', () => {
+  test('an unknown optional message is skipped and counted', () => {
     expect(decodeControl(encode([255, [1], 4, [1], 200, null]))).toEqual({
       ok: true,
       messages: [{ type: 'ping', nonce: 1 }],
@@ -128,7 +128,7 @@ describe('growth', () => {
     });
   });
 
-  test.each([0, 10, 127])('a mandatory message that is not known is refused: %i', (code) => {
+  test.each([0, 10, 127])('an unknown mandatory message is refused: %i', (code) => {
     expect(decodeControl(encode([4, [1], code, []]))).toEqual({
       ok: false,
       reason: 'version',
@@ -184,7 +184,7 @@ describe('refused', () => {
     expect(decodeControl(encode(value))).toMatchObject({ ok: false, reason: 'protocol' });
   });
 
-  test('bytes that are no value', () => {
+  test('bytes that are not a valid value', () => {
     expect(decodeControl(Buffer.from('92c100', 'hex'))).toEqual({
       ok: false,
       reason: 'protocol',

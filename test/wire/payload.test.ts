@@ -63,7 +63,7 @@ function faultOf(value: unknown): string {
   return `${path} ${reason}`;
 }
 
-describe('arrives as it was', () => {
+describe('arrives unchanged', () => {
   test.each([
     ['nothing', undefined],
     ['null', null],
@@ -107,7 +107,7 @@ describe('arrives as it was', () => {
     });
   });
 
-  test('a text that is cut inside an emoji, if the reader takes such a text', () => {
+  test('a string that is cut inside an emoji, if the reader accepts such strings', () => {
     const cut = (length: number) => `${'x'.repeat(length - 1)}😀`.slice(0, length);
     const value = {
       texts: [cut(1), cut(30), cut(1_000), '\udc00a'],
@@ -120,7 +120,7 @@ describe('arrives as it was', () => {
     expect(faultOf(value)).toBe('texts[0] is a string with half of a surrogate pair');
   });
 
-  test('a date that is none', () => {
+  test('an invalid date', () => {
     expect(carried([new Date(Number.NaN)])).toEqual([new Date(Number.NaN)]);
   });
 
@@ -134,14 +134,14 @@ describe('arrives as it was', () => {
     });
   });
 
-  test('an instance of a class that extends one that is known, as one of that', () => {
+  test('an instance of a subclass of a supported class, as an instance of the base class', () => {
     class Names extends Set<string> {}
     class Moment extends Date {}
     const arrived = carried([new Names(['x']), new Moment(5)]);
     expect(arrived).toStrictEqual([new Set(['x']), new Date(5)]);
   });
 
-  test('an error has its cause however deep in the message it stands', () => {
+  test('an error keeps its cause however deeply it is nested in the message', () => {
     let message: unknown = new Error('outer', { cause: new Error('inner') });
     for (let i = 0; i < 20; i += 1) message = [message];
     let arrived = carried(message);
@@ -149,7 +149,7 @@ describe('arrives as it was', () => {
     expect(arrived).toMatchObject({ message: 'outer', cause: { message: 'inner' } });
   });
 
-  test('of a chain of causes the first eight', () => {
+  test('the first eight causes of a chain', () => {
     let error = new Error('last');
     for (let i = 9; i >= 0; i -= 1) error = new Error(`cause ${i}`, { cause: error });
     const texts: string[] = [];
@@ -222,20 +222,20 @@ test('a value that is referenced twice arrives twice', () => {
   expect(first).not.toBe(second);
 });
 
-test('a message is left as it was', () => {
+test('the original message is not mutated', () => {
   const special = { keep: { a: 1 }, set: new Set([1]), '\u0000': [1] };
   written(special);
   expect(special).toEqual({ keep: { a: 1 }, set: new Set([1]), '\u0000': [1] });
 });
 
-test('a text is no other one whose characters are its bytes', () => {
-  // These texts share one place among the remembered ones.
+test('a string is not confused with one whose characters equal its UTF-8 bytes', () => {
+  // These strings share one slot in the string cache.
   for (const text of ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©']) expect(carried(text)).toBe(text);
   const keys = ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©'].map((key) => ({ [key]: 1 }));
   for (const record of keys) expect(carried(record)).toEqual(record);
 });
 
-describe('is refused, with the place', () => {
+describe('is refused, with the path to the value', () => {
   const circle: Record<string, unknown> = { a: { b: [] } };
   circle.again = circle;
   let deep: unknown = 1;
@@ -283,11 +283,11 @@ describe('is refused, with the place', () => {
     expect(faultOf(value)).toBe(fault);
   });
 
-  test('what lies too deep', () => {
+  test('a value that is nested too deeply', () => {
     expect(faultOf(deep)).toMatch(/^(\[0\]){62} is nested more than 62 levels deep$/);
   });
 
-  test('a graph of shared values that unfolds without end', () => {
+  test('a graph of shared values that expands without bound', () => {
     let graph: unknown = 1;
     for (let i = 0; i < 50; i += 1) graph = [graph, graph];
     expect(faultOf(graph)).toBe(' holds more than 65000 values');
@@ -376,7 +376,7 @@ function* keyedHex(keys: number) {
     yield `a1${(97 + i).toString(16)}${i.toString(16).padStart(2, '0')}`;
 }
 
-test('texts, lists and byte strings of every size arrive', { tags: 'slow' }, () => {
+test('strings, lists and byte strings of every size arrive', { tags: 'slow' }, () => {
   for (const size of [23, 24, 25, 31, 32, 47, 48, 49, 255, 256, 65_535, 65_536]) {
     expect(carried('x'.repeat(size))).toBe('x'.repeat(size));
     expect(carried('ž'.repeat(size))).toBe('ž'.repeat(size));
@@ -387,7 +387,7 @@ test('texts, lists and byte strings of every size arrive', { tags: 'slow' }, () 
   for (const size of [15, 16, 17, 26]) expect(carried(keyed(size))).toEqual(keyed(size));
 });
 
-test('a text has the same bytes, with and without room for three bytes a character', () => {
+test('a string has the same bytes, with and without room for three bytes per character', () => {
   const lengths = [1, 10, 11, 15, 16, 31, 32, 49, 85, 86, 127, 128, 256, 21_846, 32_767, 32_768];
   const texts = lengths.flatMap((length) => ['x', 'ž', '€'].map((it) => it.repeat(length)));
   for (const text of [...texts, '😀'.repeat(64)]) {
@@ -404,12 +404,12 @@ test('a text has the same bytes, with and without room for three bytes a charact
   }
 });
 
-test('a text arrives whole when only its characters, not its bytes, fit into the memory', () => {
+test('a string arrives whole when only its characters, not its bytes, fit into the buffer', () => {
   const text = '€'.repeat(2_000);
   expect(carried(text)).toBe(text);
 });
 
-test('a character beyond ASCII arrives from every place of a short text', () => {
+test('a non-ASCII character arrives from every position of a short string', () => {
   const texts = ['\u0080', 'Ā', '\u8000'].flatMap((character) =>
     Array.from({ length: 9 }, (_, at) => `${'a'.repeat(at)}${character}`.padEnd(9, 'b')),
   );
@@ -438,7 +438,7 @@ describe('a record that comes in pieces', () => {
     }
   });
 
-  test('gives each large byte string memory of its own', () => {
+  test('gives each large byte string its own buffer', () => {
     const bytes = written([new Uint8Array(5_000).fill(1), new Uint8Array(3_000).fill(2)]);
     reader.begin([bytes.subarray(0, 2_000), bytes.subarray(2_000, 4_000), bytes.subarray(4_000)]);
     const [first, second] = reader.value() as Uint8Array[];
@@ -448,7 +448,7 @@ describe('a record that comes in pieces', () => {
     expect([first?.every((it) => it === 1), second?.every((it) => it === 2)]).toEqual([true, true]);
   });
 
-  test('is refused when it is cut short, wherever it is cut', () => {
+  test('is refused when it is truncated, wherever it is cut', () => {
     for (const value of values) {
       const bytes = written(value);
       for (let at = 1; at < bytes.length; at += 1) {
@@ -459,7 +459,7 @@ describe('a record that comes in pieces', () => {
   });
 });
 
-describe('bytes of a stranger are refused', () => {
+describe('untrusted bytes are refused', () => {
   test.each([
     ['nothing', '', 'a value is cut off'],
     ['a text that is cut off', 'a261', 'a length exceeds the bytes'],
@@ -500,7 +500,7 @@ describe('bytes of a stranger are refused', () => {
     expect(String(faultOfReading())).toContain('too many values');
   });
 
-  test('lists that claim more together than a record may hold, before there is room for them', () => {
+  test('lists whose declared lengths together exceed the record limit, before allocating them', () => {
     const bytes = Buffer.alloc(1_048_576, 0xc0);
     let at = 0;
     for (let depth = 0; depth < 63; depth += 1) {

@@ -41,7 +41,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect([parentOf(copy), parentOf(child)]).toEqual([child, parent]);
   });
 
-  test('an actor knows its logic, and only that of a promise ends by a value', () => {
+  test('an actor exposes its logic, and only promise logic ends with a value', () => {
     const logics: Readonly<Record<string, AnyActorLogic>> = {
       promise: xstate.fromPromise(async () => 1),
       callback: xstate.fromCallback(() => {}),
@@ -54,7 +54,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(ending.map(([name]) => name)).toEqual(['promise']);
   });
 
-  test('the system lists planned events with their actors and times', () => {
+  test('the system lists scheduled events with their actors and times', () => {
     const waiting = createMachine({ id: 'w', after: { 5000: {}, 2000: {} } });
     const machine = createMachine({ id: 'm', invoke: { src: waiting, id: 'kid' } });
     const before = Date.now();
@@ -73,7 +73,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(isPlanning(actor)).toBe(false);
   });
 
-  test('the system tells one function of each step, with its edges', () => {
+  test('the system reports each microstep, with its edges, to one inspector function', () => {
     const actor = createActor(
       createMachine({ initial: 'a', states: { a: { on: { GO: 'b' } }, b: {} } }),
     );
@@ -88,7 +88,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(last?.snapshot).toBe(actor.getSnapshot());
   });
 
-  test('a state may take an event and do nothing', () => {
+  test('a state may accept an event and do nothing', () => {
     const actor = createActor(
       createMachine({ on: { IGNORED: {}, OTHER: { guard: () => false } } }),
     );
@@ -97,13 +97,13 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(taken).toEqual([true, false, false]);
   });
 
-  test('an action of `spawnChild` has what it starts', () => {
+  test('a `spawnChild` action exposes the logic that it starts', () => {
     const kid = xstate.fromCallback(() => {});
     expect(spawnedBy(xstate.spawnChild(kid))).toEqual({ src: kid });
     expect(spawnedBy(xstate.log('x'))).toBe(null);
   });
 
-  test('guards hold the guards that they combine', () => {
+  test('composite guards expose the guards that they combine', () => {
     const { and, not, or } = xstate;
     expect(guardsIn(and(['a', 'b']))).toEqual(['a', 'b']);
     expect(guardsIn(or(['a', 'b']))).toEqual(['a', 'b']);
@@ -112,7 +112,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(guardsIn('a')).toBe(null);
   });
 
-  test('snapshots have fields that lead to running code', () => {
+  test('snapshots have fields that reference running code', () => {
     const machine = createActor(createMachine({})).start().getSnapshot();
     const observable = createActor(xstate.fromObservable(() => source))
       .start()

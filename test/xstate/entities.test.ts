@@ -1,6 +1,6 @@
 /**
- * What entities take for granted about XState beyond its documentation, with the lowest and the
- * newest version that this package allows.
+ * Undocumented behaviour of XState that entities rely on, tested with the lowest and the newest
+ * version that this package allows.
  */
 import { describe, expect, test } from 'vitest';
 import type * as newest from 'xstate';
@@ -40,7 +40,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     'event observable': xstate.fromEventObservable(() => source),
   };
 
-  /** The machine, with another scope for all that it does. */
+  /** The machine, with a different actor scope for everything that it does. */
   function within(logic: AnyActorLogic, change: (scope: AnyActorScope) => AnyActorScope) {
     return {
       ...logic,
@@ -51,7 +51,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     };
   }
 
-  test('each action passes `actionExecutor`, and the `exec` put there runs', () => {
+  test('each action passes through `actionExecutor`, and an `exec` substituted there runs', () => {
     const seen: { type: string; params: unknown }[] = [];
     const ran: string[] = [];
     const machine = setup({
@@ -99,7 +99,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     });
   });
 
-  test('an actor can keep its listeners beyond its end', () => {
+  test('an actor can keep its listeners after it is done', () => {
     const heard: string[] = [];
     const emitLater: (() => void)[] = [];
     const machine = createMachine({
@@ -129,7 +129,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(seen).toEqual(['l', 'e']);
   });
 
-  test('a child without an id can get one while it is made', () => {
+  test('a child without an id can get one while it is created', () => {
     const kid = fromTransition((state: number) => state, 0);
     const named: typeof kid = {
       ...kid,
@@ -155,7 +155,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(Object.keys(createActor(machine).getSnapshot().children)).toEqual(['undefined']);
   });
 
-  test('running code speaks through the actor system of its scope', async () => {
+  test('running actor logic sends through the actor system of its scope', async () => {
     const speaking = {
       subscribe: (observer: { next?: (value: EventObject) => void }) => {
         observer.next?.({ type: 'X' });
@@ -207,7 +207,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(persistedAlone(stateAfter('PAST', 'OUT'))).toBe(null);
   });
 
-  test('`relay` delivers to actors, and to what has `_send`', () => {
+  test('`relay` delivers to actors, and to any object with `_send`', () => {
     const got: string[] = [];
     const actor: AnyActorRef = createActor(
       createMachine({ on: { '*': { actions: ({ event }) => void got.push(event.type) } } }),
@@ -227,7 +227,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(seen).toEqual([STOP_EVENT]);
   });
 
-  test('an inline invocation is found again by its place', () => {
+  test('an inline invocation is restored by its position in the machine', () => {
     const machine = createMachine({
       ...{ id: 'm', initial: 'a', states: { a: { invoke: [{ src: kinds.callback }] } } },
     });
@@ -237,7 +237,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(Object.keys(children)).toEqual(['0.m.a']);
   });
 
-  test('the event of a delay has its length or its name', () => {
+  test('the event type of a delay contains its duration or its name', () => {
     const machine = createMachine({
       ...{ id: 'm', initial: 'a', states: { a: { after: { 10: 'b', long: 'b' } }, b: {} } },
     }).provide({ delays: { long: 20 } });
@@ -249,7 +249,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     ]);
   });
 
-  test('the kinds of code are told apart, and have a `start`', () => {
+  test('the kinds of actor logic are distinguished, and have a `start`', () => {
     const all = Object.values<AnyActorLogic>(kinds);
     const namesOf = (isKind: (logic: AnyActorLogic) => boolean) =>
       Object.entries<AnyActorLogic>(kinds).flatMap(([name, logic]) => (isKind(logic) ? name : []));
@@ -260,7 +260,7 @@ describe.each(versions)('the %s version', (_, xstate) => {
     expect(fromTransition((state: number) => state, 0)).not.toHaveProperty('start');
   });
 
-  test('a restored actor hears nothing while it starts but snapshots', () => {
+  test('a restored actor receives only snapshot events while it starts', () => {
     const seen: string[] = [];
     const kid = fromTransition((state: number) => state, 0);
     const machine = setup({ actors: { kid } }).createMachine({

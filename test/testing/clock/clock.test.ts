@@ -21,7 +21,7 @@ describe('the test clock', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('takes a delay that makes no sense for 1 ms, as real timers do', () => {
+  it('treats an invalid delay as 1 ms, as real timers do', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     for (const target of [clock, node]) {
@@ -36,7 +36,7 @@ describe('the test clock', () => {
     expect(seen).toEqual(['none@0', 'none@0', ...late, ...late, 'two@2']);
   });
 
-  it('fires in the order of time, then of setting, for any set of timers', () => {
+  it('fires any set of timers in order of deadline, then of creation', () => {
     const timers = fc.array(fc.record({ at: fc.nat(20), cancelled: fc.boolean() }), {
       size: 'max',
       maxLength: 3_000,
@@ -67,7 +67,7 @@ describe('the test clock', () => {
     expect(seen.length).toBe(100);
   });
 
-  it('ends each turn before the next event, and a turn begun outside when settled', () => {
+  it('ends each tick before the next event, and ends a tick begun outside an event on `settle`', () => {
     const { clock, seen, note } = diary();
     clock.setTimeout(() => {
       clock.endOfTurn(() => {
@@ -83,7 +83,7 @@ describe('the test clock', () => {
     expect(seen).toEqual(['outside@0', 'one@5', 'end@5', 'end of end@5', 'two@5']);
   });
 
-  it('ends no turn within it, even when asked to', () => {
+  it('does not end a tick from inside it, even when `settle` is called', () => {
     const { clock, seen, note } = diary();
     clock.setTimeout(() => {
       clock.endOfTurn(note('end'));
@@ -94,7 +94,7 @@ describe('the test clock', () => {
     expect(seen).toEqual(['rest of the event@5', 'end@5']);
   });
 
-  it('runs what waits for the poll after all that is due', () => {
+  it('runs `afterPoll` callbacks after everything that is due', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     node.setTimeout(() => node.afterPoll(note('judged')), 5);
@@ -104,14 +104,14 @@ describe('the test clock', () => {
     expect(seen).toEqual(['read@5', 'timer@5', 'judged@5']);
   });
 
-  it('says whether anything was left to run', () => {
+  it('reports whether anything was left to run', () => {
     const { clock, seen, note } = diary();
     clock.setTimeout(note('only'), 7);
     expect([clock.runNext(), clock.runNext()]).toEqual([true, false]);
     expect(seen).toEqual(['only@7']);
   });
 
-  it('has a date that can jump without the time noticing', () => {
+  it('has a wall clock that can jump without affecting monotonic time', () => {
     const { clock } = diary();
     const node = clock.node(500);
     clock.advance(10);
@@ -122,7 +122,7 @@ describe('the test clock', () => {
 });
 
 describe('the view of a node', () => {
-  it('runs nothing while frozen, then the late timers before what it reads', () => {
+  it('runs nothing while frozen, then runs overdue timers before reads', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     node.deliver(note('read'), 1);
@@ -143,7 +143,7 @@ describe('the view of a node', () => {
     expect(node.pending).toBe(0);
   });
 
-  it('does not fire what was cleared while it was frozen', () => {
+  it('does not fire a timer that was cleared while it was frozen', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     const timer = node.setTimeout(note('late'), 1);
@@ -156,7 +156,7 @@ describe('the view of a node', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('is silent for good once stopped', () => {
+  it('runs nothing more once stopped', () => {
     const { clock, seen, note } = diary();
     const node = clock.node();
     node.setTimeout(note('timer'), 1);
@@ -172,7 +172,7 @@ describe('the view of a node', () => {
   });
 });
 
-it('lets a node read all that is there before what waits for the poll', () => {
+it('lets a node read all available data before its `afterPoll` callbacks', () => {
   const clock = new TestClock();
   const node = clock.node();
   const order: string[] = [];

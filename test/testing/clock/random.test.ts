@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/testing/clock/random.ts';
 import { simulatedKeys } from '../../../src/testing/simulation/simulated-keys.ts';
 
 describe('seeded randomness', () => {
-  it('repeats itself for one seed and differs for another', () => {
+  it('is reproducible for one seed and differs for another', () => {
     const draw = (seed: number) => {
       const random = seededRandom(seed);
       return [random.float(), random.float(), ...random.bytes(7)];
@@ -21,7 +21,7 @@ describe('seeded randomness', () => {
     expect(one.fork('a').fork('b').float()).not.toBe(one.fork('b').fork('a').float());
   });
 
-  it('is spread evenly', () => {
+  it('is uniformly distributed', () => {
     const random = seededRandom(42);
     const floats = Array.from({ length: 20_000 }, () => random.float());
     const mean = floats.reduce((sum, x) => sum + x, 0) / floats.length;

@@ -32,7 +32,7 @@ const named = (...nodes: readonly object[]) => ({
   nodes: nodes.map((node, at) => ({ name: `n${at + 1}`, ...node })),
 });
 
-describe('a simulation that cannot be made', () => {
+describe('a simulation that cannot be created', () => {
   it.each([
     [{ sed: 3 }, 'sed is unknown; did you mean "seed"?'],
     [{ node: 5 }, 'node is unknown; did you mean "nodes"?'],
@@ -119,7 +119,7 @@ describe('a simulation that cannot be made', () => {
   });
 });
 
-describe('a call that makes no sense is refused, with the seed:', () => {
+describe('an invalid call is refused, with the seed:', () => {
   const running = () => {
     const sim = createSimulation({ seed: 42, nodes: 2 });
     sim.start();
@@ -190,7 +190,7 @@ describe('a call that makes no sense is refused, with the seed:', () => {
     expect(sim.clock.now()).toBe(1_000);
   });
 
-  it('an own condition or promise that is given no sensible time', async () => {
+  it('`until` or `settle` with an invalid timeout', async () => {
     const sim = running();
     const withinMs = Number.NaN;
     const reason = 'invalid_argument';
@@ -198,7 +198,7 @@ describe('a call that makes no sense is refused, with the seed:', () => {
     await expect(sim.settle(Promise.resolve(), { withinMs })).rejects.toMatchObject({ reason });
   });
 
-  it('a start with a configuration that the node would not take', () => {
+  it('a start with a configuration that the node would reject', () => {
     const sim = createSimulation({ nodes: 1 });
     const start = () => sim.start('n1', { config: { heartbeatIntervalMs: 0 } });
     expect(start).toThrow('heartbeatIntervalMs must be an integer from 100');
@@ -207,7 +207,7 @@ describe('a call that makes no sense is refused, with the seed:', () => {
 });
 
 describe('the parts of a simulation', () => {
-  it('refuse times that would stop the clock for good', () => {
+  it('refuse times that would stop the clock permanently', () => {
     const clock = new TestClock();
     const node = new NodeClock(clock, 0, 'n1');
     const reason = 'invalid_argument';
@@ -222,13 +222,13 @@ describe('the parts of a simulation', () => {
     expect([clock.now(), node.wallOffsetMs]).toEqual([0, 0]);
   });
 
-  it('refuse a watcher that cannot be called', () => {
+  it('refuse a listener that is not a function', () => {
     const reason = 'invalid_argument';
     const clock = new TestClock();
     expect(thrownBy(() => call(clock, 'onEvent', null))).toMatchObject({ reason });
   });
 
-  it('refuse a network that cannot be', () => {
+  it('refuse an invalid network', () => {
     const parts = { clock: new TestClock(), random: seededRandom(1) };
     const network = createMemoryNetwork(parts);
     const reason = 'invalid_argument';

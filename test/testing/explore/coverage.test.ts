@@ -141,7 +141,7 @@ describe.each([
   });
 });
 
-test('an action goes on after its ask has timed out', async () => {
+test('an action continues after its ask has timed out', async () => {
   const machine = createMachine({
     initial: 'idle',
     states: { idle: { meta: { defer: ['good'] }, on: { bad: 'bad' } }, bad: { on: { good: {} } } },

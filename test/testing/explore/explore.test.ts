@@ -33,12 +33,12 @@ const cart: Scenario<typeof carts> = {
 };
 const NONE = { faults: 0 };
 
-test('lists the states that no run has entered, but not those that a run has passed', async () => {
+test('lists the states that no run has entered, but not those that a run has passed through', async () => {
   expect(await explore(cart, NONE)).toEqual({ runs: 1, unreached: ['carts.free'] });
   expect(machine.root.states.free?.entry).toEqual([]);
 });
 
-test('a violation has a trace, and a token that repeats it', { tags: 'slow' }, async () => {
+test('a violation has a trace, and a token that reproduces it', { tags: 'slow' }, async () => {
   const error = await order('cancels after any error').catch((reason) => reason);
   expect(error).toBeInstanceOf(ExploreError);
   expect(error.trace).toEqual([
@@ -184,7 +184,7 @@ test('refuses a message to a kind that the scenario lacks', async () => {
   );
 });
 
-test('reports a fake that remembers something outside the world', async () => {
+test('reports a fake that keeps state outside the world', async () => {
   let calls = 0;
   const steps = { quote: () => ++calls };
   await expect(explore({ ...cart, steps })).rejects.toMatchObject({

@@ -29,7 +29,7 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
   ['reminder', 'ignores its key', 'one mail', '! the process crashes before a write'],
 ];
 
-/** Every run of the gate has these, which need different faults. */
+/** Every run of the gate includes these bugs, which need different faults. */
 const IN_GATE = [
   'does not defer an early webhook',
   'does not undo a failed booking',

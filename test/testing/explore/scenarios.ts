@@ -95,7 +95,10 @@ export function webhook(bug = '', options?: ExploreOptions) {
   );
 }
 
-/** Three kinds: a booking holds a seat of a show, and a gate admits whom the show has announced. */
+/**
+ * Three kinds: a booking holds a seat of a show, and a gate admits the visitors that the show has
+ * announced.
+ */
 export function booking(bug = '', options?: ExploreOptions) {
   const toShow = (type: string) => sendTo(entity('shows', 's'), { type });
   const toGate = (type: string) => sendTo(entity('gates', 'g'), { type });

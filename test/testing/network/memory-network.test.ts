@@ -60,12 +60,12 @@ function joined() {
 }
 
 describe('the memory network', () => {
-  it('loses what is sent over a cut, both ways, and delivers it when it is sent again', () => {
+  it('loses data sent across a cut in both directions, and delivers it on retransmission', () => {
     const { clock, network, near, far, nearSeen, farSeen } = joined();
     network.cut(A, B);
     near.write(new Uint8Array(10));
     far.write(new Uint8Array(20));
-    // Repeated after 202, 606, 1,414, 3,030 and 6,262 ms.
+    // Retransmitted after 202, 606, 1,414, 3,030 and 6,262 ms.
     clock.advance(4_000);
     expect([nearSeen.bytes, farSeen.bytes]).toEqual([0, 0]);
     network.heal();
@@ -91,7 +91,7 @@ describe('the memory network', () => {
     expect([farSeen.bytes, nearSeen.drains]).toEqual([131_073, 1]);
   });
 
-  it('lets one direction through a one-way cut, as far as it goes without answers', () => {
+  it('lets one direction through a one-way cut, as far as it can without acknowledgements', () => {
     const { clock, network, near, far, nearSeen, farSeen } = joined();
     network.cutOneWay(B, A);
     for (let i = 0; i < 20; i += 1) near.write(new Uint8Array(10_000));
@@ -103,12 +103,12 @@ describe('the memory network', () => {
     expect([nearSeen.bytes, farSeen.bytes]).toEqual([5, 200_000]);
   });
 
-  it('lets dials hang at a cut, and answers them when healed', () => {
+  it('lets dials hang at a cut, and completes them when it is healed', () => {
     const { clock, network, a, b } = world();
     listen(b);
     network.cutOneWay(B, A);
     const results = dial(a, B);
-    // The SYN is repeated after 1, 3 and 7 seconds.
+    // The SYN is retransmitted after 1, 3 and 7 seconds.
     clock.advance(6_900);
     expect(results).toEqual([]);
     network.heal();
@@ -118,7 +118,7 @@ describe('the memory network', () => {
     expect(results).toMatchObject([{ ok: true }]);
   });
 
-  it('leaves nothing of a dial whose answer was lost, when nobody is there any more', () => {
+  it('leaves no link behind when the reply to a dial is lost and the listener then crashes', () => {
     const { clock, network, a, b } = world();
     listen(b);
     network.cutOneWay(B, A);
@@ -131,14 +131,14 @@ describe('the memory network', () => {
     expect(network.linkCount(A)).toBe(0);
   });
 
-  it('cannot reach a machine that never was', () => {
+  it('cannot reach a machine that never existed', () => {
     const { clock, a } = world();
     const results = dial(a, '10.9.9.9');
     clock.advance(10);
     expect(results).toMatchObject([{ ok: false, failure: 'unreachable' }]);
   });
 
-  it('resets the links of a machine that crashes, whose own code hears nothing more', () => {
+  it('resets the links of a crashed machine, whose own code receives no more events', () => {
     const { clock, network, a, near, nearSeen, farSeen } = joined();
     near.write(new Uint8Array(10));
     network.crash(B);
@@ -169,7 +169,7 @@ describe('the memory network', () => {
     expect([seen.closed, network.linkCount(B), results.length]).toEqual([[], 1, 1]);
   });
 
-  it('tells nobody of a power loss until the machine is back and something is sent', () => {
+  it('does not report a power loss to peers until the machine is back and something is sent', () => {
     const { clock, network, a, clockB, near, nearSeen } = joined();
     network.vanish(B);
     clockB.stop();
@@ -184,7 +184,7 @@ describe('the memory network', () => {
     expect(results).toMatchObject([{ ok: true }]);
   });
 
-  it('lets the links of a machine hang whose address changes, and answers at the new one', () => {
+  it('lets the links of a machine hang when its address changes, and answers at the new address', () => {
     const { clock, network, a, b, near, far, nearSeen, farSeen } = joined();
     const LATER = '10.0.0.9';
     network.changeAddress(B, LATER);
@@ -215,7 +215,7 @@ describe('the memory network', () => {
     expect(nearSeen.closed).toMatchObject([{ code: 'ECONNRESET' }]);
   });
 
-  it('keeps for a frozen process what arrives, connections too', () => {
+  it('buffers incoming data and connections for a frozen process', () => {
     const { clock, clockB, a, near, farSeen, accepted } = joined();
     clockB.freeze();
     near.write(new Uint8Array(10));

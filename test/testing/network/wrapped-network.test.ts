@@ -43,7 +43,7 @@ function tapped(network: Network, tap: (bytes: Uint8Array) => void): Network {
   };
 }
 
-test('a network that counts gets plain bytes, and may reuse its read buffer', async () => {
+test('a wrapped network that counts traffic gets plain bytes, and may reuse its read buffer', async () => {
   const others: unknown[] = [];
   let bytesOut = 0;
   const sim = createSimulation({

@@ -10,7 +10,7 @@ import {
 
 const HOUR_MS = 3_600_000;
 
-/** Counts what it is told, and remembers when its time was over. */
+/** Counts its `count` events, and records when its delay expired. */
 const visit = setup({
   types: {} as {
     context: { readonly count: number; readonly overAt: number };
@@ -48,7 +48,7 @@ function visitOf(sim: Simulation, key = 'ann') {
   return entities<typeof visit>(sim.node('n2').cluster, { name: 'visits' }).get(key);
 }
 
-/** The answer, and how long it took. */
+/** The reply, and how long it took. */
 async function count(sim: Simulation): Promise<readonly [answer: unknown, tookMs: number]> {
   const sinceMs = sim.clock.now();
   const answer = await sim.settle(visitOf(sim).ask({ type: 'count' }));
@@ -56,7 +56,7 @@ async function count(sim: Simulation): Promise<readonly [answer: unknown, tookMs
 }
 
 describe('the store of a simulation', () => {
-  it('answers at once, may be slow, and is quick again after `restore`', {
+  it('responds immediately, can be slowed down, and is fast again after `restore`', {
     tags: 'slow',
   }, async () => {
     const sim = await begin();
@@ -74,7 +74,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[1]).toBeGreaterThan(200);
   });
 
-  it('does a write whose reply gets lost, and its event runs once', { tags: 'slow' }, async () => {
+  it('applies a write whose reply is lost, and its event runs once', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.loseReply();
@@ -85,7 +85,7 @@ describe('the store of a simulation', () => {
     expect(await count(sim)).toEqual([3, expect.any(Number)]);
   });
 
-  it('does a late write only if no other one came first', { tags: 'slow' }, async () => {
+  it('applies a late write only if no other write came first', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.degrade({ lateRequests: 1 });
@@ -97,7 +97,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may restart, and be away meanwhile', { tags: 'slow' }, async () => {
+  it('may restart, and be unavailable meanwhile', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     sim.store.restart({ downMs: 2_000 });
@@ -108,7 +108,7 @@ describe('the store of a simulation', () => {
     expect((await count(sim))[0]).toBe(3);
   });
 
-  it('may be out of reach of all nodes, or of one, whose entities move', {
+  it('may be unreachable from all nodes, or from one, whose entities then move', {
     tags: 'slow',
   }, async () => {
     const sim = await begin();
@@ -145,7 +145,7 @@ describe('the store of a simulation', () => {
     expect(await run(8)).not.toBe(first);
   });
 
-  it('refuses wrong names and values', async () => {
+  it('refuses invalid names and values', async () => {
     const { store } = createSimulation();
     const invalid = { reason: 'invalid_argument' };
     expect(() => store.cut('n9')).toThrow(expect.objectContaining({ reason: 'unknown_node' }));
@@ -158,7 +158,7 @@ describe('the store of a simulation', () => {
 });
 
 describe('skipped time', () => {
-  it('ends each delay of an entity at its time', { tags: 'slow' }, async () => {
+  it('fires each delay of an entity at its due time', { tags: 'slow' }, async () => {
     const sim = await begin();
     await count(sim);
     await sim.skip(5 * HOUR_MS - 60_000);

@@ -1,5 +1,6 @@
 /**
- * Errors while time passes. Each error stops the time, and its message tells how to repeat the run.
+ * Errors while time advances. Each error stops the clock, and its message explains how to reproduce
+ * the run.
  */
 import { describe, expect, it } from 'vitest';
 import {
@@ -29,7 +30,7 @@ function started(options: SimulationOptions = {}) {
   return sim;
 }
 
-describe('time ends, with the seed and the trace, when somebody throws:', () => {
+describe('time stops, with the seed and the trace, when user code throws:', () => {
   const withLife = (onLife: (node: SimulatedNode) => void) => () => started({ onLife });
   it.each<[string, () => Simulation, string]>([
     [
@@ -88,7 +89,7 @@ describe('time ends, with the seed and the trace, when somebody throws:', () => 
     });
   });
 
-  it('the beginning of a process, which is then over', () => {
+  it('the start callback of a process, which then ends', () => {
     const sim = createSimulation({ nodes: 1, onLife: ({ lives }) => lives === 1 && fail() });
     expect(() => sim.start()).toThrow('onLife of n1 threw: Error: expected something else');
     expect(sim.node('n1').status).toBe('off');
@@ -96,7 +97,7 @@ describe('time ends, with the seed and the trace, when somebody throws:', () => 
     expect([sim.node('n1').status, sim.node('n1').lives]).toEqual(['starting', 2]);
   });
 
-  it('the making of its ports', () => {
+  it('the factory of its ports', () => {
     const sim = createSimulation({ nodes: 1, ports: fail });
     expect(() => sim.start()).toThrow('ports of n1 threw: Error: expected something else');
     expect(() => sim.start()).toThrow('ports of n1 threw: Error: expected something else');
@@ -125,7 +126,7 @@ describe('an error of the simulation itself has the seed and the trace', () => {
     expect(String(error)).toMatch(seen);
   });
 
-  it('when time is moved from within an event', async () => {
+  it('when time is advanced from within an event', async () => {
     const sim: Simulation = started({
       onLife: ({ clock }) => clock.setTimeout(() => sim.run(10), 10),
     });

@@ -83,7 +83,7 @@ describe('a simulation', () => {
     expect(new Set(times).size).toBe(3);
   });
 
-  it('lets no time pass while promises wait for the end of a turn', async () => {
+  it('lets no time pass while promises wait for the end of a tick', async () => {
     const sim = await converged();
     const { clock } = sim;
     const turn = () => new Promise<void>((resolve) => void clock.endOfTurn(resolve));
@@ -92,7 +92,7 @@ describe('a simulation', () => {
     expect(clock.now()).toBe(startedAt);
   });
 
-  it('loses all nodes of a machine with its power, and those of others go on', {
+  it('loses all nodes of a machine that loses power, while those of other machines keep running', {
     tags: 'slow',
   }, async () => {
     const sim = await converged({
@@ -111,7 +111,7 @@ describe('a simulation', () => {
     expect(picture(sim)).toEqual({ a: 'b,c,d', b: 'a,c,d', c: 'a,b,d', d: 'a,b,c' });
   });
 
-  it('refuses a node without a port, which nobody could find', () => {
+  it('refuses a node without a port, which no peer could find', () => {
     const sim = simulation({ nodes: [{ name: 'a' }, { name: 'b', config: { port: 0 } }] });
     expect(() => sim.start()).toThrow(/port/);
   });
@@ -129,7 +129,7 @@ describe('a simulation', () => {
     });
   });
 
-  it('asks for a condition at the end of its time, too', async () => {
+  it('also checks a condition at its deadline', async () => {
     const sim = simulation();
     await sim.until(() => sim.clock.now() >= 1_000, { withinMs: 1_000 });
     expect(sim.clock.now()).toBe(1_000);
@@ -137,7 +137,7 @@ describe('a simulation', () => {
     await expect(never).rejects.toMatchObject({ reason: 'not_in_time' });
   });
 
-  it('waits as long by itself as the configurations of the latest starts call for', {
+  it('derives its default timeout from the configurations of the latest starts', {
     tags: 'slow',
   }, async () => {
     const patience = async (sim: Simulation) => {
@@ -162,7 +162,7 @@ describe('a simulation', () => {
     expect(await patience(sim)).toBe(27_000);
   });
 
-  it('gives those time to leave that were started with more of it', async () => {
+  it('waits on disposal for nodes that were started with a longer `leaveTimeoutMs`', async () => {
     const sim = createSimulation({ nodes: 1, config: { leaveTimeoutMs: 1_000 } });
     sim.start('n1', { config: { leaveTimeoutMs: 30_000 } });
     sim.run(1_000);
@@ -171,8 +171,8 @@ describe('a simulation', () => {
   });
 });
 
-describe('a promise that is waited for', () => {
-  it('takes as much time as it needs, and gives what it gives', async () => {
+describe('a promise passed to `settle`', () => {
+  it('takes as much time as it needs, and its value is returned', async () => {
     const sim = await converged();
     const before = sim.clock.now();
     expect(await sim.settle(sim.node('n1').cluster.ping('n2@10.0.0.2:4369'))).toBe(true);
@@ -181,14 +181,17 @@ describe('a promise that is waited for', () => {
     expect(sim.clock.now() - before).toBeLessThan(5);
   });
 
-  it.each([undefined, 42, null])('may be %s, which is none and is given back', async (value) => {
-    const sim = await converged();
-    const before = sim.clock.now();
-    expect(await sim.settle(value)).toBe(value);
-    expect(sim.clock.now()).toBe(before);
-  });
+  it.each([undefined, 42, null])(
+    'may be the non-promise %s, which is returned as is',
+    async (value) => {
+      const sim = await converged();
+      const before = sim.clock.now();
+      expect(await sim.settle(value)).toBe(value);
+      expect(sim.clock.now()).toBe(before);
+    },
+  );
 
-  it('is rejected as it is, and nobody else is told of it', async () => {
+  it('passes its rejection on unchanged, without an unhandled rejection', async () => {
     const sim = await converged();
     const { cluster } = sim.node('n1');
     sim.cut('n1', 'n2');
@@ -197,7 +200,7 @@ describe('a promise that is waited for', () => {
     await expect(answer).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'timeout' });
   });
 
-  it('is given up after a while, and may then end as it likes', async () => {
+  it('is abandoned after a timeout, and may safely settle later', async () => {
     const sim = await converged();
     sim.cut('n1', 'n2');
     const trip = sim.node('n1').cluster.roundTrip('n2@10.0.0.2:4369', { timeoutMs: 50 });
@@ -215,7 +218,7 @@ describe('the same seed', () => {
     expected = hashOf(7);
   });
 
-  it('gives the same trace, another one another', { tags: 'slow' }, () => {
+  it('gives the same trace, and another seed gives a different one', { tags: 'slow' }, () => {
     expect(hashOf(7)).toBe(expected);
     expect(hashOf(8)).not.toBe(expected);
   });
@@ -240,7 +243,7 @@ describe('the same seed', () => {
     expect(stdout.trim()).toBe(expected);
   });
 
-  it('gives the same trace whatever the machine says about time and chance', {
+  it("gives the same trace regardless of the machine's clock and randomness", {
     tags: 'slow',
   }, () => {
     for (const mock of [
@@ -253,7 +256,7 @@ describe('the same seed', () => {
     expect(hashOf(7)).toBe(expected);
   });
 
-  it('counts what leaves no line, too', () => {
+  it('gives a hash that also covers events without a trace line', () => {
     const hash = (delayMs: number) => {
       const sim = createSimulation({
         nodes: 1,
@@ -267,7 +270,7 @@ describe('the same seed', () => {
     expect(hash(100)).not.toBe(hash(200));
   });
 
-  it('gives the same whether promises settle or not, as nobody waits for them', {
+  it('gives the same trace whether or not promises settle, since nothing awaits them', {
     tags: 'slow',
   }, async () => {
     const fast = simulation({ seed: 3 });
@@ -281,7 +284,7 @@ describe('the same seed', () => {
 });
 
 describe('a simulated process', () => {
-  it.each(['onStart', 'onLife'])('is passed to %s, which an error names', (option) => {
+  it.each(['onStart', 'onLife'])('is passed to %s, and an error names that option', (option) => {
     const sim = createSimulation({
       nodes: 1,
       [option]: ({ name }: { name: string }) => {
@@ -306,7 +309,7 @@ describe('a simulated process', () => {
     expect(lives).toEqual(['n1 1', 'n2 1', 'n3 1', 'n2 2']);
   });
 
-  it('may share its machine with another one, which lives on', async () => {
+  it('may share its machine with another process, which survives it', async () => {
     const sim = await converged({
       nodes: [
         { name: 'n1' },
@@ -322,7 +325,7 @@ describe('a simulated process', () => {
   it.each([
     [true, 'connection_closed', 10],
     [false, 'heartbeat_timeout', 3_300],
-  ])('that is killed is missed (power: %s): %s', async (power, reason, withinMs) => {
+  ])('that is killed is reported as down (power: %s): %s', async (power, reason, withinMs) => {
     const sim = await converged({ nodes: 2 });
     const downs: string[] = [];
     sim.node('n1').cluster.onNodeDown((id, why) => downs.push(`${id} ${why}`));
@@ -343,7 +346,7 @@ describe('a simulated process', () => {
     expect(sim.trace.filter((line) => line.endsWith(' n3 stopped'))).toHaveLength(1);
   });
 
-  it('does nothing while frozen, not even what it is told, and all of it afterwards', async () => {
+  it('does nothing while frozen, not even on command, and catches up afterwards', async () => {
     const sim = await converged();
     sim.freeze('n2');
     sim.stop('n2');
@@ -378,7 +381,7 @@ describe('a simulated process', () => {
     expect(sim.node('n1').cluster.getConnectedNodeCount()).toBe(2);
   });
 
-  it('keeps a date that jumped, in later lives too', async () => {
+  it('keeps a wall-clock jump across restarts', async () => {
     const sim = await converged();
     sim.jumpWall('n1', 3_600_000);
     const ahead = () => sim.node('n1').clock.wallNow() - sim.clock.wallNow();
@@ -404,7 +407,7 @@ describe('a simulated process', () => {
     expect(sim.node('n1').id).toBe('n1@10.9.9.9:4369');
   });
 
-  it('gives a service its clock and its chance, which have types of their own', async () => {
+  it('gives a service its clock and its random source, which have their own types', async () => {
     const rolls: string[] = [];
     class Dice {
       readonly #clock: Clock;
@@ -424,7 +427,7 @@ describe('a simulated process', () => {
     expect(rolls).toEqual(['1', '3', '5']);
   });
 
-  it('takes from the world what the test gives it', async () => {
+  it('uses the ports that the test provides', async () => {
     const struck: string[] = [];
     const sim = simulation({
       ports: ({ name, lives }, { network }) => ({
@@ -456,7 +459,7 @@ describe('a simulated process', () => {
 });
 
 describe('the network of a simulation', () => {
-  it('parts and heals by name', { tags: 'slow' }, async () => {
+  it('partitions and heals by node name', { tags: 'slow' }, async () => {
     const sim = await converged({ nodes: 4 });
     sim.cut(['n1', 'n2'], ['n3', 'n4']);
     await sim.waitForConvergence({ among: ['n1', 'n2'] });
@@ -468,7 +471,7 @@ describe('the network of a simulation', () => {
     await sim.waitForConvergence();
   });
 
-  it('parts two nodes that a third one still sees', async () => {
+  it('partitions two nodes that a third one still sees', async () => {
     const sim = await converged();
     sim.cut('n1', 'n2');
     await sim.advance(10_000);
@@ -477,7 +480,7 @@ describe('the network of a simulation', () => {
     await sim.waitForConvergence();
   });
 
-  it('says who does not see whom, and how to see it again', async () => {
+  it('reports which nodes do not see each other, with the seed to reproduce it', async () => {
     const sim = await converged({ seed: 42 });
     sim.cut('n1', 'n3', { oneWay: true });
     await sim.advance(10_000);
@@ -487,7 +490,7 @@ describe('the network of a simulation', () => {
     expect(sim.disagreement()).toBe('n1 does not see n3; n3 does not see n1');
   });
 
-  it('loses packets and is slow, and nodes live with it', { tags: 'slow' }, async () => {
+  it('loses and delays packets, and nodes stay connected', { tags: 'slow' }, async () => {
     const sim = simulation();
     sim.degrade({ latencyMs: { min: 40, max: 60 }, loss: 0.05, duplicate: 0.02, reorder: 0.1 });
     sim.start();
@@ -514,7 +517,7 @@ describe('the network of a simulation', () => {
     expect(sim.trace.filter((line) => line.includes('nodeDown'))).toEqual([]);
   });
 
-  it('resets connections, which are made again', async () => {
+  it('resets connections, which are then re-established', async () => {
     const sim = await converged();
     sim.resetLinks('n1', ['n2', 'n3']);
     await sim.advance(10);
@@ -522,7 +525,7 @@ describe('the network of a simulation', () => {
     await sim.waitForConvergence();
   });
 
-  it('has a slow receiver, who is dropped when it does not keep up', async () => {
+  it('has a slow receiver, which is dropped when it does not keep up', async () => {
     const sim = await converged();
     sim.slowReceiver('n2', 1);
     await sim.waitForConvergence({ among: ['n1', 'n3'] });
@@ -544,7 +547,7 @@ describe('the network of a simulation', () => {
     expect(sim.node('n3').id).toBe('n3@10.0.0.9:4369');
   });
 
-  it('answers to other names as it is told', async () => {
+  it('resolves additional host names as configured', async () => {
     const sim = simulation({
       nodes: [{ name: 'n1' }, { name: 'n2', seeds: ['seed.example:4369'] }],
     });
@@ -556,7 +559,7 @@ describe('the network of a simulation', () => {
   });
 });
 
-describe('what a simulation finds', () => {
+describe('a simulation detects', () => {
   it('a callback that throws: time stops there', async () => {
     const sim = simulation();
     const cause = new Error('expected something else');
@@ -568,7 +571,7 @@ describe('what a simulation finds', () => {
     expect(sim.clock.now()).toBeLessThan(1_000);
   });
 
-  it('a node that keeps the clock from moving, by name', () => {
+  it('a node that keeps the clock from advancing, by name', () => {
     const sim = simulation({
       maxEventsPerMoment: 1_000,
       onLife: ({ name, clock }) => {
@@ -587,7 +590,7 @@ describe('what a simulation finds', () => {
     sim.kill('n2');
   });
 
-  it('a timer that is left when all is over', async () => {
+  it('a timer that is still pending at the end', async () => {
     const sim = createSimulation({ nodes: 1 });
     sim.start();
     await sim.advance(10);
@@ -595,7 +598,7 @@ describe('what a simulation finds', () => {
     await expect(sim.dispose()).rejects.toThrow('n1 leaves 1 timers and 0 links');
   });
 
-  it('time that is moved while it is being moved', async () => {
+  it('a nested attempt to advance time', async () => {
     const sim = simulation();
     const moved = sim.advance(10);
     expect(() => sim.run(10)).toThrow('time is being moved already');

@@ -9,8 +9,8 @@ const fail = () => {
   throw cause;
 };
 
-describe('what a subscriber throws', () => {
-  it('is handed over before the next line runs, and what the rest returns is returned', () => {
+describe('an error thrown by a subscriber', () => {
+  it('is reported synchronously, and the result of the wrapped function is returned', () => {
     const seen: unknown[] = [];
     const subject = new Subject<void>();
     subject.subscribe(fail);
@@ -25,7 +25,7 @@ describe('what a subscriber throws', () => {
     expect(seen).toEqual([cause]);
   });
 
-  it('is left to RxJS again afterwards, even when the rest throws', () => {
+  it('is left to RxJS again afterwards, even when the wrapped function throws', () => {
     const before = timeoutProvider.delegate;
     expect(() => catchingSubscribers(() => {}, fail)).toThrow(cause);
     expect(timeoutProvider.delegate).toBe(before);

@@ -50,7 +50,7 @@ describe('reading', () => {
     });
   });
 
-  test('gives the same frames however the bytes are chopped', () => {
+  test('gives the same frames however the bytes are split', () => {
     const type = fc.constantFrom(...Object.values(FRAME));
     const frames = fc.array(fc.tuple(type, fc.uint8Array({ maxLength: 900 })), { maxLength: 8 });
     fc.assert(
@@ -66,7 +66,7 @@ describe('reading', () => {
     );
   });
 
-  test('a chunk may be overwritten after it was taken', () => {
+  test('a chunk may be overwritten after it was consumed', () => {
     const reader = new FrameReader(100);
     const chunk = Buffer.from('0000000210aa', 'hex');
     reader.push(chunk, () => true);
@@ -84,7 +84,7 @@ describe('reading', () => {
     expect(readAll([Buffer.from('000000', 'hex')]).bufferedBytes).toBe(3);
   });
 
-  test('stops for good when it is told to', () => {
+  test('stops permanently when asked to', () => {
     const reader = new FrameReader(100);
     const types: number[] = [];
     const take = (type: number) => {
@@ -97,7 +97,7 @@ describe('reading', () => {
     expect(reader.bufferedBytes).toBe(0);
   });
 
-  test('a limit raised during a frame holds for the next one in the same chunk', () => {
+  test('a limit raised during a frame applies to the next one in the same chunk', () => {
     const reader = new FrameReader(1);
     const lengths: number[] = [];
     const bytes = Buffer.from('0000000104aa' + '0000000310010203', 'hex');
@@ -129,7 +129,7 @@ describe('a bad header', () => {
   test.each([
     ['a greeting', '160301020001'],
     ['an alert', '15030300020250'],
-  ])('is known for TLS: %s', (_, hex) => {
+  ])('is recognized as TLS: %s', (_, hex) => {
     expect(at(hex, 1_024).error).toBe('tls');
   });
 
@@ -180,7 +180,7 @@ test('a large frame in small pieces is read in linear time', () => {
   expect(frames.map(([type, hex]) => [type, hex.length / 2])).toEqual([[17, 1_048_576]]);
 });
 
-test('a handler that takes memory does not get that of a frame from two chunks', () => {
+test('a handler that allocates a slab does not get the one holding a frame from two chunks', () => {
   const reader = new FrameReader(512);
   for (const chunk of chopped(frame(FRAME.data, Uint8Array.of(7, 7)), 6)) {
     reader.push(chunk, (_, body) => {

@@ -12,7 +12,7 @@ test.each([
   expect(gathering.bytes.buffer.byteLength).toBeLessThanOrEqual(reserved);
 });
 
-test('memory serves again after the bytes have outgrown it, and after the end', () => {
+test('a buffer is reused after the bytes have outgrown it, and after `clear`', () => {
   const gathering = new Gathering();
   const [first, second] = [1_024, 3_072].map((bytes) => {
     gathering.add(new Uint8Array(bytes), 4_096);

@@ -18,11 +18,11 @@ test.each([
     'Test Using Larger Than Block-Size Key - Hash Key First',
     '60e431591ee0b67f0d8a26aacbf5b77f8e0bc6213728c5140546040f0ee37f54',
   ],
-])('the code that the standard gives for the key %s', (key, message, code) => {
+])('matches the MAC that the standard gives for the key %s', (key, message, code) => {
   expect(hex(mac(Buffer.from(key, 'hex'), Buffer.from(message)))).toBe(code);
 });
 
-test('messages of every length, in one part or two, have the code that Node gives them', {
+test('messages of every length, in one part or two, have the same MAC as in Node.js', {
   tags: 'slow',
 }, () => {
   const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: 'max' });

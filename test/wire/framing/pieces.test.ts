@@ -12,7 +12,7 @@ function sent(text: string, maxPieceBytes: number): readonly (readonly [number, 
   return [...pieces, [at, Buffer.from(last).toString()]];
 }
 
-test('all but the last piece go ahead of it', () => {
+test('a message is split into pieces, which are sent in order with their offsets', () => {
   expect(sent('', 3)).toEqual([[0, '']]);
   expect(sent('abc', 3)).toEqual([[0, 'abc']]);
   expect(sent('abcdefg', 3)).toEqual([
@@ -22,7 +22,7 @@ test('all but the last piece go ahead of it', () => {
   ]);
 });
 
-test('what is missing, or too much, is nothing, and does not spoil what follows', () => {
+test('an incomplete or oversized message is dropped, and does not corrupt the next one', () => {
   const pieces = new Pieces(6);
   pieces.add(0, bytes('abc'));
   expect(pieces.end(6, bytes('g'))).toBe(null);
@@ -40,7 +40,7 @@ test('what is missing, or too much, is nothing, and does not spoil what follows'
   expect(pieces.end(3, bytes('def'))).toBe(null);
 });
 
-test('bytes of any length come out as they went in', () => {
+test('bytes of any length are reassembled unchanged', () => {
   const pieces = new Pieces(100);
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.integer({ min: 1, max: 30 }), (data, max) => {

@@ -22,7 +22,7 @@ describe('sealed records', () => {
     expect(open(records)).toEqual(['010203', '', '09']);
   });
 
-  test('every flipped bit of type, body and tag is noticed', () => {
+  test('every flipped bit of type, body and tag is detected', () => {
     const [record = BODY] = sealed(BODY);
     for (let bit = 4 * 8; bit < record.length * 8; bit += 1) {
       const flipped = new Uint8Array(record);
@@ -31,21 +31,21 @@ describe('sealed records', () => {
     }
   });
 
-  test('a record replayed, moved, or left out is noticed', () => {
+  test('a replayed, reordered or omitted record is detected', () => {
     const [first = BODY, second = BODY, third = BODY] = sealed(BODY, BODY, BODY);
     expect(open([first, first])).toEqual(['010203', null]);
     expect(open([second, first])).toEqual([null, null]);
     expect(open([first, third])).toEqual(['010203', null]);
   });
 
-  test('a record cut short is noticed at every length', () => {
+  test('a truncated record is detected at every length', () => {
     const [record = BODY] = sealed(BODY);
     for (let length = 5; length < record.length; length += 1) {
       expect(open([record.subarray(0, length)])).toEqual([null]);
     }
   });
 
-  test('bytes moved from the tag to the body are noticed', () => {
+  test('bytes moved from the tag to the body are detected', () => {
     const [record = BODY] = sealed(BODY);
     expect(open([Buffer.concat([record, Uint8Array.of(0)])])).toEqual([null]);
   });
@@ -54,7 +54,7 @@ describe('sealed records', () => {
     expect(open(sealed(BODY), new Uint8Array(32).fill(0x4c))).toEqual([null]);
   });
 
-  test('after one wrong record nothing is right', () => {
+  test('after one invalid record, no record is accepted', () => {
     const opener = new Opener(KEY);
     const [record = BODY] = sealed(BODY);
     expect(opener.open(17, record.subarray(5))).toBe(null);
@@ -74,7 +74,7 @@ describe('a record in pieces', () => {
     }
   });
 
-  test('opens, and not with a flipped bit in any byte', () => {
+  test('opens, but not with a flipped bit in any byte', () => {
     const record = new Sealer(KEY).seal(19, body).subarray(5);
     const read = new Opener(KEY).open(19, record);
     expect(read && hex(read)).toBe(hex(body));
@@ -86,7 +86,7 @@ describe('a record in pieces', () => {
 });
 
 describe('the next key', () => {
-  test('starts a new count on both sides', () => {
+  test('restarts the counter on both sides', () => {
     const sealer = new Sealer(KEY);
     const opener = new Opener(KEY);
     opener.open(...opened(sealer.seal(16, BODY)));
@@ -112,13 +112,13 @@ describe('without a key', () => {
     expect(open([record], null)).toEqual(['010203']);
   });
 
-  test('a sealed reader takes no plain record', () => {
+  test('a reader with a key accepts no plain record', () => {
     expect(open([new Sealer(null).seal(16, new Uint8Array(40))])).toEqual([null]);
   });
 });
 
 // Computed by a separate program, from the description of the format.
-test('the format is this, bit for bit', () => {
+test('the format matches a reference vector, bit for bit', () => {
   const sealer = new Sealer(KEY);
   expect(hex(sealer.seal(16, BODY))).toBe(
     '000000231001020334c5c4390917c2d9d0ba3280c0ceab02e4ab2e2114159028f1a31d6fa9f2343a',

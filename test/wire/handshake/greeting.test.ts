@@ -2,12 +2,12 @@ import { describe, expect, test } from 'vitest';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { acceptor, configOf, dialer, isAgreed, opened, raw, run } from '../nodes.ts';
 
-describe('bytes that are no greeting', () => {
+describe('bytes that are not a greeting', () => {
   test.each([
     ['another type', FRAME.prove, Buffer.from('CMSH')],
     ['another magic', FRAME.hello, Buffer.from(`CMSX${'\x01'.repeat(200)}`, 'latin1')],
     ['nothing', FRAME.hello, raw('')],
-  ])('get no answer: %s', (_, type, body) => {
+  ])('get no reply: %s', (_, type, body) => {
     expect(acceptor().hello(type, body)).toEqual({ ok: false, failure: 'protocol', send: null });
   });
 
@@ -38,7 +38,7 @@ describe('bytes that are no greeting', () => {
     expect(isAgreed(run(dialer({ self }), acceptor()))).toBe(true);
   });
 
-  test('an incarnation that is no safe integer is refused', () => {
+  test('an incarnation that is not a safe integer is refused', () => {
     const greeting = Buffer.from(dialer().hello());
     const at = greeting.indexOf(Buffer.from('00000000000003e8', 'hex'));
     greeting.write('0020000000000000', at, 'hex');
@@ -73,7 +73,7 @@ describe('extensions', () => {
   });
 });
 
-describe('what the other side could send only on purpose', () => {
+describe('input that a peer could send only on purpose', () => {
   const withHex = (bytes: Uint8Array, from: string, to: string): [number, Uint8Array] =>
     opened(raw(Buffer.from(bytes).toString('hex').replace(from, to)));
   const answering = (from: string, to: string) => {
@@ -100,7 +100,7 @@ describe('what the other side could send only on purpose', () => {
     expect(greeted).toMatchObject({ ok: false, failure: 'protocol' });
   });
 
-  test('a known incarnation that is no safe integer', () => {
+  test('a known incarnation that is not a safe integer', () => {
     const [d, a] = [dialer(), acceptor()];
     const greeted = a.hello(...opened(d.hello()));
     d.challenged(...opened(greeted.send ?? raw('')));

@@ -40,7 +40,7 @@ describe('two nodes with one secret', () => {
     expect(keysOf(outcome.acceptor)).toEqual({ send: raw(a2d), receive: raw(d2a), ...agreed });
   });
 
-  test('learn who the other one is, and what it wants', () => {
+  test('learn the identity of the peer, and what it requests', () => {
     const a = acceptor();
     const d = dialer({}, { expectedPeer: 'b@10.0.0.2:4369', probe: true, renew: true });
     const greeted = a.hello(...opened(d.hello()));
@@ -57,7 +57,7 @@ describe('two nodes with one secret', () => {
     });
   });
 
-  test('exchange keys only for a proof, since many dials end before', () => {
+  test('exchange keys only for a proof, since many dials end earlier', () => {
     let exchanges = 0;
     const pair = keyPairOf(1);
     const agree = (publicKey: Uint8Array) => {
@@ -72,7 +72,7 @@ describe('two nodes with one secret', () => {
     expect(exchanges).toBe(1);
   });
 
-  test('know a plain greeting from a probe', () => {
+  test('distinguish a plain greeting from a probe', () => {
     const greeted = acceptor().hello(...opened(dialer({}, { expectedPeer: '' }).hello()));
     expect(greeted).toMatchObject({ expectedPeer: '', probe: false, renew: false });
   });
@@ -89,7 +89,7 @@ describe('two nodes with one secret', () => {
     expect(isAgreed(outcome)).toBe(true);
   });
 
-  test('have other keys in another handshake', () => {
+  test('derive different keys in each handshake', () => {
     const nonce = new Uint8Array(32).fill(0xd2);
     const first = keysOf(run(dialer(), acceptor()).dialer);
     const second = keysOf(run(dialer({}, { nonce }), acceptor()).dialer);
@@ -100,7 +100,7 @@ describe('two nodes with one secret', () => {
 describe('a guest', () => {
   const features = 0b111;
 
-  test('is told from a member', () => {
+  test('is distinguished from a member', () => {
     const greeted = (guest: boolean) =>
       acceptor({ features }).hello(...opened(dialer({ features }, { guest }).hello()));
     expect(greeted(true)).toMatchObject({ ok: true, guest: true });
@@ -108,15 +108,15 @@ describe('a guest', () => {
     expect(isAgreed(run(dialer({ features }, { guest: true }), acceptor({ features })))).toBe(true);
   });
 
-  test('proves nothing to a node that would take it for a member', () => {
+  test('sends no proof to a node that would mistake it for a member', () => {
     const outcome = run(dialer({ features }, { guest: true }), acceptor({ features: 0b101 }));
     expect(outcome.dialer).toBe('version');
     expect(outcome.frames).toHaveLength(2);
   });
 });
 
-describe('a refusal that is proven', () => {
-  test('tells its status and the incarnation known', () => {
+describe('an authenticated refusal', () => {
+  test('carries its status and the known incarnation', () => {
     const [d, a] = [dialer(), acceptor()];
     const greeted = a.hello(...opened(d.hello()));
     d.challenged(...opened(greeted.send ?? raw('')));
@@ -137,7 +137,7 @@ describe('secrets', () => {
     expect(hex(outcome.frames.at(-1))).toBe('000000010501');
   });
 
-  test('the first signs, all are accepted', () => {
+  test('the first one signs, and all are accepted', () => {
     const rotating = run(
       dialer({ psks: [OTHER_SECRET, SECRET] }),
       acceptor({ psks: [SECRET, OTHER_SECRET] }),
@@ -147,7 +147,7 @@ describe('secrets', () => {
     expect(keysOf(rotating.dialer)?.psk).toBe(OTHER_SECRET);
   });
 
-  test('one that only accepts the new secret refuses the old', () => {
+  test('a node that accepts only the new secret refuses the old one', () => {
     const outcome = run(
       dialer({ psks: [SECRET, OTHER_SECRET] }),
       acceptor({ psks: [OTHER_SECRET] }),
@@ -179,7 +179,7 @@ describe('secrets', () => {
     });
   });
 
-  test('a suite of a later release alone is a matter of version', () => {
+  test('offering only a suite of a later release is a version mismatch', () => {
     const [type, body] = opened(dialer().hello());
     const later = new Uint8Array(body);
     later[6] = 2;
@@ -189,7 +189,7 @@ describe('secrets', () => {
   });
 });
 
-describe('nodes that do not fit', () => {
+describe('incompatible nodes', () => {
   test('another cluster', () => {
     const outcome = run(dialer({ clusterName: 'staging' }), acceptor());
     expect(outcome).toMatchObject({ dialer: 'cluster_name', acceptor: 'cluster_name' });
@@ -211,17 +211,17 @@ describe('nodes that do not fit', () => {
     [Uint8Array.of(1), Uint8Array.of(2)],
     [Uint8Array.of(1), null],
     [null, Uint8Array.of(2)],
-  ])('different channels below, %j and %j: somebody sits in between', (mine, yours) => {
+  ])('different channel bindings, %j and %j: a man in the middle', (mine, yours) => {
     const outcome = run(dialer({ channelBinding: mine }), acceptor({ channelBinding: yours }));
     expect(outcome).toMatchObject({ dialer: 'auth', acceptor: 'auth' });
   });
 
-  test('the same channel below', () => {
+  test('the same channel binding', () => {
     const channelBinding = new Uint8Array(32).fill(3);
     expect(isAgreed(run(dialer({ channelBinding }), acceptor({ channelBinding })))).toBe(true);
   });
 
-  test('a certificate that is not accepted, as either side hears it', () => {
+  test('a rejected certificate, as reported to either side', () => {
     const mistrust = [FRAME.reject, Uint8Array.of(8)] as const;
     const heard = { ok: false, failure: 'certificate' };
     expect(acceptor().hello(...mistrust)).toEqual({ ...heard, send: null });
@@ -232,7 +232,7 @@ describe('nodes that do not fit', () => {
     expect(refused('certificate').send).toEqual(frame(...mistrust));
   });
 
-  test('TLS on one side alone, as a dialer hears it', () => {
+  test('TLS on only one side, as reported to a dialer', () => {
     const hint = [FRAME.reject, Uint8Array.of(9)] as const;
     expect(dialer().challenged(...hint)).toEqual({ ok: false, failure: 'plaintext' });
     expect(acceptor().hello(...hint)).toMatchObject({ failure: 'protocol' });
@@ -247,7 +247,7 @@ describe('nodes that do not fit', () => {
   });
 });
 
-describe('out of turn', () => {
+describe('out of order', () => {
   test('nothing is proven before the greeting', () => {
     expect(acceptor().proved(FRAME.prove, new Uint8Array(32))).toMatchObject({
       failure: 'protocol',
@@ -263,7 +263,7 @@ describe('out of turn', () => {
     expect(() => dialer().prove()).toThrow('there is no challenge to answer');
   });
 
-  test('a hint that is not known is a protocol error', () => {
+  test('an unknown hint is a protocol error', () => {
     const reject = (body: Uint8Array) => dialer().challenged(...opened(frame(FRAME.reject, body)));
     expect(reject(raw('05'))).toEqual({ ok: false, failure: 'busy' });
     expect(reject(raw('63'))).toEqual({ ok: false, failure: 'protocol' });

@@ -11,16 +11,13 @@ test.each([0, 1, 32, 33, 64, 65, 1_000, 2_047, 2_048, 4_000])('%i bytes are copi
   }
 });
 
-test.each([1, 65, 100, 2_047, 2_048])(
-  'the transfer of %i bytes empties no other copy',
-  (length) => {
-    const [first, second] = [copyOf(source, 0, length), copyOf(source, 0, length)];
-    structuredClone(second, { transfer: [second.buffer as ArrayBuffer] });
-    expect([first.length, first.buffer.byteLength, second.length]).toEqual([length, length, 0]);
-  },
-);
+test.each([1, 65, 100, 2_047, 2_048])('transferring %i bytes detaches no other copy', (length) => {
+  const [first, second] = [copyOf(source, 0, length), copyOf(source, 0, length)];
+  structuredClone(second, { transfer: [second.buffer as ArrayBuffer] });
+  expect([first.length, first.buffer.byteLength, second.length]).toEqual([length, length, 0]);
+});
 
-test('a few bytes that are kept hold nothing else', () => {
+test('a small byte string that is kept retains no larger buffer', () => {
   expect(kept(copyOf(source, 0, 100)).buffer.byteLength).toBe(100);
   expect(kept(source.subarray(0, 100)).buffer.byteLength).toBe(100);
   const large = copyOf(source, 0, 4_000);

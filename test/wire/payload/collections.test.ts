@@ -4,7 +4,7 @@ import { Collections } from '../../../src/wire/payload/collections.ts';
 const REFUSAL = 'the numbers in a set or map cause too many hash collisions';
 const numbers = Array.from({ length: 2_000 }, (_, n) => n);
 
-/** A clock that advances by `stepMs` at each look. */
+/** A clock that advances by `stepMs` at each read. */
 function lookingEvery(stepMs: number): () => number {
   let now = 0;
   return () => {
@@ -13,7 +13,7 @@ function lookingEvery(stepMs: number): () => number {
   };
 }
 
-test('what takes no time is put together, in its order', () => {
+test('sets and maps that take no time to build are built in order', () => {
   const collections = new Collections(() => 0);
   expect([...collections.set(numbers)]).toEqual(numbers);
   const map = collections.map(numbers);
@@ -25,7 +25,7 @@ test('what takes no time is put together, in its order', () => {
   expect(() => collections.map([1])).toThrow('a map has a key without a value');
 });
 
-test('a set or map whose numbers take 12 ms more than is fair is refused', () => {
+test('a set or map of numbers that takes 12 ms more than its budget to build is refused', () => {
   const pairs = [...numbers, ...numbers];
   expect(() => new Collections(lookingEvery(2.3)).set(numbers)).toThrow(REFUSAL);
   expect(() => new Collections(lookingEvery(2.3)).map(pairs)).toThrow(REFUSAL);
@@ -34,14 +34,14 @@ test('a set or map whose numbers take 12 ms more than is fair is refused', () =>
   expect(new Collections(lookingEvery(1.6)).set(numbers).size).toBe(2_000);
 });
 
-test('texts may take any time: a peer cannot choose colliding ones', () => {
+test('strings may take any time: a peer cannot choose colliding ones', () => {
   const texts = numbers.map((n) => `user-${n}`);
   const collections = new Collections(lookingEvery(1_000));
   expect(collections.set(texts).size).toBe(2_000);
   expect(collections.map(texts).size).toBe(1_000);
 });
 
-test('all of a record are counted together, and each record for itself', () => {
+test('the collections of a record share one time budget, and each record has its own', () => {
   const collections = new Collections(lookingEvery(1.25));
   collections.set(numbers);
   expect(() => collections.set(numbers)).toThrow(REFUSAL);
@@ -49,7 +49,7 @@ test('all of a record are counted together, and each record for itself', () => {
   expect(collections.set(numbers).size).toBe(2_000);
 });
 
-test('a slow machine refuses nothing, nor does one that pauses again and again', () => {
+test('nothing is refused on a slow machine, or on one that pauses repeatedly', () => {
   const many = Array.from({ length: 60_000 }, (_, n) => n);
   expect(new Collections(lookingEvery(0.25)).set(many).size).toBe(60_000);
   let looks = 0;

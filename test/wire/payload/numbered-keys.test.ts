@@ -9,11 +9,11 @@ test.each([
   ['', false],
   ['id', false],
   ['$set', false],
-])('%j is a number that takes room: %s', (key, expected) => {
+])('%j is a numeric key that costs memory: %s', (key, expected) => {
   expect(isNumbered(key)).toBe(expected);
 });
 
-test('nothing is left in it, and its keys come in their order', () => {
+test('`holdNumbers` leaves no extra key in an object, and keeps its key order', () => {
   const record: Record<string, unknown> = { b: 1, a: 2 };
   holdNumbers(record);
   expect(record).toEqual({ b: 1, a: 2 });
@@ -27,7 +27,7 @@ test('nothing is left in it, and its keys come in their order', () => {
   ]);
 });
 
-test('a message of objects with high numbers as keys takes no more memory than they are worth', () => {
+test('a message of objects with large numeric keys does not take excessive memory', () => {
   // [{"1023": 0}, ...]
   const entry = Buffer.from('81a43130323300', 'hex');
   const count = 21_000;
@@ -39,7 +39,7 @@ test('a message of objects with high numbers as keys takes no more memory than t
   const before = process.memoryUsage().heapUsed;
   reader.begin(message);
   const list = reader.value();
-  // With lists of V8 these objects would take 270 MB.
+  // With V8's array-backed elements, these objects would take 270 MB.
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(60e6);
   expect(Array.isArray(list) && list[20_999]).toEqual({ 1023: 0 });
 });

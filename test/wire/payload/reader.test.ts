@@ -10,7 +10,7 @@ function valueIn(bytes: Bytes, reader = new Reader(null, () => 0)): unknown {
   return reader.value();
 }
 
-test('a record may be cut at any two places, also with empty pieces', () => {
+test('a record may be split at any two positions, also with empty pieces', () => {
   const bytes = hex('9481a161d1fffecb3ff8000000000000c4020102d40000');
   for (let first = 0; first <= bytes.length; first += 1) {
     for (let second = first; second <= bytes.length; second += 1) {
@@ -29,7 +29,7 @@ test.each([
   expect(value).toStrictEqual(Uint8Array.of(7, 7));
 });
 
-test('no piece of an earlier record becomes a value', () => {
+test('no piece of an earlier record leaks into a value', () => {
   const reader = new Reader(null, () => 0);
   valueIn([hex('01'), hex('0707')], reader);
   expect(() => valueIn(hex('c402'), reader)).toThrow('a length exceeds the bytes');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { keyAt, textAt } from '../../../src/wire/payload/texts.ts';
 
-/** Reads a text from the end of its memory, behind other bytes. */
+/** Reads a string from the end of its buffer, after other bytes. */
 function read(at: typeof textAt, text: string): string {
   const bytes = Buffer.from(`...${text}`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -11,7 +11,7 @@ function read(at: typeof textAt, text: string): string {
 test.each([
   ['text', textAt],
   ['key', keyAt],
-])('a remembered %s is not taken for one that differs in one byte or in length', (_, at) => {
+])('a cached %s is not mistaken for one that differs in one byte or in length', (_, at) => {
   const texts = Array.from({ length: 32 }, (_, length) => 'a'.repeat(length)).flatMap((text) =>
     [...text].flatMap((_, place) => [text, `${text.slice(0, place)}b${text.slice(place + 1)}`]),
   );
@@ -19,12 +19,12 @@ test.each([
   expect(all.map((text) => read(at, text))).toEqual(all);
 });
 
-test('more texts with one ending than there are places are told apart', () => {
+test('strings with the same suffix are distinguished, even when they outnumber the cache slots', () => {
   const texts = Array.from({ length: 3_000 }, (_, number) => `${1_000 + number}-end`);
   expect(texts.map((text) => read(textAt, text))).toEqual(texts);
 });
 
-test('`__proto__` is refused as a key each time, also after it was read as a text', () => {
+test('`__proto__` is refused as a key each time, even after it was read as a string', () => {
   expect(read(textAt, '__proto__')).toBe('__proto__');
   expect(() => read(keyAt, '__proto__')).toThrow('a key is not allowed');
   expect(() => read(keyAt, '__proto__')).toThrow('a key is not allowed');

@@ -43,7 +43,7 @@ test('a copy gains no inherited fields', () => {
   expect(Object(doubled(JSON.parse('{"__proto__":{"isAdmin":true}}'))).isAdmin).toBeUndefined();
 });
 
-test('only `keepsSymbolKeys` copies the fields with symbols as keys', () => {
+test('only `keepsSymbolKeys` copies symbol-keyed fields', () => {
   const mark = Symbol('mark');
   const value = { a: 1, [mark]: 1 };
   expect(doubled(value)).toEqual({ a: 2 });
@@ -52,7 +52,7 @@ test('only `keepsSymbolKeys` copies the fields with symbols as keys', () => {
   expect(Object(doubled(parsed, { keepsSymbolKeys: true })).isAdmin).toBeUndefined();
 });
 
-test('`followsCycles` leaves a cycle to the limit on depth', () => {
+test('`followsCycles` leaves a cycle to the depth limit', () => {
   const cycle: unknown[] = [1];
   cycle.push(cycle);
   expect(doubled(cycle, { maxDepth: 2, followsCycles: true })).toEqual([2, [2, 'depth']]);

@@ -185,6 +185,19 @@ test('`leastPending` asks skip members that have not answered', async () => {
   expect((await Promise.all(asked)).filter((answer) => answer === 'slow')).toHaveLength(1);
 });
 
+test('an ask that has failed is not counted as pending', async () => {
+  const here = await startEnd('here');
+  const member = (name: string) => (event: unknown) =>
+    event === 'hang' ? new Promise(() => {}) : name;
+  await groupOf(here).join(await spawnOn(here, here, member('a')));
+  await groupOf(here).join(await spawnOn(here, here, member('b')));
+  const hanging = groupOf(here).ask('hang', { by: 'leastPending', timeoutMs: 20 });
+  expect(await failure(hanging)).toMatchObject({ reason: 'timeout' });
+  const ask = () => groupOf(here).ask('who?', { by: 'leastPending' });
+  expect((await Promise.all([ask(), ask()])).sort()).toEqual(['a', 'b']);
+  expect([await ask(), await ask()].sort()).toEqual(['a', 'b']);
+});
+
 test('an ask of a group fails with the same errors as an ask of a member', async () => {
   const here = await startEnd('here');
   await groupOf(here).join(await spawnOn(here, here, () => new Promise(() => {})));

@@ -105,8 +105,9 @@ test.each([
 );
 
 test('the old name of a state selects only some of its entities, with a warning', async () => {
-  const { cli } = await deploy(['unpaid', 'paid'], byObject);
+  const { cli, listed } = await deploy(['unpaid', 'paid'], byObject);
   const list = (state: string) => cli('ls', 'entities', 'orders', '--state', state);
+  expect(await listed('open')).toBe('ab');
   expect((await list('open')).stderr).toContain('machine of orders has no state "open"');
   expect((await list('unpaid')).stderr).toBe('');
   const { stderr } = await cli('send', 'orders', 'next', '--state', 'open', '--yes');

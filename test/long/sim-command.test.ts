@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { Program } from '../support/program.ts';
 
 const SIM = fileURLToPath(new URL('../../scripts/sim.mjs', import.meta.url));
-const MISTAKE = 'D11: a session counts before it is confirmed';
+const MISTAKE = 'handshake: the acceptor uses a session before the dialler has confirmed it';
 
 async function run(...args: readonly string[]) {
   const program = new Program([SIM, ...args]);

@@ -140,4 +140,5 @@ it('recovers from a degraded network', async () => {
 
   sim.restore();
   await sim.waitForConvergence();
+  expect(sim.node('n1').cluster.getConnectedNodeCount()).toBe(2);
 });

@@ -238,12 +238,10 @@ test('timeouts are evaluated only after the queued reads of members', async () =
 
 test('an unauthenticated link reports its close, even if both ends close while its read is queued', async () => {
   const links = await Promise.all(Array.from({ length: 8 }, () => linked(tcpNetwork())));
-  const ends = links.map(
-    ({ accepted }) =>
-      new Promise<void>((resolve) => {
-        accepted.open({ ...silent, data: () => work(5), closed: () => resolve() });
-      }),
-  );
+  const closed: number[] = [];
+  for (const [index, { accepted }] of links.entries()) {
+    accepted.open({ ...silent, data: () => work(5), closed: () => void closed.push(index) });
+  }
   const turns = async (count: number) => {
     for (let turn = 0; turn < count; turn += 1) await new Promise(setImmediate);
   };
@@ -253,6 +251,6 @@ test('an unauthenticated link reports its close, even if both ends close while i
   // Some clients have been read, and all have closed.
   await turns(2);
   for (const { accepted } of links) accepted.destroy();
-  await Promise.all(ends);
+  await expect.poll(() => [...closed].sort()).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
   for (const { close } of links) close();
 });

@@ -127,7 +127,7 @@ test('an actor is looked up only on its own node, but an entity on any node', as
   expect(asked).toEqual([B, undefined]);
 });
 
-test('a chart lists halted instances first', async () => {
+test('a chart lists its halted instances with their errors', async () => {
   const orders = machine('entity:orders', { 'order.open': inState(9) }, { halted: 1 });
   const list = async ({ isHalted }: { isHalted?: boolean | undefined }) => ({
     ...{ rows: isHalted ? [row({ halted: 'out of paper' })] : [], next: null },

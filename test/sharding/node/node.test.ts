@@ -345,8 +345,10 @@ describe('a node', () => {
     const one = node({ shards: [] });
     const run = one.run();
     await one.started;
+    expect([one.status, one.shards]).toEqual(['running', []]);
     await one.stop();
     await run;
+    expect(one.status).toBe('stopped');
   });
 
   test('generates an id when it is given none', () => {

@@ -2,6 +2,8 @@
 export { Actors } from '../../src/actors/actors.ts';
 export { LocalCluster } from '../../src/api/cluster.ts';
 export { systemPorts } from '../../src/api/config/cluster-ports.ts';
+export { Reader } from '../../src/codec/reader.ts';
+export { Writer } from '../../src/codec/writer.ts';
 export { shardOf } from '../../src/durable/entity/shard-of.ts';
 export { writeStatement } from '../../src/durable/store/postgres/writes.ts';
 export { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
@@ -11,5 +13,3 @@ export { FRAME, FrameReader, frame, HEADER_BYTES } from '../../src/wire/framing/
 export { Opener, Sealer } from '../../src/wire/framing/record.ts';
 export { AcceptorHandshake, DialerHandshake, STATUS } from '../../src/wire/handshake/handshake.ts';
 export { decodeControl, encodeControl } from '../../src/wire/messages.ts';
-export { Reader } from '../../src/wire/payload/reader.ts';
-export { Writer } from '../../src/wire/payload/writer.ts';

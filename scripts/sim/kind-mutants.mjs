@@ -123,7 +123,7 @@ export const KIND_MUTANTS = [
     seed: 3,
     edits: [
       edit(
-        'src/durable/entity/inbox-poll.ts',
+        'src/durable/scheduler/inbox-poll.ts',
         'else if (!waking.add(key, true)) this.#mustPollAgain = true;',
         '',
       ),
@@ -163,7 +163,7 @@ export const KIND_MUTANTS = [
          globalThis.copies.set(kind + '/' + key, first);`,
       ),
       edit(
-        'src/durable/entity/entity-table.ts',
+        'src/durable/scheduler/entity-table.ts',
         'if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();',
         `const row = globalThis.copies.get(kind + '/' + key);
          if (row) this.entity(kind, key)?.add({ type: 'row', row }, null);
@@ -260,7 +260,7 @@ export const KIND_MUTANTS = [
       title: 'parked messages run without a further call when the node dies right after a retry',
     },
     edits: [
-      edit('src/durable/entity/inbox-poll.ts', 'isSweep || !kind.isParked', '!kind.isParked'),
+      edit('src/durable/scheduler/inbox-poll.ts', 'isSweep || !kind.isParked', '!kind.isParked'),
     ],
   },
 ];

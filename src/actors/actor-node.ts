@@ -1,4 +1,6 @@
 /** The actors of one run of this node, and its associations with peers. */
+
+import { Writer } from '../codec/writer.ts';
 import type { Delivered } from '../errors/actors.ts';
 import type { DeadLetter } from '../inspect/dead-letter.ts';
 import type { Inventory } from '../inventory/inventory.ts';
@@ -8,7 +10,6 @@ import type { DataPlane, DataPlaneHost } from '../node/session/data-plane.ts';
 import { Outbox } from '../node/session/outbox.ts';
 import type { Session } from '../node/session/session.ts';
 import { SERVICE } from '../wire/data.ts';
-import { Writer } from '../wire/payload/writer.ts';
 import { ActorTable, type EndReason } from './association/actor-table.ts';
 import { Association } from './association/association.ts';
 import { DeadLetters } from './association/dead-letters.ts';

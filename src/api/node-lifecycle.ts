@@ -26,8 +26,8 @@ import {
 } from './config/config.ts';
 import { Encryption } from './config/encryption.ts';
 import { warningsFor } from './config/warnings.ts';
-import { Listing } from './listing/listing.ts';
-import { StoreLinks } from './listing/store-links.ts';
+import { Listing } from './discovery/listing.ts';
+import { StoreLinks } from './discovery/store-links.ts';
 import { withRemedy } from './reports/log.ts';
 import type { Reports } from './reports/reports.ts';
 

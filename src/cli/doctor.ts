@@ -3,8 +3,6 @@
 import type { AskOptions } from '../actors/association/association.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import { parseConfig } from '../api/config/config.ts';
-import { InventoryReader } from '../api/inventory/reader.ts';
-import { type MachineTotal, silentIn } from '../api/inventory/totals.ts';
 import { unservedIn } from '../durable/admin/unserved.ts';
 import type { EntityStore } from '../durable/store/entity-store.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
@@ -25,6 +23,8 @@ import {
   finding,
   troubleFinding,
 } from './findings.ts';
+import { InventoryReader } from './inventory/reader.ts';
+import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
 import { askNode, storeLinksIn } from './nodes.ts';
 import { warnOfGaps } from './selection.ts';

@@ -1,9 +1,10 @@
 /** `drop-feed`: ends a feed that its kind no longer declares. */
-import { InventoryReader } from '../api/inventory/reader.ts';
+
 import { preview } from '../errors.ts';
 import type { Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { NoEffectError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { counted } from './progress.ts';
 import { entitiesOf } from './targets.ts';
 

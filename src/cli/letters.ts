@@ -1,5 +1,5 @@
 /** The dead letters that stores keep: `ls dead-letters`, `resend` and `discard`. */
-import { InventoryReader } from '../api/inventory/reader.ts';
+
 import type { EntityDeadLetter } from '../durable/query/dead-letter-queries.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
@@ -8,6 +8,7 @@ import type { Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { durationText } from './durations.ts';
 import { NoEffectError, UsageError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { oneLine } from './printer.ts';
 import { counted, ProgressLine } from './progress.ts';
 import { type Hide, hiding } from './secrets.ts';

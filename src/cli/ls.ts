@@ -1,10 +1,11 @@
 /** `ls`: what exists in the cluster, in which states, since when. */
-import { InventoryReader } from '../api/inventory/reader.ts';
-import type { MachineTotal } from '../api/inventory/totals.ts';
+
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { dueText, durationText } from './durations.ts';
 import { UsageError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
+import type { MachineTotal } from './inventory/totals.ts';
 import { letters } from './letters.ts';
 import { isAtLeast } from './page/findings.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';

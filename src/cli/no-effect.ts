@@ -1,7 +1,6 @@
 /** Finds out that a command has done nothing, and why. Such a command warns, and ends with 0. */
 import { existsSync } from 'node:fs';
 import type { EntityRef } from '../actors/refs/entity-ref.ts';
-import { InventoryReader } from '../api/inventory/reader.ts';
 import { EntityError } from '../errors/durable.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { preview } from '../errors.ts';
@@ -9,6 +8,7 @@ import { fieldsOf } from '../fields.ts';
 import { covers } from '../xstate/machines.ts';
 import type { Call } from './call.ts';
 import { NoEffectError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { findViews } from './show.ts';
 
 /** A look for the sake of a warning must not hold the command up for long. */

@@ -3,12 +3,12 @@ import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import type { ServiceAsk } from '../actors/association/service-messages.ts';
 import type { LocalCluster } from '../api/cluster.ts';
-import { isCalled } from '../api/inventory/ids.ts';
 import { AskError } from '../errors/actors.ts';
 import { ClusterError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { NotFoundError } from './failures.ts';
+import { isCalled } from './inventory/ids.ts';
 
 /** The node lets guests only read, send and ask. */
 class NotAllowedError extends ClusterError {

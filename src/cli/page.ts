@@ -1,8 +1,9 @@
 /** `chartmesh page`: shows the cluster in a browser, until the program is stopped. */
-import { InventoryReader } from '../api/inventory/reader.ts';
+
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
 import type { Command } from './call.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { openBrowser } from './page/open-browser.ts';
 import { servePage } from './page/serve.ts';
 import type { Source } from './page/source.ts';

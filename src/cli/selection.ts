@@ -1,7 +1,5 @@
 /** The instances that the filters select, for `ls` and for the commands that act on many. */
-import { NotKnownError } from '../api/inventory/not-known.ts';
-import type { ClusterCounts } from '../api/inventory/reader.ts';
-import { type MachineTotal, silentIn } from '../api/inventory/totals.ts';
+
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { type InstanceRow, isMeant } from '../inventory/instances.ts';
@@ -10,6 +8,9 @@ import { systemClock } from '../system/clock.ts';
 import type { BaseCall } from './call.ts';
 import { Changing, ChangingError } from './changing.ts';
 import { NoEffectError, NotFoundError } from './failures.ts';
+import { NotKnownError } from './inventory/not-known.ts';
+import type { ClusterCounts } from './inventory/reader.ts';
+import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
 import type { Reader } from './reader.ts';
 import { TroubleError, troublesIn } from './troubles.ts';

@@ -2,9 +2,6 @@
 
 import { inspect } from 'node:util';
 import { isActorName } from '../actors/names/entry.ts';
-import { readNumbered } from '../api/inventory/ids.ts';
-import { NotKnownError } from '../api/inventory/not-known.ts';
-import { type FoundView, InventoryReader } from '../api/inventory/reader.ts';
 import { entities } from '../durable/entities.ts';
 import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
 import type { InvocationView } from '../inventory/view.ts';
@@ -13,6 +10,9 @@ import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { dueText, durationText } from './durations.ts';
 import { NotFoundError, quoted } from './failures.ts';
+import { readNumbered } from './inventory/ids.ts';
+import { NotKnownError } from './inventory/not-known.ts';
+import { type FoundView, InventoryReader } from './inventory/reader.ts';
 import { isServed, kindOfMachine } from './kind-names.ts';
 import { lookForNode } from './nodes.ts';
 import { unservedErrors } from './selection.ts';

@@ -1,11 +1,5 @@
 /** Answers `ls` and `show` from the store alone, while no node runs. It has no machines. */
-import type {
-  ClusterCounts,
-  FindOptions,
-  FoundView,
-  InstanceQuery,
-} from '../api/inventory/reader.ts';
-import type { MachineTotal } from '../api/inventory/totals.ts';
+
 import { KindHealth } from '../durable/admin/kind-health.ts';
 import { deferredIn, delayIn, invocationsIn } from '../durable/admin/stored-kind.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
@@ -22,6 +16,8 @@ import { redactedRow, redactedTrouble, redactedView } from '../inventory/redacte
 import { isSecretName, shown } from '../inventory/redaction.ts';
 import { LONG_STATE } from '../inventory/stored.ts';
 import { systemClock } from '../system/clock.ts';
+import type { ClusterCounts, FindOptions, FoundView, InstanceQuery } from './inventory/reader.ts';
+import type { MachineTotal } from './inventory/totals.ts';
 import type { Reader } from './reader.ts';
 
 const PREFIX = 'entity:';

@@ -6,10 +6,6 @@ import { isActorName } from '../actors/names/entry.ts';
 import type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
 import { Ref } from '../actors/refs/ref.ts';
 import type { LocalCluster } from '../api/cluster.ts';
-import { type Numbered, readNumbered } from '../api/inventory/ids.ts';
-import { NotKnownError } from '../api/inventory/not-known.ts';
-import { InventoryReader } from '../api/inventory/reader.ts';
-import { silentIn } from '../api/inventory/totals.ts';
 import { announcedKinds, type EntitiesOf, entities } from '../durable/entities.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
 import type { Kind } from '../durable/kind.ts';
@@ -17,6 +13,10 @@ import { shortened } from '../errors/short-text.ts';
 import { NodeId } from '../membership/node-id.ts';
 import type { BaseCall } from './call.ts';
 import { NotFoundError } from './failures.ts';
+import { type Numbered, readNumbered } from './inventory/ids.ts';
+import { NotKnownError } from './inventory/not-known.ts';
+import { InventoryReader } from './inventory/reader.ts';
+import { silentIn } from './inventory/totals.ts';
 import { findNode } from './nodes.ts';
 
 /** Commands do not have the definition of a kind, so any event and any index is allowed. */

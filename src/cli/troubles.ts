@@ -1,10 +1,11 @@
 /** What is wrong with the entities of each kind, for `ls` and `doctor`. */
-import { type MachineTotal, unservedOf } from '../api/inventory/totals.ts';
+
 import { ClusterError } from '../errors.ts';
 import { LAGGING_MS, LONG_STATE, type Unserved } from '../inventory/stored.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
+import { type MachineTotal, unservedOf } from './inventory/totals.ts';
 import { kindOfMachine } from './kind-names.ts';
 
 export interface KindTrouble {

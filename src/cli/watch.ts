@@ -4,7 +4,6 @@
  */
 
 import type { StateValue } from 'xstate';
-import { InventoryReader } from '../api/inventory/reader.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import type { PastStep } from '../inventory/view.ts';
@@ -12,6 +11,7 @@ import { NodeId } from '../membership/node-id.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import type { Call, Command } from './call.ts';
 import { NoEffectError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { glance } from './no-effect.ts';
 import { hiding } from './secrets.ts';
 import { findViews } from './show.ts';

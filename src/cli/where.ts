@@ -1,8 +1,5 @@
 /** `--where`: lists entities by the indexed fields of their kind. */
 import type { StateValue } from 'xstate';
-import type { InstancePage } from '../api/inventory/merged-pages.ts';
-import { type InstanceQuery, InventoryReader } from '../api/inventory/reader.ts';
-import { outdatedIn } from '../api/inventory/totals.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Chart } from '../inventory/chart.ts';
@@ -11,6 +8,9 @@ import { positionText } from '../inventory/machine-record.ts';
 import { pathsOf, pathTest } from '../inventory/state-values.ts';
 import type { Call } from './call.ts';
 import { UsageError } from './failures.ts';
+import type { InstancePage } from './inventory/merged-pages.ts';
+import { type InstanceQuery, InventoryReader } from './inventory/reader.ts';
+import { outdatedIn } from './inventory/totals.ts';
 import type { Reader } from './reader.ts';
 import { type Hide, hiding } from './secrets.ts';
 import { handleOf } from './targets.ts';

@@ -3,13 +3,13 @@
  * the repair would change. It checks that plan, and then has the owner apply the repair.
  */
 import type { AskOptions } from '../actors/association/association.ts';
+import { Walk } from '../codec/walk.ts';
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { HIDDEN } from '../inventory/redaction.ts';
 import { FIXED } from '../limits.ts';
-import { Walk } from '../wire/payload/walk.ts';
 import { checkBy, checkKey } from './entity/checked-strings.ts';
 import type { RepairPlan } from './entity/repair.ts';
 import { RepairError } from './repair-error.ts';

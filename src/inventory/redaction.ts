@@ -1,9 +1,10 @@
 /** Finds and hides the secrets in users' values, for views, commands, history and dead letters. */
+
+import { isDate, isMap, isSet } from '../codec/realm.ts';
+import { isCollection, Walk } from '../codec/walk.ts';
 import { isError, shortened, textOf } from '../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
-import { isDate, isMap, isSet } from '../wire/payload/realm.ts';
-import { isCollection, Walk } from '../wire/payload/walk.ts';
 import { isRequest, isResponse, requestLine } from './http-requests.ts';
 import { HIDDEN, redactedText, withoutUrlPasswords } from './redacted-text.ts';
 

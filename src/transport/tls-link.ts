@@ -1,7 +1,7 @@
 /** A link over TLS. Early writes wait until both sides agree, so an untrusted peer gets no data. */
 import type { TLSSocket } from 'node:tls';
+import { lengthOf, piecesOf } from '../codec/bytes.ts';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
-import { lengthOf, piecesOf } from '../wire/payload/bytes.ts';
 import { currentTurn } from './read-scheduler.ts';
 import { READ_BYTES } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';

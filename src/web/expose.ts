@@ -2,12 +2,12 @@
 import type { AnyStateMachine } from 'xstate';
 import { isSchema, type StandardSchema } from '../actors/running/standard-schema.ts';
 import type { Exposed } from '../client/shape.ts';
+import { isThenable } from '../codec/realm.ts';
 import { type LiveKind, liveKindOf } from '../durable/live.ts';
 import { otherCopyProblem, ownedByThisCopy } from '../errors/copies.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf, isPlain } from '../fields.ts';
-import { isThenable } from '../wire/payload/realm.ts';
 import { isMachine } from '../xstate/machines.ts';
 import type { CreationOf, MachineIn, Rules, Schema, Schemas, Sent } from './rules.ts';
 

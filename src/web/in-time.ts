@@ -1,6 +1,6 @@
+import { isThenable } from '../codec/realm.ts';
 import { ClusterError } from '../errors.ts';
 import type { Timer } from '../ports.ts';
-import { isThenable } from '../wire/payload/realm.ts';
 import type { Settings } from './options.ts';
 
 /** `caller` or a schema hangs. The client repeats its request, maybe at another process. */

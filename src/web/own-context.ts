@@ -3,11 +3,12 @@
  * a field for one caller, would change what other callers and other rules see. So each run of a
  * rule gets a copy, and the guards behind `can` get one for each state and type of event.
  */
+
+import { isBytes, isDate } from '../codec/realm.ts';
+import { isCollection, Walk } from '../codec/walk.ts';
 import { isError } from '../errors/short-text.ts';
 import { isPlain } from '../fields.ts';
 import { FIXED } from '../limits.ts';
-import { isBytes, isDate } from '../wire/payload/realm.ts';
-import { isCollection, Walk } from '../wire/payload/walk.ts';
 
 /** A field is copied when it is first read, so large fields that no rule reads cost nothing. */
 export function ownContext(shared: unknown): unknown {

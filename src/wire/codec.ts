@@ -4,8 +4,8 @@
  */
 // This entry of msgpackr loads neither the optional native addon nor streams. Neither is used.
 import { Packr } from 'msgpackr/pack';
-import { MalformedError } from './payload/malformed.ts';
-import { Reader } from './payload/reader.ts';
+import { MalformedError } from '../codec/malformed.ts';
+import { Reader } from '../codec/reader.ts';
 
 /** Without record structures, which a reader would have to remember. */
 const packr = new Packr({

@@ -2,10 +2,11 @@
  * Data messages. The body of a data record is a sequence of messages. Each message is a code, its
  * numbers and mostly a payload, all as MessagePack values.
  */
+
+import { MalformedError } from '../codec/malformed.ts';
+import type { Reader } from '../codec/reader.ts';
+import type { Writer } from '../codec/writer.ts';
 import type { Bytes } from '../ports.ts';
-import { MalformedError } from './payload/malformed.ts';
-import type { Reader } from './payload/reader.ts';
-import type { Writer } from './payload/writer.ts';
 
 /** The target of messages between the nodes themselves: the service of each node. */
 export const SERVICE = 0;

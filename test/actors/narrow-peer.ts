@@ -1,11 +1,11 @@
 /** An association with room for a given number of messages, and the messages that arrive. */
 
 import { Association, type AssociationHost } from '../../src/actors/association/association.ts';
+import { Writer } from '../../src/codec/writer.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import { Outbox } from '../../src/node/session/outbox.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../src/wire/framing/record.ts';
-import { Writer } from '../../src/wire/payload/writer.ts';
 import { foreign, partHost } from './part-host.ts';
 
 const LIMITS = { maxDataQueueBytes: 1_000_000, maxMessageBytes: 10_000 };

@@ -8,14 +8,14 @@ import { ReplyTo } from '../../src/actors/association/reply-to.ts';
 import { StatePublisher } from '../../src/actors/refs/state-publisher.ts';
 import { StateSubscriptions } from '../../src/actors/refs/state-subscriptions.ts';
 import { LogicActor } from '../../src/actors/running/logic-actor.ts';
+import { Reader } from '../../src/codec/reader.ts';
+import { Writer } from '../../src/codec/writer.ts';
 import { LIMITS } from '../../src/limits.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import { Outbox } from '../../src/node/session/outbox.ts';
 import { TestClock } from '../../src/testing/clock/clock.ts';
 import { type DataSink, readData } from '../../src/wire/data.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../src/wire/framing/record.ts';
-import { Reader } from '../../src/wire/payload/reader.ts';
-import { Writer } from '../../src/wire/payload/writer.ts';
 import { flush } from '../api/virtual-nodes.ts';
 import { foreign, partHost } from './part-host.ts';
 

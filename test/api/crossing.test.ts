@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
+import { joined } from '../../src/codec/bytes.ts';
 import { NodeId } from '../../src/membership/node-id.ts';
 import type { Bytes, Link } from '../../src/ports.ts';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 import { simulatedKeys } from '../../src/testing/simulation/simulated-keys.ts';
 import { FRAME, FrameReader } from '../../src/wire/framing/frame.ts';
 import { AcceptorHandshake } from '../../src/wire/handshake/handshake.ts';
-import { joined } from '../../src/wire/payload/bytes.ts';
 import { A, B, C, virtualWorld, type World } from './virtual-nodes.ts';
 
 const A_ID = 'a@10.0.0.1:4369';

@@ -4,13 +4,13 @@ import type { Import } from './imports.ts';
 /** From the top down; a module imports from rows below its own, and from its own folder. */
 const LAYERS: readonly (readonly string[])[] = [
   ['cli', 'telemetry', 'testing', 'web', 'index', 'machine'],
-  ['api'],
-  ['durable'],
+  ['api', 'durable'],
   ['sharding'],
   ['actors'],
   ['node'],
   ['machines', 'transport', 'system', 'inspect', 'inventory'],
   ['membership', 'wire', 'xstate', 'client'],
+  ['codec'],
   ['ports', 'limits', 'errors', 'fields'],
 ];
 const BASE = LAYERS.length - 1;

@@ -3,7 +3,7 @@ import { partOf } from './layers.ts';
 
 /** These only examine strings; they open no socket. */
 const PURE_NET = ['isIP', 'isIPv4', 'isIPv6', 'BlockList'];
-const PURE = ['membership', 'wire'];
+const PURE = ['membership', 'wire', 'codec'];
 
 /** What is wrong with one import from outside this package, or null. */
 export function packageProblem(path: string, imported: Import): string | null {

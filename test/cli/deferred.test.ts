@@ -1,7 +1,7 @@
 /** Deferred events, for operators. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { InventoryReader } from '../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../src/cli/inventory/reader.ts';
 // @ts-expect-error: a browser module, without types.
 import { instancePanel } from '../../src/cli/page/browser/instance.js';
 // @ts-expect-error: a browser module, without types.

@@ -1,7 +1,7 @@
 /** How the progress reports of steps are displayed. */
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
-import { InventoryReader } from '../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../src/cli/inventory/reader.ts';
 // @ts-expect-error: a browser module, without types.
 import { instancePanel } from '../../src/cli/page/browser/instance.js';
 // @ts-expect-error: a browser module, without types.

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { totalsOf } from '../../src/api/inventory/totals.ts';
+import { totalsOf } from '../../src/cli/inventory/totals.ts';
 import { brokenIn } from '../../src/cli/page/broken.ts';
 import { FailingSteps } from '../../src/inventory/failing-steps.ts';
 import { A, B, machine } from '../cli/page/stand-in.ts';

@@ -1,6 +1,6 @@
 /** The matrix of more nodes than one list of connections has room for. */
 import { expect, onTestFinished, test } from 'vitest';
-import { InventoryReader } from '../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../src/cli/inventory/reader.ts';
 import { findingsOf } from '../../src/cli/page/findings.ts';
 import { readMesh, shortNames } from '../../src/cli/page/mesh.ts';
 import { createSimulation } from '../../src/testing/index.ts';

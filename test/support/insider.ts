@@ -1,5 +1,6 @@
 /** A client with the cluster secret. Does a correct handshake, and then sends any data. */
 import { randomBytes } from 'node:crypto';
+import { joined } from '../../src/codec/bytes.ts';
 import { systemKeys } from '../../src/system/keys.ts';
 import { FRAME, FrameReader, HEADER_BYTES } from '../../src/wire/framing/frame.ts';
 import { Opener, Sealer } from '../../src/wire/framing/record.ts';
@@ -10,7 +11,6 @@ import {
   STATUS,
 } from '../../src/wire/handshake/handshake.ts';
 import { type ControlMessage, decodeControl, encodeControl } from '../../src/wire/messages.ts';
-import { joined } from '../../src/wire/payload/bytes.ts';
 import { Stranger, withDeadline } from './stranger.ts';
 import { SECRET } from './watched-mesh.ts';
 

@@ -1,9 +1,9 @@
 /** A TCP proxy between two nodes. Reads whole frames, and can change, repeat or drop them. */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
+import { joined } from '../../src/codec/bytes.ts';
 import { FRAME, FrameReader, frame } from '../../src/wire/framing/frame.ts';
 import { decodeHello } from '../../src/wire/handshake/greeting.ts';
-import { joined } from '../../src/wire/payload/bytes.ts';
 
 const READ_LIMIT_BYTES = 1_048_576;
 

@@ -1,11 +1,11 @@
 /** Large byte strings between two sessions over TCP. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { systemPorts } from '../../src/api/config/cluster-ports.ts';
+import { Reader } from '../../src/codec/reader.ts';
 import type { Link } from '../../src/ports.ts';
 import { scheduleRead } from '../../src/transport/read-scheduler.ts';
 import { connectSharing } from '../../src/transport/shared-buffer.ts';
 import { tcpLink } from '../../src/transport/tcp-link.ts';
-import { Reader } from '../../src/wire/payload/reader.ts';
 import { KEYS, sessionEnd } from '../node/session-pair.ts';
 import { endTurn, sockets } from './sockets.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { Reader } from '../../src/codec/reader.ts';
+import { Writer } from '../../src/codec/writer.ts';
 import { DATA, type DataSink, readData, writeAsk, writeTally } from '../../src/wire/data.ts';
-import { Reader } from '../../src/wire/payload/reader.ts';
-import { Writer } from '../../src/wire/payload/writer.ts';
 
 const nobody = { toParts: () => null, fromParts: () => undefined };
 

@@ -2,6 +2,9 @@
  * Messages to and from one run of a node: a peer, or this node itself. Outgoing messages are
  * checked, counted and put into the outbox. Incoming messages go to their actors by number.
  */
+
+import { MalformedError } from '../../codec/malformed.ts';
+import { Reader } from '../../codec/reader.ts';
 import { AskError, type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { FIXED } from '../../limits.ts';
@@ -9,8 +12,6 @@ import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 import type { Bytes, Work } from '../../ports.ts';
 import { DATA, type DataSink, readData, SERVICE, writeAsk } from '../../wire/data.ts';
-import { MalformedError } from '../../wire/payload/malformed.ts';
-import { Reader } from '../../wire/payload/reader.ts';
 import type { ActorTable } from './actor-table.ts';
 import { checkAskOptions, timeLimitMs, usableSignal } from './deadlines.ts';
 import { type AnswerHost, IncomingAsks } from './incoming-asks.ts';

@@ -1,9 +1,10 @@
 /** Reads the messages of one run of a peer in order, even while its session is replaced. */
+
+import { joined } from '../../codec/bytes.ts';
 import { FIXED, type Limits } from '../../limits.ts';
 import type { DataReceiver, Session } from '../../node/session/session.ts';
 import type { Bytes } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
-import { joined } from '../../wire/payload/bytes.ts';
 import type { Association } from './association.ts';
 
 /** Added to the bytes of each waiting record, or tiny records would far exceed the limit. */

@@ -1,11 +1,12 @@
 /** Answers the asks of one run of a node, and keeps the open asks. */
+
+import type { Foreign } from '../../codec/foreign.ts';
 import { type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
 import { FIXED, type Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 import type { Ports } from '../../ports.ts';
 import { DATA, SERVICE, writeAsk } from '../../wire/data.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
 import type { DeadLetters } from './dead-letters.ts';
 import type { Deadlines } from './deadlines.ts';
 import { closeMessage, openMessage, ThrownText, writeFailure } from './message-writing.ts';

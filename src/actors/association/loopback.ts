@@ -1,9 +1,9 @@
+import type { Foreign } from '../../codec/foreign.ts';
+import { Writer } from '../../codec/writer.ts';
 import { Inflow } from '../../node/session/inflow.ts';
 import { Outbox, type OutboxLimits } from '../../node/session/outbox.ts';
 import type { Bytes, Clock } from '../../ports.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import { Writer } from '../../wire/payload/writer.ts';
 
 /** The turns in a row after which sockets and timers get a turn. */
 const MAX_TURNS = 64;

@@ -1,4 +1,9 @@
 /** Writes messages with a payload into an outbox, and failed asks as a code with its details. */
+
+import type { Foreign } from '../../codec/foreign.ts';
+import { payloadFault } from '../../codec/payload-fault.ts';
+import { REFUSED } from '../../codec/refusal.ts';
+import type { Writer } from '../../codec/writer.ts';
 import {
   type AskReason,
   type Delivered,
@@ -9,10 +14,6 @@ import {
 import { textOf } from '../../errors/short-text.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import { payloadFault } from '../../wire/payload/payload-fault.ts';
-import { REFUSED } from '../../wire/payload/refusal.ts';
-import type { Writer } from '../../wire/payload/writer.ts';
 
 const TOO_LARGE_HINT =
   'Send it in parts, or raise that limit on all nodes. ' +

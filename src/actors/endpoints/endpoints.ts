@@ -3,9 +3,10 @@
  * notice, which all connected nodes know. An endpoint is no actor. No reference leads to an
  * endpoint, which ends with its handler, or with this run of the node.
  */
+
+import { kept } from '../../codec/byte-strings.ts';
 import type { Timer } from '../../ports.ts';
 import { Pieces } from '../../wire/framing/pieces.ts';
-import { kept } from '../../wire/payload/byte-strings.ts';
 import { isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { doneWithin } from '../association/planned.ts';

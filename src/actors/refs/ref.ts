@@ -1,6 +1,6 @@
 import type { Observable } from 'rxjs';
+import type { Foreign } from '../../codec/foreign.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
 import { ActorRefBase, runText } from '../association/actor-ref-base.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';

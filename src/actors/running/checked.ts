@@ -1,5 +1,5 @@
+import { isPlainPrototype } from '../../codec/realm.ts';
 import { fieldsOf } from '../../fields.ts';
-import { isPlainPrototype } from '../../wire/payload/realm.ts';
 import type { ActorHost, LocalActor } from '../association/actor-table.ts';
 import { ReplyTo } from '../association/reply-to.ts';
 import { Ref } from '../refs/ref.ts';

@@ -1,4 +1,4 @@
-import { isThenable } from '../../wire/payload/realm.ts';
+import { isThenable } from '../../codec/realm.ts';
 import type { ActorHost, ActorState, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Handler } from '../refs/behavior.ts';

@@ -1,6 +1,6 @@
+import { isThenable } from '../../codec/realm.ts';
 import { Fifo } from '../../node/session/fifo.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 import type { ActorHost, ActorState, EndReason, LocalActor } from '../association/actor-table.ts';
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Server } from '../refs/behavior.ts';

@@ -1,12 +1,12 @@
 /** Starts and stops actors of this node, for any node. */
 import type { AnyActor } from 'xstate';
+import type { Foreign } from '../../codec/foreign.ts';
+import { Reader } from '../../codec/reader.ts';
+import { Writer } from '../../codec/writer.ts';
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
 import type { Reporter } from '../../inspect/reporter.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { chartClock } from '../../node/charts/chart-clock.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import { Reader } from '../../wire/payload/reader.ts';
-import { Writer } from '../../wire/payload/writer.ts';
 import type { ActorHost, EndReason, LocalActor } from '../association/actor-table.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';

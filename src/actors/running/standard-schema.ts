@@ -1,6 +1,7 @@
 /** The used part of Standard Schema v1 (https://standardschema.dev), as in valibot and zod. */
+
+import { isThenable } from '../../codec/realm.ts';
 import { shortened, textOf } from '../../errors/short-text.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 
 export interface StandardSchema {
   readonly '~standard': {

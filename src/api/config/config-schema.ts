@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';
 import { hasMethods } from '../../actors/refs/behavior.ts';
+import { isBytes } from '../../codec/realm.ts';
 import { InvalidNodeIdError } from '../../errors.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
@@ -11,7 +12,6 @@ import { bareHost, hostProblem } from '../../membership/host.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
 import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';
-import { isBytes } from '../../wire/payload/realm.ts';
 
 export type Inspector = Observer<InspectionEvent> | ((event: InspectionEvent) => void);
 

@@ -1,8 +1,9 @@
 /** The option `tls`, for `start` and `setTls`. */
+
+import { isBytes } from '../../codec/realm.ts';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { certificatesProblem } from '../../transport/tls-check.ts';
 import type { TlsCertificates, TlsSettings } from '../../transport/tls-settings.ts';
-import { isBytes } from '../../wire/payload/realm.ts';
 import { isOptionsObject, refuseUnknown } from './arguments.ts';
 
 export type Pem = string | Uint8Array;

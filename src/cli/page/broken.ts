@@ -1,5 +1,5 @@
 /** What is broken in the kinds of entities. The page leads with it. */
-import { unservedOf } from '../../api/inventory/totals.ts';
+
 import { shortened } from '../../errors/short-text.ts';
 import type { Cause } from '../../inventory/causes.ts';
 import {
@@ -8,6 +8,7 @@ import {
   type StoredTrouble,
   type Unserved,
 } from '../../inventory/stored.ts';
+import { unservedOf } from '../inventory/totals.ts';
 import { instances, type PageFinding, several, titleOf } from './sentences.ts';
 import type { MachineTotal } from './source.ts';
 

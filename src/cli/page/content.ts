@@ -1,9 +1,10 @@
 /** The data of each place of the page. */
-import { NotKnownError } from '../../api/inventory/not-known.ts';
-import { silentIn } from '../../api/inventory/totals.ts';
+
 import { thrownText } from '../../errors/short-text.ts';
 import { isStored } from '../../inventory/machine-id.ts';
 import { NodeId } from '../../membership/node-id.ts';
+import { NotKnownError } from '../inventory/not-known.ts';
+import { silentIn } from '../inventory/totals.ts';
 import { causeText } from './broken.ts';
 import { type Around, findingsOf, hasTrouble, isAtLeast, isOwn, troubleIn } from './findings.ts';
 import { headlinesOf } from './headlines.ts';

@@ -1,8 +1,8 @@
 /** The HTTP server of the page. */
 import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { isCalled, readNumbered } from '../../api/inventory/ids.ts';
 import { thrownText } from '../../errors/short-text.ts';
+import { isCalled, readNumbered } from '../inventory/ids.ts';
 import type { Drawings } from './drawings.ts';
 import { cookieFor, type Door, refusalOf } from './guards.ts';
 import { type Place, readPlace } from './place.ts';

@@ -1,12 +1,12 @@
 /** What the page asks the cluster. Tests give the answers as values. */
-import type { FoundRow } from '../../api/inventory/merged-pages.ts';
-import type { InstanceQuery, InventoryReader } from '../../api/inventory/reader.ts';
+import type { FoundRow } from '../inventory/merged-pages.ts';
+import type { InstanceQuery, InventoryReader } from '../inventory/reader.ts';
 
-export type { FoundRow as InstanceRow } from '../../api/inventory/merged-pages.ts';
-export type { ClusterCounts, ClusterNews, FoundView } from '../../api/inventory/reader.ts';
-export type { MachineTotal } from '../../api/inventory/totals.ts';
 export type { Chart } from '../../inventory/chart.ts';
 export type { MachineCounts, StateCounts } from '../../inventory/inventory.ts';
+export type { FoundRow as InstanceRow } from '../inventory/merged-pages.ts';
+export type { ClusterCounts, ClusterNews, FoundView } from '../inventory/reader.ts';
+export type { MachineTotal } from '../inventory/totals.ts';
 
 export type Source = Pick<
   InventoryReader,

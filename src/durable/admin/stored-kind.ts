@@ -29,7 +29,6 @@ import {
   stepsOf,
 } from '../../inventory/view.ts';
 import { HISTORY } from '../../limits/transitions.ts';
-import type { EntityTable } from '../entity/entity-table.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
@@ -43,6 +42,7 @@ import { AT_ONCE } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/step-entry.ts';
+import type { EntityTable } from '../scheduler/entity-table.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
 import { CachedResult } from '../support/cached-result.ts';

@@ -3,10 +3,10 @@
  * the references inside their values.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
+import type { Foreign } from '../../codec/foreign.ts';
+import type { SizeLimits } from '../../codec/writer.ts';
 import { NotStorableError } from '../../errors/durable.ts';
 import { isNodeId } from '../../membership/node-id.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import type { SizeLimits } from '../../wire/payload/writer.ts';
 import { isActorId } from '../../xstate/actors.ts';
 import type {
   ActorPath,

@@ -3,8 +3,8 @@
  * names that place.
  */
 import type { AnyActorRef } from 'xstate';
+import { join, stepTo } from '../../codec/payload-fault.ts';
 import { isPlain } from '../../fields.ts';
-import { join, stepTo } from '../../wire/payload/payload-fault.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 
 /**

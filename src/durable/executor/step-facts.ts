@@ -6,13 +6,13 @@
  */
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { isBytes, isDate } from '../../codec/realm.ts';
+import { MAX_PAYLOAD_DEPTH } from '../../codec/refusal.ts';
+import { isCollection, Walk } from '../../codec/walk.ts';
 import { isError, shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { type Enter, type IsSecret, redacted } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits/transitions.ts';
-import { isBytes, isDate } from '../../wire/payload/realm.ts';
-import { MAX_PAYLOAD_DEPTH } from '../../wire/payload/refusal.ts';
-import { isCollection, Walk } from '../../wire/payload/walk.ts';
 import { type Facts, isReference, writeFacts } from '../record/step-entry.ts';
 
 export interface WrittenFacts extends Pick<Facts, 'omitted'> {

@@ -7,11 +7,11 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+import { errorFields, plainFieldsOf } from '../../codec/error-fields.ts';
+import { isBytes, isDate, isMap, isSet } from '../../codec/realm.ts';
+import { Walk } from '../../codec/walk.ts';
 import { isError } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
-import { errorFields, plainFieldsOf } from '../../wire/payload/error-fields.ts';
-import { isBytes, isDate, isMap, isSet } from '../../wire/payload/realm.ts';
-import { Walk } from '../../wire/payload/walk.ts';
 import { sourcesOf } from '../../xstate/actors.ts';
 import { liveFieldsOf } from '../../xstate/snapshots.ts';
 import type { StoredActor, StoredEffect } from '../record/entity-record.ts';

@@ -3,9 +3,10 @@
  * encoded record, plus metadata that can be read without the entity's machine. (Transports also
  * call their keyed requests envelopes. The two are unrelated.)
  */
+
+import type { Foreign } from '../../codec/foreign.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**

@@ -1,11 +1,11 @@
+import type { Foreign } from '../../codec/foreign.ts';
+import { payloadFault } from '../../codec/payload-fault.ts';
+import { Reader } from '../../codec/reader.ts';
+import { REFUSED } from '../../codec/refusal.ts';
+import { sizeFault } from '../../codec/size-fault.ts';
+import { NO_LIMIT, type SizeLimits, Writer } from '../../codec/writer.ts';
 import { NotStorableError } from '../../errors/durable.ts';
 import { DURABLE } from '../../limits/durable.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import { payloadFault } from '../../wire/payload/payload-fault.ts';
-import { Reader } from '../../wire/payload/reader.ts';
-import { REFUSED } from '../../wire/payload/refusal.ts';
-import { sizeFault } from '../../wire/payload/size-fault.ts';
-import { NO_LIMIT, type SizeLimits, Writer } from '../../wire/payload/writer.ts';
 
 /** The size limits for the state of one entity. */
 export const RECORD_LIMITS: SizeLimits = {

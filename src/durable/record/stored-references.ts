@@ -1,5 +1,5 @@
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
+import type { Foreign } from '../../codec/foreign.ts';
 
 /**
  * Extends `foreign`, the hooks with which the codec encodes and decodes actor references. A

@@ -16,7 +16,6 @@ import { StoredKind, type StoredKindHost } from '../admin/stored-kind.ts';
 import { unservedIn } from '../admin/unserved.ts';
 import type { CrashIsolation } from '../entity/crash-isolation.ts';
 import type { Entity } from '../entity/entity.ts';
-import { EntityTable } from '../entity/entity-table.ts';
 import { checkEvent } from '../entity/event-checks.ts';
 import type { IdleCache } from '../entity/idle-cache.ts';
 import { forgetNotes } from '../entity/indexed-fields.ts';
@@ -54,6 +53,7 @@ import {
   type RequestFrame,
 } from '../routing/frames.ts';
 import { answerQuery, type ServedKind } from '../routing/queries.ts';
+import { EntityTable } from '../scheduler/entity-table.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { missingLimitSession } from '../store/limit-session.ts';
 import { measured } from '../store/measured.ts';

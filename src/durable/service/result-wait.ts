@@ -6,12 +6,12 @@
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { EntityHost } from '../entity/entity-host.ts';
-import type { EntityTable } from '../entity/entity-table.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
 import { readOf } from '../entity/read-of.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { type ShownState, shownState } from '../entity/shown-state.ts';
 import type { StoredEntity } from '../entity/stored-entity.ts';
+import type { EntityTable } from '../scheduler/entity-table.ts';
 
 export interface ResultHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes'> {
   readonly table: EntityTable;

@@ -3,11 +3,12 @@
  * larger than a record leaves in parts, with a record after each part. Such a message delays only
  * messages to the same actor, which must not overtake it.
  */
+
+import type { Slab } from '../../codec/slabs.ts';
 import { FIXED } from '../../limits.ts';
 import { SERVICE } from '../../wire/data.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import type { Slab } from '../../wire/payload/slabs.ts';
 import { Fifo } from './fifo.ts';
 import { TargetCounts } from './target-counts.ts';
 

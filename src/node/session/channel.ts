@@ -1,3 +1,4 @@
+import { joined, lengthOf, piecesOf } from '../../codec/bytes.ts';
 import type {
   Bytes,
   Clock,
@@ -9,7 +10,6 @@ import type {
   Timer,
 } from '../../ports.ts';
 import { FrameReader, type Shortcut } from '../../wire/framing/frame.ts';
-import { joined, lengthOf, piecesOf } from '../../wire/payload/bytes.ts';
 import type { LinkSet } from './link-set.ts';
 
 export interface ChannelOwner {

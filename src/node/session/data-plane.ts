@@ -1,9 +1,9 @@
+import type { Foreign } from '../../codec/foreign.ts';
 import type { Reporter } from '../../inspect/reporter.ts';
 import type { Limits } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { NodeInfo } from '../../membership/node-info.ts';
 import type { Ports } from '../../ports.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
 import type { Session } from './session.ts';
 
 /** Carries users' messages over the sessions of a node. The charts know nothing of them. */

@@ -1,9 +1,10 @@
 /** Writes signed data records to a channel in few system calls, since each call wakes the peer. */
+
+import { lengthOf } from '../../codec/bytes.ts';
 import { FIXED } from '../../limits.ts';
 import type { Bytes, Link } from '../../ports.ts';
 import { HEADER_BYTES } from '../../wire/framing/frame.ts';
 import { TAG_BYTES } from '../../wire/framing/record.ts';
-import { lengthOf } from '../../wire/payload/bytes.ts';
 
 /** The longest frame of a session. */
 export const MAX_FRAME_BYTES = HEADER_BYTES + FIXED.maxRecordBytes + TAG_BYTES;

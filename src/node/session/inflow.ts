@@ -1,9 +1,9 @@
+import { unfilledBytes } from '../../codec/byte-strings.ts';
+import { cut } from '../../codec/bytes.ts';
 import { FIXED } from '../../limits.ts';
 import type { Bytes } from '../../ports.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
 import { Gathering } from '../../wire/framing/gathering.ts';
-import { unfilledBytes } from '../../wire/payload/byte-strings.ts';
-import { cut } from '../../wire/payload/bytes.ts';
 
 /** In MessagePack, this byte and a u32 length stand before a byte string of 64 KiB or more. */
 const LONG_BYTE_STRING = 0xc6;

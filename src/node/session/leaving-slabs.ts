@@ -1,4 +1,4 @@
-import type { Slab } from '../../wire/payload/slabs.ts';
+import type { Slab } from '../../codec/slabs.ts';
 
 /** Beyond both limits the garbage collector gets the slabs. A full link holds fewer bytes. */
 const MAX_SLABS = 4;

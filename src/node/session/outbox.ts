@@ -2,10 +2,11 @@
  * The data messages for one peer, written directly into a record. Records leave at the end of the
  * turn, after control messages. The link gets no more data than a heartbeat can wait for.
  */
+
+import { Slab } from '../../codec/slabs.ts';
+import type { Writer } from '../../codec/writer.ts';
 import { FIXED } from '../../limits.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
-import { Slab } from '../../wire/payload/slabs.ts';
-import type { Writer } from '../../wire/payload/writer.ts';
 import { Backlog } from './backlog.ts';
 import { LeavingSlabs } from './leaving-slabs.ts';
 

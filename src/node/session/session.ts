@@ -5,6 +5,8 @@
  * after the first record of the dialer. Until then the session reports only this record.
  */
 
+import type { Foreign } from '../../codec/foreign.ts';
+import { Writer } from '../../codec/writer.ts';
 import type { SessionCause } from '../../inspect/events.ts';
 import type { GossipView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -14,8 +16,6 @@ import { Opener, Sealer } from '../../wire/framing/record.ts';
 import type { SessionKeys } from '../../wire/handshake/handshake.ts';
 import { FEATURE } from '../../wire/handshake/terms.ts';
 import { type ControlMessage, decodeControl, encodeControl } from '../../wire/messages.ts';
-import type { Foreign } from '../../wire/payload/foreign.ts';
-import { Writer } from '../../wire/payload/writer.ts';
 import { batches } from './batches.ts';
 import type { Channel } from './channel.ts';
 import { DataWriter, MAX_FRAME_BYTES } from './data-writer.ts';

@@ -1,6 +1,6 @@
+import { isBytes } from '../../codec/realm.ts';
 import { PayloadTooLargeError } from '../../errors/sharding.ts';
 import { SHARDING } from '../../limits/sharding.ts';
-import { isBytes } from '../../wire/payload/realm.ts';
 
 /** The payload of a message. A string is sent as UTF-8. */
 export type Bytes = Uint8Array | string;

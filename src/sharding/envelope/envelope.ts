@@ -1,3 +1,4 @@
+import { isBytes } from '../../codec/realm.ts';
 import {
   InvalidEnvelopeError,
   InvalidShardingOptionError,
@@ -7,7 +8,6 @@ import { preview } from '../../errors.ts';
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
-import { isBytes } from '../../wire/payload/realm.ts';
 import { MAX_SHARDS } from '../shards/hash.ts';
 import { type Bytes, isDetached, toBytes } from './bytes.ts';
 import { beyondLimit, checkHeaders, copyHeaders, type Headers, MAX_UTF8_BYTES } from './headers.ts';

@@ -3,8 +3,8 @@
 import { types } from 'node:util';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { check, type StandardSchema } from '../../actors/running/standard-schema.ts';
+import { join, stepTo } from '../../codec/payload-fault.ts';
 import { InvalidPayloadError } from '../../errors/handlers.ts';
-import { join, stepTo } from '../../wire/payload/payload-fault.ts';
 import { utf8Text } from './bytes.ts';
 
 /** The message type, the side of the exchange and the schema of a payload. */

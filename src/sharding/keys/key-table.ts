@@ -1,5 +1,6 @@
 import { unlessAborted } from '../../actors/association/on-abort.ts';
 import { doneWithin, oncePerTurn, pauseBefore } from '../../actors/association/planned.ts';
+import { isThenable } from '../../codec/realm.ts';
 import { ActorEndedError, HandlerClosedError, KeyRequiredError } from '../../errors/handlers.ts';
 import { ShardOverloadedError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
@@ -8,7 +9,6 @@ import { LIMITS } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { Call } from '../transport/call.ts';
 import { safeListener, timeOption } from '../transport/options.ts';

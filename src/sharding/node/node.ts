@@ -3,6 +3,7 @@ import { Listeners } from '../../actors/association/listeners.ts';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import { doneWithin } from '../../actors/association/planned.ts';
 import { currentAndChanges, eventsOf } from '../../actors/refs/observe.ts';
+import { isThenable } from '../../codec/realm.ts';
 import {
   NodeStoppedError,
   RequestCancelledError,
@@ -13,7 +14,6 @@ import { isError, thrownText } from '../../errors/short-text.ts';
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock } from '../../ports.ts';
 import { systemClock } from '../../system/clock.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { checkOptionNames, checkSignal, safeListener, timeOption } from '../transport/options.ts';
 import type { HandlerContext, ServerHandler, ServerTransport } from '../transport/transport.ts';

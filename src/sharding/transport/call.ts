@@ -1,4 +1,5 @@
 import type { Deadlines } from '../../actors/association/deadlines.ts';
+import { isThenable } from '../../codec/realm.ts';
 import { HandlerTimeoutError } from '../../errors/handlers.ts';
 import {
   EnvelopeExpiredError,
@@ -9,7 +10,6 @@ import {
 import { SHARDING } from '../../limits/sharding.ts';
 import type { Clock, Work } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 import { answerBytes } from '../envelope/bytes.ts';
 import type { Envelope } from '../envelope/envelope.ts';
 import { failed, type Reply, type RequestFrame } from './carrier.ts';

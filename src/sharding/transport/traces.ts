@@ -1,6 +1,7 @@
 /** Traces of requests. They travel as W3C headers, which every carrier and release passes on. */
+
+import { isThenable } from '../../codec/realm.ts';
 import type { Clock } from '../../ports.ts';
-import { isThenable } from '../../wire/payload/realm.ts';
 import { Envelope } from '../envelope/envelope.ts';
 import { checkHeaders } from '../envelope/headers.ts';
 import { Call } from './call.ts';

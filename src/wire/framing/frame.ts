@@ -2,7 +2,7 @@
  * Cuts a stream into frames. A frame is a u32 big-endian length, a u8 type, and then `length`
  * bytes: the body and, on a signed record, its tag.
  */
-import { cut } from '../payload/bytes.ts';
+import { cut } from '../../codec/bytes.ts';
 import { Gathering } from './gathering.ts';
 
 export const HEADER_BYTES = 5;

@@ -1,4 +1,4 @@
-import { Slab } from '../payload/slabs.ts';
+import { Slab } from '../../codec/slabs.ts';
 
 const LEAST_BYTES = 512;
 const NOTHING = Buffer.alloc(0);

@@ -1,5 +1,5 @@
 /** A large message travels in pieces. The last piece is part of the message that ends them. */
-import { kept } from '../payload/byte-strings.ts';
+import { kept } from '../../codec/byte-strings.ts';
 
 /** Calls `send` for all pieces but the last, each with its offset. Gives the last piece. */
 export function sendAhead(

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { Association, type AssociationHost } from '../../../src/actors/association/association.ts';
 import { DeadLetters } from '../../../src/actors/association/dead-letters.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import type { DeadLetter } from '../../../src/index.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
 import { Inflow } from '../../../src/node/session/inflow.ts';
@@ -9,7 +10,6 @@ import { Outbox } from '../../../src/node/session/outbox.ts';
 import { createCounters } from '../../../src/system/counters.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../../src/wire/framing/record.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 import { foreign, partHost } from '../part-host.ts';
 
 const A = NodeId.parse('a@10.0.0.1:4369');

@@ -1,10 +1,10 @@
 import { describe, expect, test, vi } from 'vitest';
 import { Inbound } from '../../../src/actors/association/inbound.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import { Outbox } from '../../../src/node/session/outbox.ts';
 import type { DataReceiver } from '../../../src/node/session/session.ts';
 import { DATA } from '../../../src/wire/data.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../../src/wire/framing/record.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 import { NarrowPeer } from '../narrow-peer.ts';
 
 const LIMITS = { maxDataQueueBytes: 1_000_000, maxMessageBytes: 100_000 };

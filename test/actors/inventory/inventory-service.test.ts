@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
-import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { virtualPair } from '../../api/virtual-nodes.ts';
 

@@ -5,11 +5,11 @@ import { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import { Directory } from '../../../src/actors/names/directory.ts';
 import { DirectoryWatch } from '../../../src/actors/names/directory-watch.ts';
 import { writeChange } from '../../../src/actors/names/entry.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import type { Limits } from '../../../src/limits.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
 import { Outbox } from '../../../src/node/session/outbox.ts';
 import { TestClock } from '../../../src/testing/index.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 import { foreign, idleActor, partHost } from '../part-host.ts';
 
 function setUp(limits: Partial<Limits> = {}) {

@@ -3,6 +3,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { assign, fromTransition, setup } from 'xstate';
 import type { ReplyTo } from '../../../src/actors/association/reply-to.ts';
 import type { Ref } from '../../../src/actors/refs/ref.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import {
   AskError,
   NotSerializableError,
@@ -10,7 +11,6 @@ import {
   SpawnError,
 } from '../../../src/errors/actors.ts';
 import { DATA, writeAsk } from '../../../src/wire/data.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 import { silent, spawnOn, startEnd, startPair } from '../actor-pair.ts';
 import { PLACES } from '../actor-places.ts';
 import { settled } from '../downs.ts';

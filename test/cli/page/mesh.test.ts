@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { InstanceQuery } from '../../../src/api/inventory/reader.ts';
+import type { InstanceQuery } from '../../../src/cli/inventory/reader.ts';
 import { meshOf, pair, readMesh, shortNames, withLosses } from '../../../src/cli/page/mesh.ts';
 import { A, B, C, countsOf, inState, machine, row, standIn } from './stand-in.ts';
 

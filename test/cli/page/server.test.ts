@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
-import { NotKnownError } from '../../../src/api/inventory/not-known.ts';
+import { NotKnownError } from '../../../src/cli/inventory/not-known.ts';
 import type { ClusterCounts, Source } from '../../../src/cli/page/source.ts';
 import { ask, events, serve } from './serving.ts';
 import { A, B, countsOf, inState, instance, machine, row, standIn } from './stand-in.ts';

@@ -1,7 +1,7 @@
 /** What guests see of entities, asleep or awake. */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createActor, createMachine, fromPromise, fromTransition, setup } from 'xstate';
-import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { StoredKind } from '../../../src/durable/admin/stored-kind.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { createGuest } from '../../../src/index.ts';

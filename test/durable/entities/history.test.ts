@@ -12,7 +12,7 @@ import {
   sendParent,
   setup,
 } from 'xstate';
-import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { rowsOfSteps } from '../../../src/durable/entity/step-rows.ts';
 import {

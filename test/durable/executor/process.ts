@@ -3,6 +3,7 @@
 import type { AnyActorLogic, AnyActorScope, EventObject, Snapshot } from 'xstate';
 import { ActorRefBase } from '../../../src/actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../src/actors/refs/entity-ref.ts';
+import type { Foreign } from '../../../src/codec/foreign.ts';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import { CrashIsolation } from '../../../src/durable/entity/crash-isolation.ts';
 import { Entity } from '../../../src/durable/entity/entity.ts';
@@ -35,7 +36,6 @@ import { storableWrite } from '../../../src/durable/store/storable.ts';
 import { type Operation, TableSession } from '../../../src/durable/store/table-session.ts';
 import { EntityError } from '../../../src/errors/durable.ts';
 import { NodeId } from '../../../src/membership/node-id.ts';
-import type { Foreign } from '../../../src/wire/payload/foreign.ts';
 import { tick, VirtualClock } from './world.ts';
 
 const ASKER = NodeId.create('asker', 'host', 1);

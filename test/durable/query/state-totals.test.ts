@@ -2,7 +2,7 @@
 import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { InventoryReader } from '../../../src/api/inventory/reader.ts';
+import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import {
   defineKind,
   type EntityStore,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { Reader } from '../../../src/codec/reader.ts';
 import { eventHash } from '../../../src/durable/record/event-hash.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
-import { Reader } from '../../../src/wire/payload/reader.ts';
 
 const NO_REFERENCES = { toParts: () => null, fromParts: () => undefined };
 const codec = new RecordCodec(NO_REFERENCES);

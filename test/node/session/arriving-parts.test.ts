@@ -1,10 +1,10 @@
 /** Parts of a large message are copied into place on arrival, and count only once verified. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { piecesOf } from '../../../src/codec/bytes.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { Sealer } from '../../../src/wire/framing/record.ts';
 import { encodeControl } from '../../../src/wire/messages.ts';
-import { piecesOf } from '../../../src/wire/payload/bytes.ts';
 import { KEYS, sessionPair } from '../session-pair.ts';
 
 /** Three bytes, a byte string of 140,000 bytes, and two more bytes. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { piecesOf } from '../../../src/codec/bytes.ts';
 import { DataWriter } from '../../../src/node/session/data-writer.ts';
 import type { Bytes } from '../../../src/ports.ts';
-import { piecesOf } from '../../../src/wire/payload/bytes.ts';
 
 function setUp(takesPieces = true) {
   const link = { queuedBytes: 0, ...(takesPieces && { writePieces: () => true }) };

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { lengthOf, piecesOf } from '../../../src/codec/bytes.ts';
+import { Reader } from '../../../src/codec/reader.ts';
+import { Slab } from '../../../src/codec/slabs.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import { Inflow } from '../../../src/node/session/inflow.ts';
 import type { Bytes } from '../../../src/ports.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
-import { lengthOf, piecesOf } from '../../../src/wire/payload/bytes.ts';
-import { Reader } from '../../../src/wire/payload/reader.ts';
-import { Slab } from '../../../src/wire/payload/slabs.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 
 const PART_BYTES = 65_536;
 const nobody = { toParts: () => null, fromParts: () => undefined };

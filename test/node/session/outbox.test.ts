@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
+import { Reader } from '../../../src/codec/reader.ts';
+import { Writer } from '../../../src/codec/writer.ts';
 import { Outbox, type OutboxLimits } from '../../../src/node/session/outbox.ts';
 import { DATA, readData } from '../../../src/wire/data.ts';
 import { FRAME } from '../../../src/wire/framing/frame.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../../src/wire/framing/record.ts';
-import { Reader } from '../../../src/wire/payload/reader.ts';
-import { Writer } from '../../../src/wire/payload/writer.ts';
 
 const LIMITS = { maxDataQueueBytes: 1_000_000, maxMessageBytes: 400_000 };
 const nobody = { toParts: () => null, fromParts: () => undefined };

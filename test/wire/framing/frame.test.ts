@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { Slab } from '../../../src/codec/slabs.ts';
 import { FRAME, type FrameError, FrameReader, frame } from '../../../src/wire/framing/frame.ts';
-import { Slab } from '../../../src/wire/payload/slabs.ts';
 
 function readAll(chunks: readonly Uint8Array[], limitBytes = 1_000) {
   const reader = new FrameReader(limitBytes);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { Slab } from '../../../src/codec/slabs.ts';
 import { Gathering } from '../../../src/wire/framing/gathering.ts';
-import { Slab } from '../../../src/wire/payload/slabs.ts';
 
 test.each([
   [1, 1_048_576, 640],

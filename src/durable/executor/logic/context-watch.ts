@@ -2,7 +2,7 @@
  * Detects code that mutates a machine's context in place. The context is encoded before and after
  * that code runs, and the bytes are compared.
  */
-import { Writer } from '../../../wire/payload/writer.ts';
+import { Writer } from '../../../codec/writer.ts';
 import { ANY_REFERENCE } from './outward.ts';
 
 /**

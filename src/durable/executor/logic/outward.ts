@@ -4,10 +4,10 @@
  */
 import type { AnyActorRef } from 'xstate';
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
+import type { Foreign } from '../../../codec/foreign.ts';
+import { Walk } from '../../../codec/walk.ts';
 import { NotStorableError } from '../../../errors/durable.ts';
 import { FIXED } from '../../../limits.ts';
-import type { Foreign } from '../../../wire/payload/foreign.ts';
-import { Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**

@@ -6,8 +6,8 @@ import {
   matchesState,
   type StateValue,
 } from 'xstate';
+import { Walk, type WalkOptions } from '../../../codec/walk.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
-import { Walk, type WalkOptions } from '../../../wire/payload/walk.ts';
 import { type ActorId, isActorId, rename } from '../../../xstate/actors.ts';
 import { machineAt } from '../../../xstate/machines.ts';
 import type { ActorPath } from '../../record/entity-record.ts';

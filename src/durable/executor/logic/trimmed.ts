@@ -3,8 +3,9 @@
  * example, if the output of an ended child has a field that cannot be encoded, the output is stored
  * without that field. The same goes for the fields of an error.
  */
+
+import { leftOutFields } from '../../../codec/error-fields.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
-import { leftOutFields } from '../../../wire/payload/error-fields.ts';
 
 export type Warn = (error: unknown) => void;
 

@@ -8,9 +8,9 @@
  * the machine has copied its `replyTo` explicitly, as in `{ asker: event.replyTo }`.
  */
 import type { EventObject } from 'xstate';
+import { isCollection, Walk } from '../../../codec/walk.ts';
 import { fieldsOf, isPlain } from '../../../fields.ts';
 import { FIXED } from '../../../limits.ts';
-import { isCollection, Walk } from '../../../wire/payload/walk.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
 
 /**

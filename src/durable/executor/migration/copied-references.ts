@@ -4,8 +4,8 @@
  */
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { Walk, type WalkOptions } from '../../../codec/walk.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { Walk, type WalkOptions } from '../../../wire/payload/walk.ts';
 import { ActorPlaceholder } from '../logic/placeholders.ts';
 
 /**

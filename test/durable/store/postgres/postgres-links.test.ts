@@ -6,7 +6,7 @@ import { entities, postgresStore } from '../../../../src/durable/index.ts';
 import { LINKS_SCHEMA } from '../../../../src/durable/store/postgres/links-schema.ts';
 import type { StoreClusterConfig } from '../../../../src/index.ts';
 import { createTestCluster } from '../../../../src/testing/index.ts';
-import { counters, storeLinksOf } from '../../../api/listing/counters.ts';
+import { counters, storeLinksOf } from '../../../api/discovery/counters.ts';
 import { callProgram } from '../../../support/call-program.ts';
 import { CertificateAuthority } from '../../../support/certificate-authority.ts';
 import { LocalNode } from '../../../support/local-node.ts';

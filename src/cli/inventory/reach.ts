@@ -1,0 +1,80 @@
+/** Finds the reachable nodes. A guest connects only to the nodes needed. */
+
+import type { ActorInternals } from '../../actors/actor-owners.ts';
+import type { Association } from '../../actors/association/association.ts';
+import type { LocalCluster } from '../../api/cluster.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+
+/** `Cluster`, or a guest returned by `createGuest()`. */
+export type ReadCluster = Pick<
+  LocalCluster,
+  'actors' | 'connect' | 'getNodeIds' | 'isNodeConnected'
+>;
+
+const CONNECT_MS = 2_000;
+/** A guest dials 8 nodes at once. The others would wait for their turn within `CONNECT_MS`. */
+const MAX_CONNECTS = 8;
+/** Until an unreachable node is tried again. */
+const AGAIN_MS = 30_000;
+/** By then the remaining nodes serve the shards and entities of a lost node. */
+const TAKEN_OVER_MS = 60_000;
+
+export class Reach {
+  readonly #cluster: ReadCluster;
+  readonly #host: ActorInternals;
+  /** When each node was tried, and which run of it the cluster had then. */
+  readonly #tried = new Map<NodeId, { at: number; run: Association | undefined }>();
+  /** When the cluster still had each node. */
+  readonly #present = new Map<NodeId, number>();
+
+  constructor(cluster: ReadCluster, host: ActorInternals) {
+    this.#cluster = cluster;
+    this.#host = host;
+  }
+
+  get missing(): readonly NodeId[] {
+    return this.#cluster.getNodeIds().filter((id) => !this.#cluster.isNodeConnected(id));
+  }
+
+  /** Nodes out of reach, which may still run actors. Each call notes the nodes of the cluster. */
+  findUnheard(): readonly NodeId[] {
+    const now = this.#host.clock.now();
+    for (const id of this.#cluster.getNodeIds()) if (this.#runOf(id)) this.#present.set(id, now);
+    for (const [id, at] of this.#present) if (now - at > TAKEN_OVER_MS) this.#present.delete(id);
+    return this.missing.filter((id) => this.#present.has(id));
+  }
+
+  /** Waits for connections to new nodes. The result has the order of `only`. */
+  async nodes(only?: readonly NodeId[]): Promise<readonly Association[]> {
+    const now = this.#host.clock.now();
+    const untried = this.missing.filter((id) => this.#isDue(id, now));
+    for (const id of untried) this.#tried.set(id, { at: now, run: this.#runOf(id) });
+    const options = { timeoutMs: CONNECT_MS };
+    const connectNext = async (): Promise<void> => {
+      for (let id = untried.shift(); id !== undefined; id = untried.shift()) {
+        await this.#cluster.connect(id, options).catch(() => {});
+      }
+    };
+    await Promise.all(Array.from({ length: MAX_CONNECTS }, connectNext));
+    const run = this.#host.actors.openLife;
+    const members = (run?.nodes() ?? []).map(({ id }) => id);
+    return (only?.filter((id) => members.includes(id)) ?? members).flatMap((id) => {
+      const node = run?.node.association(id);
+      // Guests run nothing for the cluster.
+      const isGuest = node?.isGuest || (run?.isGuest && id === run.self.id);
+      return node && !isGuest ? [node] : [];
+    });
+  }
+
+  /** A node that is back in the cluster is tried at once. */
+  #isDue(id: NodeId, now: number): boolean {
+    const tried = this.#tried.get(id);
+    if (tried === undefined || now - tried.at >= AGAIN_MS) return true;
+    const run = this.#runOf(id);
+    return run !== undefined && run !== tried.run;
+  }
+
+  #runOf(id: NodeId): Association | undefined {
+    return this.#host.actors.openLife?.node.association(id);
+  }
+}

@@ -1,0 +1,159 @@
+/** Finds out where and why the writer refused a value, in a second and slower walk. */
+import { isError } from '../errors/short-text.ts';
+import { FIXED } from '../limits.ts';
+import { ERROR_FIELDS, errorFields } from './error-fields.ts';
+import type { Foreign } from './foreign.ts';
+import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
+import { MAX_CAUSES, MAX_PAYLOAD_DEPTH } from './refusal.ts';
+
+export interface PayloadFault {
+  /** The path of the fault, e.g. `list[3].name`; empty for the value itself. */
+  readonly path: string;
+  readonly reason: string;
+}
+
+/** `takesBrokenText` and `maxValues` as in the writer. */
+export function payloadFault(
+  value: unknown,
+  foreign: Foreign,
+  takesBrokenText = false,
+  maxValues: number = FIXED.maxPayloadValues,
+): PayloadFault {
+  const fault = new Search(foreign, takesBrokenText, maxValues).find(value, '', []);
+  const reason = `holds more than ${maxValues} values`;
+  return fault ?? { path: '', reason };
+}
+
+type Plain = Readonly<Record<string, unknown>>;
+/** A value with the step which leads to it. */
+export type Part = readonly [step: string, value: unknown];
+
+class Search {
+  readonly #foreign: Foreign;
+  readonly #takesBrokenText: boolean;
+  /** The value itself, and as many values inside as the writer accepts. At 0 there are too many. */
+  #left: number;
+
+  constructor(foreign: Foreign, takesBrokenText: boolean, maxValues: number) {
+    this.#left = maxValues + 1;
+    this.#foreign = foreign;
+    this.#takesBrokenText = takesBrokenText;
+  }
+
+  #isFine(text: string): boolean {
+    return this.#takesBrokenText || text.isWellFormed();
+  }
+
+  find(value: unknown, path: string, above: readonly object[]): PayloadFault | null {
+    const fault = (reason: string) => ({ path, reason });
+    this.#left -= 1;
+    if (this.#left < 0) return null;
+    if (typeof value === 'string') return this.#isFine(value) ? null : fault(`is a string ${HALF}`);
+    if (typeof value === 'function' || typeof value === 'symbol')
+      return fault(`is a ${typeof value}`);
+    if (typeof value !== 'object' || value === null) return null;
+    if (above.includes(value)) return fault('is a circular reference');
+    if (above.length >= MAX_PAYLOAD_DEPTH) {
+      return fault(`is nested more than ${MAX_PAYLOAD_DEPTH} levels deep`);
+    }
+    if (isPlain(value)) return this.#inRecord(value, path, [...above, value]);
+    const inside = partsOf(value, above);
+    if (inside === null) {
+      return this.#foreign.toParts(value) === null ? fault(nameOf(value)) : null;
+    }
+    // A list with too many items is wrong by its length. This saves a look at millions of items.
+    if (sizeOf(value) > this.#left) this.#left = 0;
+    return this.#among(inside, path, [...above, value]);
+  }
+
+  #among(parts: Iterable<Part>, path: string, above: readonly object[]): PayloadFault | null {
+    for (const [step, part] of parts) {
+      if (this.#left <= 0) return null;
+      const inner = this.find(part, join(path, step), above);
+      if (inner !== null) return inner;
+    }
+    return null;
+  }
+
+  /** Walks the keys without a list of them, which could be very long. */
+  #inRecord(record: Plain, path: string, above: readonly object[]): PayloadFault | null {
+    for (const key in record) {
+      this.#left -= 1;
+      if (this.#left <= 0) return null;
+      if (key === '__proto__') return { path, reason: 'has a key named __proto__' };
+      if (!this.#isFine(key)) return { path, reason: `has a key ${HALF}` };
+      const inner = this.find(record[key], join(path, stepTo(key)), above);
+      if (inner !== null) return inner;
+    }
+    return null;
+  }
+}
+
+const HALF = 'with half of a surrogate pair';
+
+export function isPlain(value: object): value is Plain {
+  if (Array.isArray(value)) return false;
+  return isPlainPrototype(Object.getPrototypeOf(value));
+}
+
+/** The number of values inside the value. */
+function sizeOf(value: object): number {
+  if (Array.isArray(value)) return value.length;
+  if (isMap(value)) return 2 * value.size;
+  if (isSet(value)) return value.size;
+  return isError(value) ? ERROR_FIELDS : 0;
+}
+
+/** The values inside the value. Null for an object which only the caller may know. */
+export function partsOf(value: object, above: readonly object[]): Iterable<Part> | null {
+  if (Array.isArray(value)) return items(value, '');
+  if (isBytes(value) || isDate(value)) return [];
+  if (isMap(value)) return pairs(value);
+  if (isSet(value)) return items(value, '.values()');
+  return isError(value) ? errorParts(value, above) : null;
+}
+
+function* items(values: Iterable<unknown>, before: string): Iterable<Part> {
+  let i = 0;
+  for (const value of values) {
+    yield [`${before}[${i}]`, value];
+    i += 1;
+  }
+}
+
+function* pairs(map: ReadonlyMap<unknown, unknown>): Iterable<Part> {
+  let i = 0;
+  for (const [key, item] of map) {
+    yield [`.keys()[${i}]`, key];
+    yield [typeof key === 'string' ? `.get(${JSON.stringify(key)})` : `.values()[${i}]`, item];
+    i += 1;
+  }
+}
+
+function* errorParts(error: Error, above: readonly object[]): Iterable<Part> {
+  const { name, message, code, cause } = errorFields(error);
+  yield ['.name', name];
+  yield ['.message', message];
+  yield ['.code', code];
+  const causes = above.length - 1 - above.findLastIndex((value) => !isError(value));
+  if (!isError(cause) || causes < MAX_CAUSES) yield ['.cause', cause];
+}
+
+/** The step from a record to one of its fields. */
+export function stepTo(key: string): string {
+  return /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}
+
+export function join(path: string, step: string): string {
+  return path === '' && step.startsWith('.') ? step.slice(1) : path + step;
+}
+
+function nameOf(value: object): string {
+  const isActor = 'sessionId' in value && 'send' in value && 'getSnapshot' in value;
+  return isActor ? 'is an actor: send `expose(actor)` in its place' : `is ${classOf(value)}`;
+}
+
+function classOf(value: object): string {
+  const name = typeof value.constructor === 'function' ? value.constructor.name : '';
+  return name === '' ? 'an object with a prototype of its own' : `an instance of ${name}`;
+}

@@ -1,0 +1,357 @@
+/**
+ * Reads MessagePack in one pass over untrusted bytes. The reader finds a forbidden value while it
+ * reads. Until then it builds values, but all lists and maps of a record together are limited.
+ */
+import { FIXED } from '../limits.ts';
+import type { Bytes } from '../ports.ts';
+import { copyOf } from './byte-strings.ts';
+import { lengthOf } from './bytes.ts';
+import { Collections } from './collections.ts';
+import { EXT, type Foreign } from './foreign.ts';
+import { MalformedError } from './malformed.ts';
+import { holdNumbers, isNumbered } from './numbered-keys.ts';
+import { errorOf, storedErrorOf, wideInteger } from './special.ts';
+import { checkKey, keyAt, textAt } from './texts.ts';
+
+const NOTHING = Buffer.alloc(0);
+const NO_VIEW = new DataView(new ArrayBuffer(0));
+const NO_PIECES: readonly Uint8Array[] = [];
+
+type Mutable = Record<string, unknown>;
+
+export class Reader {
+  readonly #foreign: Foreign | null;
+  readonly #collections: Collections;
+  #bytes: Buffer = NOTHING;
+  #view: DataView = NO_VIEW;
+  #at = 0;
+  #end = 0;
+  /** The pieces of a record that comes in pieces, and how many of them `#bytes` has been. */
+  #pieces: readonly Uint8Array[] = NO_PIECES;
+  #begun = 0;
+  /** The bytes of the pieces behind `#bytes`. */
+  #restBytes = 0;
+  /** The number of values still allowed. A list or a map claims all its values at its start. */
+  #left = 0;
+  #isStored = false;
+
+  /**
+   * With `foreign` null, the reader accepts only plain values and `undefined`. `now` returns
+   * milliseconds, as `Clock.now`: the reader refuses sets and maps which take too long.
+   */
+  constructor(foreign: Foreign | null, now: () => number) {
+    this.#foreign = foreign;
+    this.#collections = new Collections(now);
+  }
+
+  /**
+   * Values are copies, with one exception: a piece that is no `Buffer`, fills its memory and is
+   * exactly a byte string becomes that value.
+   */
+  begin(bytes: Bytes): void {
+    this.#restBytes = 0;
+    this.#pieces = NO_PIECES;
+    if (bytes instanceof Uint8Array) this.#read(bytes);
+    else {
+      this.#pieces = bytes;
+      this.#begun = 0;
+      this.#restBytes = lengthOf(bytes);
+      this.#read(this.#next());
+    }
+    this.#left = FIXED.maxDecodeNodes;
+    this.#isStored = false;
+    this.#collections.begin();
+  }
+
+  /** As `begin`, for bytes of a store: with any number of values, and errors with fields. */
+  beginStored(bytes: Uint8Array): void {
+    this.begin(bytes);
+    // Each value takes at least one byte.
+    this.#left = bytes.length + 1;
+    this.#isStored = true;
+  }
+
+  #read(piece: Uint8Array): void {
+    this.#bytes = Buffer.isBuffer(piece)
+      ? piece
+      : Buffer.from(piece.buffer, piece.byteOffset, piece.length);
+    this.#view = new DataView(piece.buffer, piece.byteOffset, piece.length);
+    this.#at = 0;
+    this.#end = piece.length;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#unreadBytes() === 0;
+  }
+
+  /** Not a getter: V8 leaves its optimized code for each private getter. */
+  #unreadBytes(): number {
+    return this.#end - this.#at + this.#restBytes;
+  }
+
+  /** Takes the next piece, after all bytes of the last one. */
+  #next(): Uint8Array {
+    const piece = this.#pieces[this.#begun] ?? NOTHING;
+    this.#begun += 1;
+    this.#restBytes -= piece.length;
+    // The reader stays, and should not hold the memory.
+    if (this.#restBytes === 0) this.#pieces = NO_PIECES;
+    return piece;
+  }
+
+  /** Copies the remaining bytes into one piece, for a value that lies in several. */
+  #join(): void {
+    const rest = this.#pieces.slice(this.#begun);
+    this.#read(Buffer.concat([this.#bytes.subarray(this.#at), ...rest]));
+    this.#pieces = NO_PIECES;
+    this.#restBytes = 0;
+  }
+
+  /** Reads an integer from 0 on. */
+  number(): number {
+    // Most numbers take one byte.
+    const token = this.#at < this.#end ? (this.#bytes[this.#at] ?? 0) : 0x80;
+    if (token < 0x80) {
+      this.#claim(1);
+      this.#at += 1;
+      return token;
+    }
+    const value = this.value();
+    if (typeof value !== 'number' || value < 0 || !Number.isSafeInteger(value)) {
+      throw new MalformedError('a message has no code or number');
+    }
+    return value;
+  }
+
+  value(): unknown {
+    this.#claim(1);
+    return this.#value(0);
+  }
+
+  #value(depth: number): unknown {
+    const token = this.#byte();
+    if (token < 0x80) return token;
+    if (token >= 0xe0) return token - 0x1_00;
+    if (token >= 0xa0) return token < 0xc0 ? this.#text(token & 0x1f) : this.#marked(token, depth);
+    return token < 0x90 ? this.#map(token & 0x0f, depth) : this.#list(token & 0x0f, depth);
+  }
+
+  #marked(token: number, depth: number): unknown {
+    switch (token) {
+      case 0xc0:
+        return null;
+      case 0xc2:
+        return false;
+      case 0xc3:
+        return true;
+      case 0xc4:
+        return this.#binary(this.#uint(1));
+      case 0xc5:
+        return this.#binary(this.#uint(2));
+      case 0xc6:
+        return this.#binary(this.#uint(4));
+      case 0xca:
+        return this.#wide(token, 4);
+      case 0xcb:
+        return this.#wide(token, 8);
+      case 0xcc:
+        return this.#uint(1);
+      case 0xcd:
+        return this.#uint(2);
+      case 0xce:
+        return this.#uint(4);
+      case 0xcf:
+        return this.#wide(token, 8);
+      case 0xd0:
+        return (this.#uint(1) << 24) >> 24;
+      case 0xd1:
+        return (this.#uint(2) << 16) >> 16;
+      case 0xd2:
+        return this.#uint(4) | 0;
+      case 0xd3:
+        return this.#wide(token, 8);
+      case 0xd9:
+        return this.#text(this.#uint(1));
+      case 0xda:
+        return this.#text(this.#uint(2));
+      case 0xdb:
+        return this.#text(this.#uint(4));
+      case 0xdc:
+        return this.#list(this.#uint(2), depth);
+      case 0xdd:
+        return this.#list(this.#uint(4), depth);
+      case 0xde:
+        return this.#map(this.#uint(2), depth);
+      case 0xdf:
+        return this.#map(this.#uint(4), depth);
+      case 0xc7:
+        return this.#extension(this.#uint(1), depth);
+      case 0xc9:
+        return this.#extension(this.#uint(4), depth);
+      case 0xd4:
+        return this.#extension(1, depth);
+      default:
+        throw new MalformedError('a type is not allowed');
+    }
+  }
+
+  #wide(token: number, length: number): number | bigint {
+    const from = this.#skip(length);
+    if (token === 0xcb) return this.#view.getFloat64(from);
+    if (token === 0xca) return this.#view.getFloat32(from);
+    return token === 0xcf ? this.#view.getBigUint64(from) : this.#view.getBigInt64(from);
+  }
+
+  #list(length: number, depth: number): readonly unknown[] {
+    this.#enter(length, depth);
+    const list: unknown[] = new Array(length);
+    for (let i = 0; i < length; i += 1) list[i] = this.#value(depth + 1);
+    return list;
+  }
+
+  #map(length: number, depth: number): Mutable {
+    this.#enter(2 * length, depth);
+    const record: Mutable = {};
+    let isHolding = false;
+    for (let i = 0; i < length; i += 1) {
+      const key = this.#key(depth);
+      if (!isHolding && isNumbered(key)) {
+        isHolding = true;
+        holdNumbers(record);
+      }
+      record[key] = this.#value(depth + 1);
+    }
+    return record;
+  }
+
+  /** Each value takes at least one byte, so a claimed length cannot exceed the remaining bytes. */
+  #enter(values: number, depth: number): void {
+    if (values > this.#unreadBytes()) throw new MalformedError('a length exceeds the bytes');
+    if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
+    this.#claim(values);
+  }
+
+  #claim(values: number): void {
+    this.#left -= values;
+    if (this.#left < 0) throw new MalformedError('too many values');
+  }
+
+  #key(depth: number): string {
+    const token = this.#byte();
+    if (token >= 0xa0 && token < 0xc0) return this.#shortKey(token & 0x1f);
+    const lengthBytes = token === 0xd9 ? 1 : token === 0xda ? 2 : token === 0xdb ? 4 : 0;
+    if (lengthBytes === 0) return this.#brokenKey(token, depth);
+    return checkKey(this.#text(this.#uint(lengthBytes)));
+  }
+
+  #brokenKey(token: number, depth: number): string {
+    const key = token === 0xc9 ? this.#marked(token, depth) : null;
+    if (typeof key === 'string') return checkKey(key);
+    throw new MalformedError('a key is not a string');
+  }
+
+  #shortKey(length: number): string {
+    const from = this.#skip(length);
+    return keyAt(this.#bytes, this.#view, from, length);
+  }
+
+  #text(length: number): string {
+    const from = this.#skip(length);
+    return textAt(this.#bytes, this.#view, from, length);
+  }
+
+  #binary(length: number): Uint8Array {
+    const next = this.#at === this.#end ? this.#pieces[this.#begun] : undefined;
+    const isWhole = next?.length === length && next.buffer.byteLength === length;
+    if (isWhole && !Buffer.isBuffer(next)) return this.#next();
+    const from = this.#skip(length);
+    return copyOf(this.#bytes, from, length);
+  }
+
+  #extension(length: number, depth: number): unknown {
+    const code = this.#byte();
+    const behind = this.#unreadBytes() - length;
+    if (behind < 0) throw new MalformedError('a length exceeds the bytes');
+    const value = this.#extended(code, length, behind, depth);
+    if (this.#unreadBytes() !== behind) throw new MalformedError('an extension has another length');
+    return value;
+  }
+
+  /** `behind` is the number of bytes after the extension. */
+  #extended(code: number, length: number, behind: number, depth: number): unknown {
+    if (code === EXT.undefined) {
+      this.#skip(1);
+      return undefined;
+    }
+    if (this.#foreign === null) throw new MalformedError('an extension is not allowed');
+    switch (code) {
+      case EXT.noDate:
+        this.#skip(1);
+        return new Date(Number.NaN);
+      case EXT.timestamp:
+        return this.#timestamp(length);
+      case EXT.bigint:
+        return wideInteger(this.#parts(behind, depth)[0]);
+      case EXT.brokenText: {
+        const from = this.#skip(length);
+        return this.#bytes.toString('utf16le', from, from + length);
+      }
+      case EXT.map:
+        return this.#collections.map(this.#parts(behind, depth));
+      case EXT.set:
+        return this.#collections.set(this.#parts(behind, depth));
+      case EXT.error:
+        return (this.#isStored ? storedErrorOf : errorOf)(this.#parts(behind, depth));
+      case EXT.foreign: {
+        const value = this.#foreign.fromParts(this.#parts(behind, depth));
+        if (value === undefined) throw new MalformedError('a reference is invalid');
+        return value;
+      }
+      default:
+        throw new MalformedError('an extension is not allowed');
+    }
+  }
+
+  #parts(behind: number, depth: number): unknown[] {
+    if (depth >= FIXED.maxDecodeDepth) throw new MalformedError('too deep');
+    const parts: unknown[] = [];
+    while (this.#unreadBytes() > behind) {
+      this.#claim(1);
+      parts.push(this.#value(depth + 1));
+    }
+    return parts;
+  }
+
+  #timestamp(length: number): Date {
+    if (length !== 12) throw new MalformedError('an extension is not allowed');
+    const at = this.#skip(12);
+    const nanoseconds = this.#bytes.readUInt32BE(at);
+    const seconds = Number(this.#bytes.readBigInt64BE(at + 4));
+    return new Date(seconds * 1_000 + Math.floor(nanoseconds / 1_000_000));
+  }
+
+  #byte(): number {
+    while (this.#at >= this.#end) {
+      if (this.#restBytes === 0) throw new MalformedError('a value is cut off');
+      this.#read(this.#next());
+    }
+    const byte = this.#bytes[this.#at] ?? 0;
+    this.#at += 1;
+    return byte;
+  }
+
+  /** Passes over the next `length` bytes, and returns their start. */
+  #skip(length: number): number {
+    if (this.#at + length > this.#end && this.#restBytes > 0) this.#join();
+    const from = this.#at;
+    if (from + length > this.#end) throw new MalformedError('a length exceeds the bytes');
+    this.#at = from + length;
+    return from;
+  }
+
+  #uint(lengthBytes: number): number {
+    const from = this.#skip(lengthBytes);
+    if (lengthBytes === 1) return this.#view.getUint8(from);
+    return lengthBytes === 2 ? this.#view.getUint16(from) : this.#view.getUint32(from);
+  }
+}

@@ -1,0 +1,530 @@
+/**
+ * Holds the loaded entities of this node's shards. It finds the entity for a request, and unloads
+ * entities when their shard moves.
+ */
+import type { AnyActorRef } from 'xstate';
+import { NoPlaceError } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import { Entity, type EntityOwner } from '../entity/entity.ts';
+import type { EntityAssignment, EntityHost } from '../entity/entity-host.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import { type ShownState, shownState } from '../entity/shown-state.ts';
+import { MovedError, type Row, StoredEntity } from '../entity/stored-entity.ts';
+import type { QueuedSteps } from '../executor/queued-work.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { Ticket } from '../machine/permits.ts';
+import type { Ownership } from '../ownership/ownership.ts';
+import type { ShardHost, StoreReach } from '../ownership/shard-host.ts';
+import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
+import type { ShardClaim } from '../store/entity-store.ts';
+import { Alarm, atMost, pause } from '../support/timers.ts';
+import { Alarms } from './alarms.ts';
+import { AwakeSlots } from './awake-slots.ts';
+import { BacklogScan } from './backlog-scan.ts';
+import { ByShard, idOf } from './by-shard.ts';
+import { DuePoll } from './due-poll.ts';
+import { InboxPoll } from './inbox-poll.ts';
+import { ShardGates } from './shard-gates.ts';
+import { Sleepers } from './sleepers.ts';
+import { Waking } from './waking.ts';
+import { Watchers } from './watchers.ts';
+
+/** While a kind is stopping, how often to check whether its entities still run promises. */
+const QUIET_POLL_MS = 50;
+/** The interval between deletions of expired rows from the store. */
+const CLEAN_MS = 60_000;
+
+export interface TableHost extends EntityHost {
+  /** Called when the shard has a new owner, which may be this node. */
+  moved(kind: string, shard: number): void;
+  reached(reach: StoreReach): void;
+  /**
+   * Called after each inbox poll. `kinds` are the kinds that have undelivered messages in this
+   * store. Messages for a kind that lives in another store are forwarded there in batches, and
+   * `forwarding` lists the kinds that have such a batch in progress.
+   */
+  waiting(kinds: readonly string[], forwarding: readonly string[]): void;
+}
+
+interface Wakers {
+  readonly waking: Waking;
+  readonly alarms: Alarms;
+  readonly backlog: BacklogScan;
+}
+
+export class EntityTable implements ShardHost, EntityOwner {
+  readonly poll: InboxPoll;
+  readonly #host: TableHost;
+  readonly #ownership: () => Ownership;
+  readonly #kinds = new Map<string, EntityKind>();
+  readonly #entities = new ByShard<Entity>();
+  /** The `maxAwake` limiter of each kind that sets that option. */
+  readonly #slots = new Map<EntityKind, AwakeSlots>();
+  readonly watchers: Watchers;
+  readonly #gates: ShardGates;
+  /** For each kind that this node has ever served, the objects that wake its unloaded entities. */
+  readonly #wakers = new Map<string, Wakers>();
+  readonly #sleepers: Sleepers;
+  /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
+  readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
+  readonly #duePoll: DuePoll;
+  readonly #cleaning: Alarm;
+  /**
+   * The kinds for which saving `keepHistoryMs` in the store has failed. The next cleanup tries
+   * again.
+   */
+  readonly #unsavedRetention = new Set<string>();
+  #cleanups = 0;
+  #isStopped = false;
+
+  /**
+   * `ownership` is passed as a function because the `Ownership` is created later: it needs this
+   * table as its host.
+   */
+  constructor(host: TableHost, ownership: () => Ownership) {
+    const { store, clock } = host;
+    this.#host = host;
+    this.#ownership = ownership;
+    this.watchers = new Watchers(clock);
+    this.#gates = new ShardGates(clock);
+    this.#sleepers = new Sleepers({
+      clock,
+      wake: (kind, key) => {
+        if (!this.#wake(kind, key, false)) this.#sleepers.remove(kind, shardOf(key), key);
+      },
+      wakeDue: (kind, key) => this.#wakers.get(kind)?.waking.add(key, false) ?? true,
+    });
+    this.poll = new InboxPoll({
+      store,
+      clock,
+      wakingOf: (kind) => (this.#kinds.has(kind) ? this.#wakers.get(kind)?.waking : undefined),
+      shardsOf: (kind) => this.shardsOf(kind),
+      found: host.waiting,
+    });
+    this.#duePoll = new DuePoll(store, clock, this.#wakers);
+    this.#cleaning = new Alarm(clock, () => void this.#clean());
+    this.#cleaning.set(CLEAN_MS);
+  }
+
+  serve(kind: EntityKind): void {
+    const { name } = kind;
+    this.#kinds.set(name, kind);
+    this.#gates.start(name);
+    // Save the option `keepHistoryMs` in the store. A failure is harmless, since the periodic
+    // cleanup (`#clean`) tries again.
+    this.#keepHistory(kind).catch(() => {});
+    if (!this.#wakers.has(name)) {
+      const { store, clock } = this.#host;
+      const waking = new Waking(
+        clock,
+        (key, hasRows) => this.#wake(name, key, hasRows),
+        (key) => this.#entities.get(name, shardOf(key), key),
+      );
+      const backlog = new BacklogScan({
+        store,
+        clock,
+        waking,
+        isUnknown: ({ shard, key }) =>
+          !this.#sleepers.get(name, shard, key) && !this.#entities.get(name, shard, key),
+      });
+      this.#wakers.set(name, { waking, backlog, alarms: new Alarms(backlog, clock, waking) });
+    }
+    if (Number.isFinite(kind.maxAwake)) {
+      const report = (entity: Entity) =>
+        this.#host.troubled(`${name}/${entity.assignment.key}`, new NoPlaceError(kind.maxAwake));
+      this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
+    }
+    this.#ownership().serve(kind.name, kind.version, kind.handOverMs);
+    // This node may still own shards of the kind, if it served the kind earlier and then stopped
+    // (`withdraw`). Resume their entities.
+    for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
+  }
+
+  /**
+   * How long the kind may take to hand its entities over to other nodes, in milliseconds. If `kind`
+   * is null, it returns the longest such time of all kinds.
+   */
+  handOverMs(kind: string | null): number {
+    const kinds = [...this.#kinds.values()].filter(({ name }) => kind === null || name === kind);
+    return Math.max(0, ...kinds.map(({ handOverMs }) => handOverMs));
+  }
+
+  kindOf(name: string): EntityKind | undefined {
+    return this.#kinds.get(name);
+  }
+
+  get kinds(): readonly string[] {
+    return [...this.#kinds.keys()];
+  }
+
+  /** Prevents new attempts of the kind's steps on this node, because the kind is stopping. */
+  stopAttempts(kind: string): void {
+    this.#gates.stop(kind);
+    for (const shard of this.shardsOf(kind)) this.#sleepers.dequeue(kind, shard);
+  }
+
+  /**
+   * Stops serving a kind on this node. It waits up to `graceMs` for running promise actors, and
+   * then unloads the kind's entities. Any shards of the kind that were not handed over before this
+   * call remain this node's, until another node serves the kind.
+   */
+  async withdraw(kind: string, graceMs: number): Promise<void> {
+    const { clock } = this.#host;
+    const until = clock.now() + graceMs;
+    const isQuiet = () => this.shardsOf(kind).every((shard) => this.isQuiet(kind, shard));
+    while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_POLL_MS);
+    const shards = this.shardsOf(kind);
+    this.#kinds.delete(kind);
+    await atMost(clock, OWNERSHIP_TIMING.finishMs, this.finish(kind, shards));
+    for (const shard of shards) this.#endLeaving(kind, shard);
+    for (const each of this.#slots.keys()) {
+      if (this.#kinds.get(each.name) !== each) this.#slots.delete(each);
+    }
+  }
+
+  shardsOf(name: string): readonly number[] {
+    return this.shards.flatMap(({ kind, shard }) => (kind === name ? [shard] : []));
+  }
+
+  get shards(): readonly ShardClaim[] {
+    return [...this.#owned.values()];
+  }
+
+  // ---- requests ---------------------------------------------------------------------------------
+
+  /**
+   * Returns the entity, and creates its object if it is not in memory. Returns null if this node
+   * does not serve the entity now. The caller must use the result in the same tick, since the
+   * entity may be unloaded afterwards.
+   */
+  entity(name: string, key: string): Entity | null {
+    const shard = shardOf(key);
+    const present = this.#entities.get(name, shard, key);
+    if (present && this.#ownership().isMine(name, shard)) return present;
+    const assignment = this.#assignmentOf(name, key);
+    if (assignment === null) return null;
+    const entity = new Entity(assignment, this.#host, this);
+    this.#entities.set(name, shard, key, entity);
+    return entity;
+  }
+
+  /** Waits while the shard of the entity is being claimed or handed over. */
+  async settled(kind: string, key: string): Promise<void> {
+    if (this.#kinds.has(kind)) await this.#ownership().settled(kind, shardOf(key));
+  }
+
+  /** Wakes an entity because the inbox has rows for it. */
+  notify(kind: string, key: string): void {
+    // Ignore the notification if the shard is not this node's. The rows are not lost: the shard's
+    // owner finds them when it polls the inbox.
+    if (!this.#ownership().isMine(kind, shardOf(key))) return;
+    if (!this.#wakers.get(kind)?.waking.add(key, true)) this.poll.soon();
+  }
+
+  /** Expires the requests whose callers have given up, in all loaded entities. */
+  sweep(): void {
+    const now = this.#host.clock.now();
+    for (const entity of this.#entities.all()) entity.sweep(now);
+  }
+
+  /**
+   * Reads an entity's state from the store. The result includes every write that was complete when
+   * this method was called.
+   */
+  async read(kind: string, key: string): Promise<ShownState | Outcome> {
+    try {
+      const found = await this.#load(kind, key);
+      return found ? shownState(found.record, found.assignment.kind, this.#host) : MOVED;
+    } catch (error) {
+      if (!(error instanceof StoreError)) return failed('unreadable', 'no', error);
+      if (error.reason === 'closed') return MOVED;
+      return error.retryable ? { type: 'moved', cause: error } : failed('store', 'no', error);
+    }
+  }
+
+  /**
+   * Returns the generation id of an entity that is loaded and active, and otherwise null. That id
+   * tells the entity from a deleted one with the same key. It is taken from memory, which is safe
+   * only while no other node can write the entity. So the result is also null while the renewal of
+   * this node's lease is failing or overdue.
+   */
+  activeGeneration(kind: string, key: string): string | null {
+    const assignment = this.#assignmentOf(kind, key);
+    if (assignment === null || this.#ownership().reach.state !== 'reachable') return null;
+    return this.#entities.get(kind, assignment.shard, key)?.activeGeneration ?? null;
+  }
+
+  /**
+   * Waits until the entity's stored state changes, and returns the new state. `tag` identifies the
+   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`.
+   */
+  async next(
+    kind: string,
+    key: string,
+    tag: number | null,
+    timeoutMs: number,
+  ): Promise<ShownState | Outcome | null> {
+    const watch = this.watchers.watch(kind, shardOf(key), key, timeoutMs);
+    const present = await this.read(kind, key);
+    if (present.type === 'state' && present.tag === tag) return watch.next;
+    watch.cancel();
+    return present;
+  }
+
+  /** Reads the entity for an operator. Null if another node serves it or it does not exist. */
+  async inspect(kind: string, key: string): Promise<InspectedRow | null> {
+    const { record } = (await this.#load(kind, key)) ?? {};
+    const row = record?.row;
+    if (!row?.body) return null;
+    const root = this.#entities.get(kind, shardOf(key), key)?.root ?? null;
+    return { ...row, body: row.body, root };
+  }
+
+  /**
+   * Reads the entity's row directly from the store. It bypasses the `Entity` object, which may be
+   * unloaded or in the middle of a write.
+   */
+  async #load(kind: string, key: string) {
+    if (!this.#assignmentOf(kind, key)) await this.settled(kind, key);
+    const assignment = this.#assignmentOf(kind, key);
+    if (assignment === null) return null;
+    const record = new StoredEntity(assignment, this.#host, () => {});
+    try {
+      await record.read();
+      return { assignment, record };
+    } catch (error) {
+      if (error instanceof MovedError) return null;
+      throw error;
+    }
+  }
+
+  /**
+   * The entity's shard, with the lease and fencing token (`epoch`) under which this node owns it.
+   * Null unless this node serves the entity now.
+   */
+  #assignmentOf(name: string, key: string): EntityAssignment | null {
+    const kind = this.#kinds.get(name);
+    const ownership = this.#ownership();
+    const shard = shardOf(key);
+    if (kind === undefined || !ownership.isMine(name, shard)) return null;
+    const { leaseId } = ownership;
+    const owned = this.#owned.get(idOf(name, shard));
+    if (leaseId === null || owned === undefined || this.#isStopped) return null;
+    return { kind, key, shard, leaseId, epoch: owned.epoch, since: owned.since };
+  }
+
+  #wake(kind: string, key: string, hasRows: boolean): Entity | null {
+    const entity = this.entity(kind, key);
+    entity?.wakeForStoredWork(hasRows);
+    return entity;
+  }
+
+  // ---- called by entities -----------------------------------------------------------------------
+
+  gateOf({ kind, shard }: EntityAssignment): AttemptGate {
+    return this.#gates.of(kind.name, shard);
+  }
+
+  admit(entity: Entity): Promise<void> | null {
+    return this.#slots.get(entity.assignment.kind)?.enter(entity) ?? null;
+  }
+
+  claim({ kind, shard, key }: EntityAssignment, path: string): Ticket | undefined {
+    return this.#sleepers.get(kind.name, shard, key)?.claim(path);
+  }
+
+  rested(entity: Entity): boolean {
+    const { kind, shard, key } = entity.assignment;
+    this.#sleepers.remove(kind.name, shard, key);
+    const slots = this.#slots.get(kind);
+    const waking = this.#wakers.get(kind.name)?.waking;
+    const mustMakeRoom = waking?.hasBacklog === true && !entity.wasAsked;
+    slots?.rested(entity);
+    if (entity.isQuiet) waking?.done(entity);
+    return mustMakeRoom || slots?.areWanted === true;
+  }
+
+  gone(entity: Entity, due: number | null, queued: QueuedSteps | null): void {
+    const { kind, shard, key } = entity.assignment;
+    if (this.#entities.get(kind.name, shard, key) === entity) {
+      this.#entities.delete(kind.name, shard, key);
+    }
+    if (queued) this.#sleepers.add(kind.name, shard, key, queued);
+    else this.#sleepers.remove(kind.name, shard, key);
+    const { alarms, waking } = this.#wakers.get(kind.name) ?? {};
+    if (due !== null) alarms?.set(kind.name, shard, key, due);
+    this.#slots.get(kind)?.leave(entity);
+    waking?.done(entity);
+  }
+
+  changed(assignment: EntityAssignment, record: StoredEntity): void {
+    this.watchers.changed(assignment, record, () =>
+      shownState(record, assignment.kind, this.#host),
+    );
+  }
+
+  // ---- shards -----------------------------------------------------------------------------------
+
+  gained(kind: string, shard: number, epoch: number): void {
+    this.#owned.set(idOf(kind, shard), { kind, shard, epoch, since: this.#host.clock.wallNow() });
+    this.#host.moved(kind, shard);
+    this.#resume(kind, shard);
+  }
+
+  lost(kind: string, shard: number): void {
+    this.#owned.delete(idOf(kind, shard));
+    this.#wakers.get(kind)?.alarms.remove(kind, shard);
+    this.#sleepers.removeShard(kind, shard);
+    for (const entity of this.#entities.take(kind, shard)) entity.drop();
+    this.#gates.remove(kind, shard);
+    this.watchers.lost(kind, shard);
+    this.#host.moved(kind, shard);
+  }
+
+  drain(kind: string, shard: number): void {
+    this.#gates.of(kind, shard).drain();
+    this.#sleepers.dequeue(kind, shard);
+  }
+
+  isPinned(kind: string, shard: number): boolean {
+    const gate = this.#gates.of(kind, shard);
+    return gate.isBusy && !gate.isClosed;
+  }
+
+  isQuiet(kind: string, shard: number): boolean {
+    if (this.#gates.of(kind, shard).isBusy) return false;
+    return this.#entities.of(kind, shard).every((entity) => entity.isQuiet);
+  }
+
+  isAwake(kind: string, shard: number): boolean {
+    return this.#entities.of(kind, shard).length > 0;
+  }
+
+  async finish(kind: string, shards: readonly number[]): Promise<void> {
+    for (const shard of shards) {
+      this.#wakers.get(kind)?.alarms.remove(kind, shard);
+      this.#gates.of(kind, shard).close();
+      this.#sleepers.removeShard(kind, shard);
+    }
+    const entities = shards.flatMap((shard) => this.#entities.of(kind, shard));
+    await Promise.all(entities.map((entity) => entity.leave()));
+  }
+
+  kept(kind: string, shard: number): void {
+    this.#endLeaving(kind, shard);
+    this.#gates.reopen(kind, shard);
+    this.#resume(kind, shard);
+  }
+
+  /**
+   * Called when this node keeps a shard that it had begun to hand over. The hand-over has asked the
+   * shard's entities to finish their last write and unload. Any that have not finished yet are
+   * unloaded here, without a write.
+   */
+  #endLeaving(kind: string, shard: number): void {
+    for (const entity of this.#entities.of(kind, shard)) if (entity.isLeaving) entity.drop();
+    // Make the callers that watch entities of this shard read the state again. A write that timed
+    // out may have succeeded without notifying them.
+    this.watchers.lost(kind, shard);
+  }
+
+  #resume(kind: string, shard: number): void {
+    // `#sleepers` keeps unloaded entities in the queues for the permits of `limit()`. It may have
+    // lost some of them while this node was not serving the shard, so clear it for the whole shard.
+    // `BacklogScan` then finds the waiting entities in the store and wakes them, and they queue
+    // again.
+    this.#sleepers.removeShard(kind, shard);
+    this.#wakers.get(kind)?.backlog.gained(shard);
+    this.#wakers.get(kind)?.alarms.add(kind, shard);
+    this.poll.gained();
+    for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
+      if (shardOf(key) === shard) this.#wake(kind, key, false);
+    }
+  }
+
+  moved(kind: string, shard: number): void {
+    this.#host.moved(kind, shard);
+    // Poll the inbox: the previous owner may have died after it wrote messages, and before it
+    // notified their receivers.
+    this.poll.soon();
+  }
+
+  reached(reach: StoreReach): void {
+    this.#host.reached(reach);
+    if (reach.state === 'reachable') {
+      for (const { alarms } of this.#wakers.values()) alarms.poll();
+      this.poll.soon();
+    } else if (reach.isReplaceable) for (const entity of this.#entities.all()) entity.suspend();
+  }
+
+  /**
+   * Called when the store has lost committed writes, as after a database failover. The entities in
+   * memory may now be newer than their stored records, so all of them are reloaded.
+   */
+  rewound(): void {
+    this.#host.rewound();
+    for (const entity of this.#entities.all()) entity.drop();
+    for (const { kind, shard } of this.shards) {
+      this.watchers.lost(kind, shard);
+      if (this.#ownership().isMine(kind, shard)) this.#resume(kind, shard);
+    }
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#cleaning.stop();
+    this.#duePoll.stop();
+    this.poll.stop();
+    this.#sleepers.stop();
+    for (const { alarms, backlog, waking } of this.#wakers.values()) {
+      alarms.stop();
+      backlog.stop();
+      waking.stop();
+    }
+    for (const entity of this.#entities.all()) entity.drop();
+    this.watchers.stop();
+  }
+
+  /**
+   * Saves the kind's `keepHistoryMs` in the store, whose cleanup uses it to delete old history
+   * entries. The saved value remains if the application later turns the history off, so the
+   * existing entries still expire.
+   */
+  async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
+    if (keepHistoryMs === null) return;
+    this.#unsavedRetention.add(name);
+    await this.#host.store.keepHistory(name, keepHistoryMs);
+    this.#unsavedRetention.delete(name);
+  }
+
+  async #clean(): Promise<void> {
+    const { clock, store } = this.#host;
+    try {
+      let isFull = this.#owned.size > 0;
+      // Save `keepHistoryMs` in the store again, since a database restore or a node with an older
+      // definition of the kind may have replaced the value. The kinds take turns, one per cleanup,
+      // so that the traffic of an idle node does not grow with the number of kinds.
+      const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
+      this.#cleanups += 1;
+      for (const [index, kind] of kinds.entries()) {
+        const isNext = index === this.#cleanups % kinds.length;
+        if (isNext || this.#unsavedRetention.has(kind.name)) await this.#keepHistory(kind);
+      }
+      while (isFull && !this.#isStopped) {
+        isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;
+      }
+    } catch {
+      // The next cleanup deletes the rest. The store's health monitor reports lasting failures.
+    }
+    if (!this.#isStopped) this.#cleaning.set(CLEAN_MS);
+  }
+}
+
+interface InspectedRow extends Row {
+  readonly body: Uint8Array;
+  /** The entity's running root actor. Null while the entity is not in memory. */
+  readonly root: AnyActorRef | null;
+}

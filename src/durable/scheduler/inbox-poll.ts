@@ -1,0 +1,191 @@
+/**
+ * Polls the inbox for messages whose receiver was never notified. That happens if the sender died,
+ * a connection broke, or no node served the receiver. Whenever a notification may have been lost, a
+ * poll runs at once. The periodic poll is only a slow safety net.
+ */
+import { DURABLE } from '../../limits/durable.ts';
+import type { Clock } from '../../ports.ts';
+import { shardOf } from '../entity/shard-of.ts';
+import type {
+  InboxPosition,
+  StoreSession,
+  WaitingKind,
+  WaitingPage,
+} from '../store/entity-store.ts';
+import { Alarm } from '../support/timers.ts';
+import type { Waking } from './waking.ts';
+
+/**
+ * The shortest interval between periodic polls. The interval doubles after each successful poll, up
+ * to `MAX_INTERVAL_MS`, so an idle node rarely queries. `soon` resets it.
+ */
+const MIN_INTERVAL_MS = 500;
+const MAX_INTERVAL_MS = 15_000;
+/**
+ * Inbox polls may take at most this fraction of the node's time, so slow polls are spaced further
+ * apart. Polls are slow during a backup, for example: the database then retains deleted inbox rows,
+ * and each poll has to skip them.
+ */
+const POLLING_SHARE = 1 / 5;
+/**
+ * How often a poll also reads the inbox rows of halted or unreadable entities. Ordinary polls skip
+ * these "parked" rows. They must be read now and then, because an operator's `retry` may have
+ * resumed their entity.
+ */
+const SWEEP_MS = 60_000;
+/** The maximum number of keys that one statement of a poll returns. */
+const PAGE = 1_000;
+/** Requests for a poll that arrive within this time are served by one poll. */
+const COALESCE_MS = 10;
+
+export interface PollHost {
+  readonly store: Pick<StoreSession, 'waitingKinds' | 'waiting' | 'park'>;
+  readonly clock: Clock;
+  /**
+   * Returns the kind's queue of entities to wake; undefined if this node does not serve the kind.
+   */
+  wakingOf(kind: string): Pick<Waking, 'add' | 'hasRoom' | 'room'> | undefined;
+  /** The shards of the kind that this node serves. */
+  shardsOf(kind: string): readonly number[];
+  /**
+   * Called after each poll with all kinds that have messages, including those that this node does
+   * not serve or that live in another store. `forwarding` lists the kinds with a batch of messages
+   * that is being forwarded to another store.
+   */
+  found(kinds: readonly string[], forwarding: readonly string[]): void;
+}
+
+export class InboxPoll {
+  readonly #host: PollHost;
+  readonly #alarm: Alarm;
+  #intervalMs = MIN_INTERVAL_MS;
+  /** The earliest start of the next poll, by `clock.now`. */
+  #cooldownUntil = 0;
+  #sweepsAt = 0;
+  /**
+   * True from when this node acquires shards until the next poll. That poll also wakes the entities
+   * that are marked as unreadable, because this node may run a version of the machine that can read
+   * their records.
+   */
+  #isFresh = false;
+  /**
+   * The kinds for which the inbox poll has paused, because too many of their entities already wait
+   * to be woken (see `Waking`). Another poll is scheduled when that queue has room again.
+   */
+  readonly #backlogged = new Set<string>();
+  #isPolling = false;
+  #mustPollAgain = false;
+  #isStopped = false;
+
+  constructor(host: PollHost) {
+    this.#host = host;
+    this.#alarm = new Alarm(host.clock, () => void this.#poll());
+  }
+
+  /**
+   * Schedules a poll without waiting for the periodic one. Call it when the inbox may have messages
+   * of which this node was not notified, as after a peer has crashed.
+   */
+  soon(): void {
+    this.#intervalMs = MIN_INTERVAL_MS;
+    this.#mustPollAgain = true;
+    if (!this.#isPolling) this.#schedule(COALESCE_MS);
+  }
+
+  /**
+   * Called when this node has acquired a shard. Schedules a poll that also reads the parked
+   * messages, which ordinary polls skip because their entities are halted or unreadable.
+   */
+  gained(): void {
+    this.#isFresh = true;
+    this.soon();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#alarm.stop();
+  }
+
+  #schedule(ms: number): void {
+    if (this.#isStopped) return;
+    this.#alarm.setWithin(Math.max(ms, this.#cooldownUntil - this.#host.clock.now()));
+  }
+
+  async #poll(): Promise<void> {
+    const { store, clock, found } = this.#host;
+    const isFresh = this.#isFresh;
+    const isSweep = isFresh || clock.now() >= this.#sweepsAt;
+    this.#isPolling = true;
+    this.#mustPollAgain = false;
+    this.#isFresh = false;
+    try {
+      const kinds = await this.#timed(store.waitingKinds());
+      for (const kind of kinds) if (isSweep || !kind.isParked) await this.#pollKind(kind, isFresh);
+      if (isSweep) this.#sweepsAt = clock.now() + SWEEP_MS;
+      const forwarding = kinds.flatMap(({ kind, isPacked }) => (isPacked ? [kind] : []));
+      if (!this.#isStopped) found([...new Set(kinds.map(({ kind }) => kind))], forwarding);
+      this.#intervalMs = Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
+    } catch {
+      // Just poll again soon. The store's health monitor reports a lasting failure.
+      this.#isFresh ||= isFresh;
+      this.#intervalMs = MIN_INTERVAL_MS;
+    }
+    this.#isPolling = false;
+    this.#schedule(this.#mustPollAgain ? COALESCE_MS : this.#intervalMs);
+  }
+
+  async #pollKind({ kind, isParked }: WaitingKind, isFresh: boolean): Promise<void> {
+    const { store, wakingOf, shardsOf } = this.#host;
+    let after: InboxPosition | null = null;
+    do {
+      const [waking, shards] = [wakingOf(kind), shardsOf(kind)];
+      if (waking === undefined || shards.length === 0 || this.#isStopped) return;
+      if (!waking.hasRoom) return void this.#pollWhenRoom(kind, waking.room(), isParked && isFresh);
+      const query = { kind, isParked, shards, after, limit: PAGE };
+      const page: WaitingPage = await this.#timed(store.waiting(query));
+      const stopped: InboxPosition[] = [];
+      for (const { shard, key, status } of page.keys) {
+        if (shard === -1 && !shards.includes(shardOf(key))) continue;
+        const isStopped = status === 'halted' || (status === 'unreadable' && !isFresh);
+        if (isStopped) stopped.push({ shard, key });
+        else if (!waking.add(key, true)) this.#mustPollAgain = true;
+      }
+      if (page.keys.length > stopped.length) this.#intervalMs = MIN_INTERVAL_MS / 2;
+      if (!isParked) await this.#park(kind, stopped);
+      after = page.next;
+    } while (after !== null);
+  }
+
+  async #pollWhenRoom(kind: string, room: Promise<void>, isFresh: boolean): Promise<void> {
+    this.#isFresh ||= isFresh;
+    if (this.#backlogged.has(kind)) return;
+    this.#backlogged.add(kind);
+    await room;
+    this.#backlogged.delete(kind);
+    this.soon();
+  }
+
+  /**
+   * Marks the inbox rows of these halted or unreadable entities as parked. Ordinary polls skip
+   * parked rows, which are read again only every `SWEEP_MS`, or when this node acquires a shard.
+   */
+  async #park(kind: string, cursors: readonly InboxPosition[]): Promise<void> {
+    let parked: number = cursors.length === 0 ? 0 : DURABLE.maxCleaned;
+    while (parked >= DURABLE.maxCleaned && !this.#isStopped) {
+      parked = await this.#timed(this.#host.store.park(kind, cursors));
+    }
+  }
+
+  async #timed<T>(statement: Promise<T>): Promise<T> {
+    const { clock } = this.#host;
+    const sentAt = clock.now();
+    const result = await statement;
+    const now = clock.now();
+    const until = Math.max(now, this.#cooldownUntil) + (now - sentAt) / POLLING_SHARE;
+    // The slower the statement was, the longer the next poll waits (see `POLLING_SHARE`). Cap that
+    // wait, because the statement may have seemed slow only because this process was paused or
+    // overloaded.
+    this.#cooldownUntil = Math.min(until, now + MAX_INTERVAL_MS);
+    return result;
+  }
+}

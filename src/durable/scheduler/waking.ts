@@ -1,0 +1,122 @@
+/**
+ * Limits how many entities this node loads at once on its own initiative, because they are due or
+ * have inbox rows. After downtime there may be millions, which must not all be loaded together.
+ * Each kind has its own queue, so that one kind's backlog does not delay the others.
+ */
+import type { Clock } from '../../ports.ts';
+import type { Entity } from '../entity/entity.ts';
+import { Alarm } from '../support/timers.ts';
+
+/**
+ * Maximum number of entities that were woken through this queue and are working at once. The store
+ * combines the writes of many entities into one batch, and this many keep the batches full.
+ */
+const MAX_ACTIVE = 1_000;
+/**
+ * After this time, a busy entity no longer counts against `MAX_ACTIVE`. Otherwise there could be a
+ * deadlock, because it may be waiting for an entity that is still in this queue.
+ */
+const SLOT_TIMEOUT_MS = 1_000;
+/**
+ * Maximum number of queued keys, at about 200 bytes each. Further keys are dropped, and the next
+ * poll of the store finds those entities again.
+ */
+const MAX_WAITING = 20_000;
+
+/** Wakes the entity with this key, and returns it. Returns null if this node does not serve it. */
+type Wake = (key: string, hasRows: boolean) => Entity | null;
+
+export class Waking {
+  readonly #clock: Clock;
+  readonly #wake: Wake;
+  readonly #awake: (key: string) => Entity | undefined;
+  /** The queued keys in arrival order, each with whether the inbox has rows for it. */
+  readonly #waiting = new Map<string, boolean>();
+  /**
+   * The woken entities that count against `MAX_ACTIVE`, each with the time at which it was woken,
+   * oldest first.
+   */
+  readonly #woken = new Map<Entity, number>();
+  readonly #alarm: Alarm;
+  #whenRoom: (() => void)[] = [];
+  #isWaking = false;
+
+  constructor(clock: Clock, wake: Wake, awake: (key: string) => Entity | undefined) {
+    this.#clock = clock;
+    this.#wake = wake;
+    this.#awake = awake;
+    this.#alarm = new Alarm(clock, () => this.#expireSlots());
+  }
+
+  get hasBacklog(): boolean {
+    return this.#waiting.size > 0;
+  }
+
+  /** Wakes the entity, or queues its key. Returns false if the queue is full. */
+  add(key: string, hasRows: boolean): boolean {
+    const awake = this.#awake(key);
+    if (awake) awake.wakeForStoredWork(hasRows);
+    else if (this.#waiting.size >= MAX_WAITING && !this.#waiting.has(key)) return false;
+    else {
+      this.#waiting.set(key, hasRows || this.#waiting.get(key) === true);
+      this.#wakeNext();
+    }
+    return true;
+  }
+
+  /**
+   * True if the queue is short enough that a poll of the store may read its next page of entities.
+   */
+  get hasRoom(): boolean {
+    return this.#waiting.size <= MAX_ACTIVE;
+  }
+
+  /** Resolves when the queue is short enough for a poll to read more entities (`hasRoom`). */
+  room(): Promise<void> {
+    if (this.hasRoom) return Promise.resolve();
+    return new Promise((resolve) => this.#whenRoom.push(resolve));
+  }
+
+  /**
+   * Stops counting an entity against `MAX_ACTIVE`, because it has done its work or was unloaded.
+   */
+  done(entity: Entity): void {
+    if (this.#woken.delete(entity)) this.#wakeNext();
+  }
+
+  stop(): void {
+    this.#waiting.clear();
+    this.#woken.clear();
+    this.#wakeNext();
+  }
+
+  #wakeNext(): void {
+    // Guard against reentry: waking an entity may unload another, which calls `done`.
+    if (this.#isWaking) return;
+    this.#isWaking = true;
+    for (const [key, hasRows] of this.#waiting) {
+      if (this.#woken.size >= MAX_ACTIVE) break;
+      this.#waiting.delete(key);
+      const entity = this.#wake(key, hasRows);
+      if (entity && !this.#woken.has(entity)) this.#woken.set(entity, this.#clock.now());
+    }
+    this.#isWaking = false;
+    if (this.hasBacklog) this.#alarm.setWithin(SLOT_TIMEOUT_MS / 10);
+    else this.#alarm.stop();
+    if (this.hasRoom) for (const resolve of this.#whenRoom.splice(0)) resolve();
+  }
+
+  /**
+   * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`, so
+   * that more can be woken. An entity still counts if it waits for the store to recover, or for
+   * room under `maxAwake`. Any further entities would only wait for the same thing.
+   */
+  #expireSlots(): void {
+    const before = this.#clock.now() - SLOT_TIMEOUT_MS;
+    for (const [entity, at] of this.#woken) {
+      if (at > before) break;
+      if (!entity.isHeldUp) this.#woken.delete(entity);
+    }
+    this.#wakeNext();
+  }
+}

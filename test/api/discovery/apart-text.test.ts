@@ -1,0 +1,46 @@
+import { expect, test } from 'vitest';
+import { apartText } from '../../../src/api/discovery/apart-text.ts';
+import { type ConnectReason, NodeId } from '../../../src/index.ts';
+
+function textOf(
+  self: string,
+  other: string,
+  reason: ConnectReason,
+  spansMachines = true,
+  hasStoreLinks = false,
+): string {
+  return apartText({
+    hasStoreLinks,
+    store: { name: 'postgres', spansMachines, open: () => Promise.reject(new Error('unused')) },
+    isProven: true,
+    self: NodeId.parse(`${self}:4369`),
+    other: NodeId.parse(`${other}:4369`),
+    more: 0,
+    failure: { reason, detail: undefined },
+  });
+}
+
+test.each([
+  ['a@10.0.0.1', 'b@10.0.0.2', 'timeout', 'Open the ports'],
+  ['a@10.0.0.1', 'a@10.0.0.1', 'self', 'Both have the same address'],
+  ['a@10.0.0.1', 'b@10.0.0.1', 'self', 'its address leads back to this node'],
+  ['a@127.0.0.1', 'a@127.0.0.1', 'self', 'its machine has no other address'],
+  ['a@10.0.0.1', 'b@127.0.0.1', 'refused', 'give all nodes the same clusterSecret'],
+] as const)(
+  '%s without a link to %s (%s) says "%s", and names the option',
+  (a, b, reason, cause) => {
+    expect(textOf(a, b, reason)).toContain(cause);
+    expect(textOf(a, b, reason)).toContain("links: 'auto'");
+  },
+);
+
+test('the option is not named where it would not help', () => {
+  expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'auth')).not.toContain('links');
+  expect(textOf('a@10.0.0.1', 'b@10.0.0.2', 'timeout', false)).not.toContain('links');
+});
+
+test('a node that has the option is not advised to fix its network', () => {
+  expect(textOf('a@127.0.0.1', 'b@127.0.0.1', 'timeout', true, true)).toMatch(
+    /\)\. The link through the store has failed too: .* overloaded\.$/,
+  );
+});

@@ -1,0 +1,558 @@
+import { runInNewContext } from 'node:vm';
+import * as fc from 'fast-check';
+import { Unpackr } from 'msgpackr/unpack';
+import { describe, expect, test } from 'vitest';
+import type { Foreign } from '../../src/codec/foreign.ts';
+import { MalformedError } from '../../src/codec/malformed.ts';
+import { payloadFault } from '../../src/codec/payload-fault.ts';
+import { Reader } from '../../src/codec/reader.ts';
+import { Writer } from '../../src/codec/writer.ts';
+import { decode, encode } from '../../src/wire/codec.ts';
+import { inGate } from '../support/gate.ts';
+import { measure } from '../support/timing.ts';
+
+class Badge {
+  readonly number: number;
+  constructor(number: number) {
+    this.number = number;
+  }
+}
+
+const foreign: Foreign = {
+  toParts: (value) => (value instanceof Badge ? [value.number] : null),
+  fromParts: ([number]) => (typeof number === 'number' ? new Badge(number) : undefined),
+};
+
+/** Plain data of another realm, such as a test file of Jest. */
+const ofOtherRealm = (code: string): unknown => runInNewContext(code);
+
+const reader = new Reader(foreign, () => 0);
+const independentReader = new Unpackr({ useRecords: false, mapsAsObjects: true });
+
+function written(value: unknown): Uint8Array {
+  const writer = new Writer(foreign);
+  writer.begin(0);
+  writer.payload(value);
+  return writer.finish(0);
+}
+
+function read(bytes: Uint8Array): unknown {
+  reader.begin(bytes);
+  const value = reader.value();
+  expect(reader.isAtEnd).toBe(true);
+  return value;
+}
+
+/** Writes the value and reads it back. */
+function carried(value: unknown): unknown {
+  return read(written(value));
+}
+
+function isRefused(value: unknown): boolean {
+  try {
+    written(value);
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+function faultOf(value: unknown): string {
+  expect(isRefused(value)).toBe(true);
+  const { path, reason } = payloadFault(value, foreign);
+  return `${path} ${reason}`;
+}
+
+describe('arrives unchanged', () => {
+  test.each([
+    ['nothing', undefined],
+    ['null', null],
+    ['texts', ['', 'a', 'ž', '😀', 'x'.repeat(300)]],
+    ['numbers', [0, -1, 1.5, 2 ** 31, 2 ** 40, Number.MAX_SAFE_INTEGER, 1e300]],
+    ['numbers that are none', [Number.NaN, Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]],
+    ['undefined in objects and lists', { a: undefined, b: [undefined, 1] }],
+    ['dates', [new Date(0), new Date(1_700_000_000_123), new Date(-1), new Date(8.64e15)]],
+    ['byte strings', new Uint8Array([0, 1, 255])],
+    ['BigInts', [5n, -5n, 2n ** 62n, 2n ** 63n, -(2n ** 64n), 10n ** 40n]],
+    [
+      'maps',
+      new Map<unknown, unknown>([
+        ['a', 1],
+        [{ b: 2 }, new Map([[1n, 'x']])],
+      ]),
+    ],
+    ['sets', new Set([1, 'a', [2]])],
+    ['what the caller knows', { badge: new Badge(7), list: [new Badge(8)] }],
+    ['an object that looks wrapped', { '\u0000': ['m', 1, 2], other: new Set([1]) }],
+  ])('%s', (_, value) => {
+    expect(carried(value)).toEqual(value);
+  });
+
+  test.each([
+    ['({ a: [1, { b: null }] })', { a: [1, { b: null }] }],
+    ['new Date(5)', new Date(5)],
+    ['new Map([[{ a: 1 }, new Set([2])]])', new Map([[{ a: 1 }, new Set([2])]])],
+    ['new Uint8Array([0, 255])', new Uint8Array([0, 255])],
+  ])('%s of another realm', (code, value) => {
+    expect(carried(ofOtherRealm(code))).toStrictEqual(value);
+  });
+
+  test('an error of another realm, and its cause', () => {
+    const code = 'new RangeError("outer", { cause: new TypeError("inner") })';
+    const error = carried(ofOtherRealm(code));
+    expect(error).toBeInstanceOf(Error);
+    expect(error).toMatchObject({
+      ...{ name: 'RangeError', message: 'outer' },
+      cause: { name: 'TypeError', message: 'inner' },
+    });
+  });
+
+  test('a string that is cut inside an emoji, if the reader accepts such strings', () => {
+    const cut = (length: number) => `${'x'.repeat(length - 1)}😀`.slice(0, length);
+    const value = {
+      texts: [cut(1), cut(30), cut(1_000), '\udc00a'],
+      [cut(3)]: new Map([[cut(2), 1]]),
+    };
+    const writer = new Writer(foreign, true);
+    writer.begin(0);
+    writer.payload(value);
+    expect(read(writer.finish(0))).toStrictEqual(value);
+    expect(faultOf(value)).toBe('texts[0] is a string with half of a surrogate pair');
+  });
+
+  test('an invalid date', () => {
+    expect(carried([new Date(Number.NaN)])).toEqual([new Date(Number.NaN)]);
+  });
+
+  test('an error, with its name, code and cause, and without its stack', () => {
+    const cause = Object.assign(new TypeError('inner'), { code: 'E_INNER' });
+    const error = carried(Object.assign(new RangeError('outer', { cause }), { code: 7 }));
+    expect(error).toBeInstanceOf(Error);
+    expect(error).toMatchObject({ name: 'RangeError', message: 'outer', code: 7 });
+    expect(error).toMatchObject({
+      cause: { name: 'TypeError', message: 'inner', code: 'E_INNER' },
+    });
+  });
+
+  test('an instance of a subclass of a supported class, as an instance of the base class', () => {
+    class Names extends Set<string> {}
+    class Moment extends Date {}
+    const arrived = carried([new Names(['x']), new Moment(5)]);
+    expect(arrived).toStrictEqual([new Set(['x']), new Date(5)]);
+  });
+
+  test('an error keeps its cause however deeply it is nested in the message', () => {
+    let message: unknown = new Error('outer', { cause: new Error('inner') });
+    for (let i = 0; i < 20; i += 1) message = [message];
+    let arrived = carried(message);
+    while (Array.isArray(arrived)) [arrived] = arrived;
+    expect(arrived).toMatchObject({ message: 'outer', cause: { message: 'inner' } });
+  });
+
+  test('the first eight causes of a chain', () => {
+    let error = new Error('last');
+    for (let i = 9; i >= 0; i -= 1) error = new Error(`cause ${i}`, { cause: error });
+    const texts: string[] = [];
+    let arrived = carried(error);
+    for (; arrived instanceof Error; arrived = arrived.cause) texts.push(arrived.message);
+    expect(texts.at(-1)).toBe('cause 8');
+    expect(texts).toHaveLength(9);
+  });
+
+  test('an error that is its own cause, to its eighth cause', () => {
+    const error = new Error('again');
+    error.cause = error;
+    expect(carried(error)).toMatchObject({ cause: { cause: { message: 'again' } } });
+  });
+
+  test('32,500 numbers that need more than 64 bits', { tags: 'slow' }, () => {
+    const list = new Array(32_500).fill(2n ** 64n);
+    expect(carried(list)).toEqual(list);
+    expect(faultOf([...list, 2n ** 64n])).toBe(' holds more than 65000 values');
+  });
+
+  test('60 levels of objects', () => {
+    let deep: unknown = 1;
+    for (let i = 0; i < 60; i += 1) deep = { deep };
+    expect(carried(deep)).toEqual(deep);
+  });
+
+  test('JSON data and special values of every kind', () => {
+    const key = fc.string({ unit: 'grapheme' }).filter((text) => text !== '__proto__');
+    const { tree } = fc.letrec((tie) => ({
+      leaf: fc.oneof(
+        fc.string({ unit: 'grapheme' }),
+        fc.double().map((number) => number + 0),
+        fc.integer(),
+        fc.boolean(),
+        fc.constantFrom(null, undefined),
+        fc.bigInt(),
+        fc.date({ noInvalidDate: false }),
+        fc.uint8Array(),
+        fc.nat().map((number) => new Badge(number)),
+      ),
+      tree: fc.oneof(
+        { maxDepth: 4 },
+        tie('leaf'),
+        fc.array(tie('tree'), { maxLength: 5 }),
+        fc.dictionary(key, tie('tree'), { maxKeys: 5, noNullPrototype: true }),
+        fc
+          .array(fc.tuple(tie('leaf'), tie('tree')), { maxLength: 4 })
+          .map((pairs) => new Map(pairs)),
+        fc.array(tie('tree'), { maxLength: 4 }).map((items) => new Set(items)),
+      ),
+    }));
+    fc.assert(
+      fc.property(tree, (value) => {
+        expect(carried(value)).toEqual(value);
+      }),
+      { numRuns: inGate(500, 100) },
+    );
+  });
+});
+
+test('-0 arrives as 0', () => {
+  expect(carried([-0])).toEqual([0]);
+});
+
+test('a value that is referenced twice arrives twice', () => {
+  const shared = { a: 1 };
+  const [first, second] = carried([shared, shared]) as readonly unknown[];
+  expect([first, second]).toEqual([{ a: 1 }, { a: 1 }]);
+  expect(first).not.toBe(second);
+});
+
+test('the original message is not mutated', () => {
+  const special = { keep: { a: 1 }, set: new Set([1]), '\u0000': [1] };
+  written(special);
+  expect(special).toEqual({ keep: { a: 1 }, set: new Set([1]), '\u0000': [1] });
+});
+
+test('a string is not confused with one whose characters equal its UTF-8 bytes', () => {
+  // These strings share one slot in the string cache.
+  for (const text of ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©']) expect(carried(text)).toBe(text);
+  const keys = ['aaaa bcÃ©', 'aaaa bcé', 'aaaa bcÃ©'].map((key) => ({ [key]: 1 }));
+  for (const record of keys) expect(carried(record)).toEqual(record);
+});
+
+describe('is refused, with the path to the value', () => {
+  const circle: Record<string, unknown> = { a: { b: [] } };
+  circle.again = circle;
+  let deep: unknown = 1;
+  for (let i = 0; i < 70; i += 1) deep = [deep];
+
+  test.each([
+    ['a function', { on: { click: () => 1 } }, 'on.click is a function'],
+    ['a symbol', [1, Symbol('x')], '[1] is a symbol'],
+    [
+      'an instance of a class',
+      { list: [{}, new URL('http://a')] },
+      'list[1] is an instance of URL',
+    ],
+    ['a regular expression', /x/, ' is an instance of RegExp'],
+    ['a promise', { later: Promise.resolve() }, 'later is an instance of Promise'],
+    ['a cycle', circle, 'again is a circular reference'],
+    ['in a map', { m: new Map([['k', () => 1]]) }, 'm.get("k") is a function'],
+    ['in a set', { s: new Set([() => 1]) }, 's.values()[0] is a function'],
+    ['as a cause', new Error('x', { cause: () => 1 }), 'cause is a function'],
+    ['a key that is no word', { 'a b': Symbol('x') }, '["a b"] is a symbol'],
+    [
+      'half of a surrogate pair',
+      { text: 'a\ud800' },
+      'text is a string with half of a surrogate pair',
+    ],
+    [
+      'half of a surrogate pair in a key',
+      { a: { '\ud800': 1 } },
+      'a has a key with half of a surrogate pair',
+    ],
+    [
+      'half of a surrogate pair in the text of an error',
+      { a: new Error('\ud800') },
+      'a.message is a string with half of a surrogate pair',
+    ],
+    ['__proto__', JSON.parse('{"a":{"__proto__":1}}'), 'a has a key named __proto__'],
+    ['too many values', new Array(65_001).fill(0), ' holds more than 65000 values'],
+    ['too many keys', keyed(32_501), ' holds more than 65000 values'],
+    [
+      'the last of as many as may be',
+      [...new Array(64_999).fill(0), Symbol('x')],
+      '[64999] is a symbol',
+    ],
+  ])('%s', (_, value, fault) => {
+    expect(faultOf(value)).toBe(fault);
+  });
+
+  test('a value that is nested too deeply', () => {
+    expect(faultOf(deep)).toMatch(/^(\[0\]){62} is nested more than 62 levels deep$/);
+  });
+
+  test('a graph of shared values that expands without bound', () => {
+    let graph: unknown = 1;
+    for (let i = 0; i < 50; i += 1) graph = [graph, graph];
+    expect(faultOf(graph)).toBe(' holds more than 65000 values');
+  });
+});
+
+/** The best time of several tries, since other programs may use the processor. */
+function quickestMs(work: () => void): number {
+  const times = Array.from({ length: 7 }, () => {
+    const begun = performance.now();
+    work();
+    return performance.now() - begun;
+  });
+  return Math.min(...times);
+}
+
+// Each of these items would have a path of its own.
+test.each([
+  ['a list', new Array(3_000_000).fill(0)],
+  ['a list in an object', { list: new Array(3_000_000).fill(0) }],
+  ['a set', new Set(new Array(1_000_000).keys())],
+  ['a map', new Map([...new Array(1_000_000).keys()].map((key) => [key, key]))],
+])('%s of millions is refused for its size', (_, value) => {
+  const few = new Array(130_000).fill(0);
+  const fault = ' holds more than 65000 values';
+  expect([faultOf(value), faultOf(few)]).toEqual([fault, fault]);
+  // One millisecond allows for the resolution of the clock.
+  const times = (quickestMs(() => faultOf(value)) - 1) / quickestMs(() => faultOf(few));
+  measure('payload: refusing millions of values, against 130,000', times);
+});
+
+describe('as MessagePack', () => {
+  test('msgpackr reads the plain values that chartmesh writes, and the other way round', () => {
+    const json = fc.jsonValue().filter((value) => !JSON.stringify(value).includes('"__proto__"'));
+    const number = fc.oneof(fc.double({ noNaN: true }), fc.integer());
+    fc.assert(
+      fc.property(fc.tuple(json, number), (value) => {
+        // Both write -0 as 0.
+        const plain: unknown = JSON.parse(JSON.stringify(value));
+        expect(independentReader.unpack(written(plain))).toEqual(plain);
+        expect(decode(written(plain))).toEqual({ ok: true, value: plain });
+        expect(read(encode(plain))).toEqual(plain);
+      }),
+      { numRuns: inGate(500, 100) },
+    );
+  });
+
+  test('msgpackr reads an object with the long header that chartmesh writes from 16 keys on', () => {
+    expect(independentReader.unpack(written([keyed(16), 'next']))).toEqual([keyed(16), 'next']);
+  });
+
+  // The default TextDecoder removes U+FEFF, and decoders often use it only for long strings.
+  test.each([1, 100, 100_000])('a byte order mark before %i characters is kept', (length) => {
+    const csv = `\uFEFF${'x'.repeat(length)}`;
+    expect(read(written(csv))).toBe(csv);
+  });
+
+  test.each([
+    ['small numbers', [0, 127, -1, -32], '94007fffe0'],
+    ['bytes', [128, 255, -33, -128], '94cc80ccffd0dfd080'],
+    ['two bytes', [256, 65_535, -129, -32_768], '94cd0100cdffffd1ff7fd18000'],
+    ['four bytes', [65_536, 2 ** 32 - 1, -(2 ** 31)], '93ce00010000ceffffffffd280000000'],
+    ['doubles', [2 ** 32, 0.5], '92cb41f0000000000000cb3fe0000000000000'],
+    ['texts', ['a', 'é'], '92a161a2c3a9'],
+    ['an object', { a: null, b: true }, '82a161c0a162c3'],
+    ['an object of 16 keys', keyed(16), `df00000010${[...keyedHex(16)].join('')}`],
+    ['byte strings', new Uint8Array([1, 2]), 'c4020102'],
+    ['undefined', undefined, 'd40000'],
+    ['a date', new Date(1_500), 'c70cff1dcd65000000000000000001'],
+    ['a map', new Map([['a', 1]]), 'c90000000301a16101'],
+    ['a set', new Set([1, 2]), 'c900000002020102'],
+    ['a BigInt', 5n, 'd30000000000000005'],
+  ])('%s have these bytes', (_, value, hex) => {
+    expect(Buffer.from(written(value)).toString('hex')).toBe(hex);
+  });
+});
+
+function keyed(keys: number): Record<string, number> {
+  return Object.fromEntries(
+    Array.from({ length: keys }, (_, i) => [String.fromCharCode(97 + i), i]),
+  );
+}
+
+function* keyedHex(keys: number) {
+  for (let i = 0; i < keys; i += 1)
+    yield `a1${(97 + i).toString(16)}${i.toString(16).padStart(2, '0')}`;
+}
+
+test('strings, lists and byte strings of every size arrive', { tags: 'slow' }, () => {
+  for (const size of [23, 24, 25, 31, 32, 47, 48, 49, 255, 256, 65_535, 65_536]) {
+    expect(carried('x'.repeat(size))).toBe('x'.repeat(size));
+    expect(carried('ž'.repeat(size))).toBe('ž'.repeat(size));
+    expect(carried(new Uint8Array(size).fill(1))).toEqual(new Uint8Array(size).fill(1));
+  }
+  for (const size of [15, 16, 17, 65_000])
+    expect(carried(new Array(size).fill(1))).toHaveLength(size);
+  for (const size of [15, 16, 17, 26]) expect(carried(keyed(size))).toEqual(keyed(size));
+});
+
+test('a string has the same bytes, with and without room for three bytes per character', () => {
+  const lengths = [1, 10, 11, 15, 16, 31, 32, 49, 85, 86, 127, 128, 256, 21_846, 32_767, 32_768];
+  const texts = lengths.flatMap((length) => ['x', 'ž', '€'].map((it) => it.repeat(length)));
+  for (const text of [...texts, '😀'.repeat(64)]) {
+    const roomy = new Writer(foreign);
+    roomy.begin(0);
+    roomy.put(new Uint8Array(200_000));
+    roomy.truncate(0);
+    roomy.payload(text);
+    const expected = Buffer.from(encode(text));
+    expect([expected.equals(roomy.finish(0)), expected.equals(written(text))]).toEqual([
+      true,
+      true,
+    ]);
+  }
+});
+
+test('a string arrives whole when only its characters, not its bytes, fit into the buffer', () => {
+  const text = '€'.repeat(2_000);
+  expect(carried(text)).toBe(text);
+});
+
+test('a non-ASCII character arrives from every position of a short string', () => {
+  const texts = ['\u0080', 'Ā', '\u8000'].flatMap((character) =>
+    Array.from({ length: 9 }, (_, at) => `${'a'.repeat(at)}${character}`.padEnd(9, 'b')),
+  );
+  expect(carried([...texts, 'abcdefghi'])).toEqual([...texts, 'abcdefghi']);
+});
+
+describe('a record that comes in pieces', () => {
+  const values = [
+    [1, 'a text that is longer than a head', new Uint8Array(300).fill(7), 'ž', -5, 1e300],
+    { key: { inner: new Uint8Array(70).fill(1) }, 'a longer key': new Map([[1, new Set(['x'])]]) },
+    [new Error('x', { cause: 2n ** 70n }), new Date(5), null, undefined, true],
+    [new Set([1, 2, 3]), 7, 8, 9, 10, 11, 12, 13, 14, 15, 16],
+    [new Map([['id', 1]]), new Error('m', { cause: 5 }), 'some text behind it'],
+  ];
+
+  test('reads the same, wherever it is cut', { tags: 'slow' }, () => {
+    for (const value of values) {
+      const bytes = written(value);
+      for (let at = 0; at <= bytes.length; at += 1) {
+        reader.begin([bytes.subarray(0, at), bytes.subarray(at)]);
+        expect(reader.value()).toEqual(value);
+        expect(reader.isAtEnd).toBe(true);
+      }
+      reader.begin(Array.from(bytes, (byte) => Uint8Array.of(byte)));
+      expect(reader.value()).toEqual(value);
+    }
+  });
+
+  test('gives each large byte string its own buffer', () => {
+    const bytes = written([new Uint8Array(5_000).fill(1), new Uint8Array(3_000).fill(2)]);
+    reader.begin([bytes.subarray(0, 2_000), bytes.subarray(2_000, 4_000), bytes.subarray(4_000)]);
+    const [first, second] = reader.value() as Uint8Array[];
+    expect([first?.buffer.byteLength, second?.buffer.byteLength]).toEqual([5_000, 3_000]);
+    expect(Object.getPrototypeOf(first)).toBe(Uint8Array.prototype);
+    bytes.fill(9);
+    expect([first?.every((it) => it === 1), second?.every((it) => it === 2)]).toEqual([true, true]);
+  });
+
+  test('is refused when it is truncated, wherever it is cut', () => {
+    for (const value of values) {
+      const bytes = written(value);
+      for (let at = 1; at < bytes.length; at += 1) {
+        reader.begin([bytes.subarray(0, at - 1), bytes.subarray(at - 1, -1)]);
+        expect(faultOfReading()).toBeInstanceOf(MalformedError);
+      }
+    }
+  });
+});
+
+describe('untrusted bytes are refused', () => {
+  test.each([
+    ['nothing', '', 'a value is cut off'],
+    ['a text that is cut off', 'a261', 'a length exceeds the bytes'],
+    ['a number that is cut off', 'cb00', 'a length exceeds the bytes'],
+    ['a list of 4 GiB', 'ddffffffff', 'a length exceeds the bytes'],
+    ['a map of 4 GiB', 'dfffffffff', 'a length exceeds the bytes'],
+    ['a text of 4 GiB', 'dbffffffff', 'a length exceeds the bytes'],
+    ['a byte string of 4 GiB', 'c6ffffffff', 'a length exceeds the bytes'],
+    ['an extension of 4 GiB', 'c9ffffffff0101', 'a length exceeds the bytes'],
+    ['a key that is no text', '810101', 'a key is not a string'],
+    ['a key that is not allowed', '81a95f5f70726f746f5f5f01', 'a key is not allowed'],
+    ['the reserved type', 'c1', 'a type is not allowed'],
+    ['an extension of nobody', 'd46300', 'an extension is not allowed'],
+    ['a timestamp of another form', 'd4ff00', 'an extension is not allowed'],
+    ['65 levels of lists', `${'91'.repeat(65)}00`, 'too deep'],
+    ['65 levels of maps', `${'81a161'.repeat(65)}00`, 'too deep'],
+    ['a map with an odd number of parts', 'c9000000010100', 'a map has a key without a value'],
+    ['an extension whose parts exceed it', 'c900000001029100', 'an extension has another length'],
+    ['a BigInt of letters', 'c90000000404a378797a', 'a BigInt is invalid'],
+    ['a reference that is none', 'c90000000205a178', 'a reference is invalid'],
+    [
+      'an error whose name is no text',
+      'c90000000b0381a8746f537472696e6701',
+      'an error has no name or message',
+    ],
+    ['BigInts in each other', nested(0x04, 5_000), 'too deep'],
+  ])('%s', (_, hex, reason) => {
+    reader.begin(Buffer.from(hex, 'hex'));
+    const fault = faultOfReading();
+    expect(fault).toBeInstanceOf(MalformedError);
+    expect(String(fault)).toContain(reason);
+  });
+
+  test('65,536 values, and no more', () => {
+    reader.begin(Buffer.from(`dd0000ffff${'00'.repeat(65_535)}`, 'hex'));
+    expect(reader.value()).toHaveLength(65_535);
+    reader.begin(Buffer.from(`dd00010000${'00'.repeat(65_536)}`, 'hex'));
+    expect(String(faultOfReading())).toContain('too many values');
+  });
+
+  test('lists whose declared lengths together exceed the record limit, before allocating them', () => {
+    const bytes = Buffer.alloc(1_048_576, 0xc0);
+    let at = 0;
+    for (let depth = 0; depth < 63; depth += 1) {
+      bytes[at] = 0xdd;
+      bytes.writeUInt32BE(60_000, at + 1);
+      at += 5;
+    }
+    reader.begin(bytes);
+    const before = process.memoryUsage().rss;
+    expect(String(faultOfReading())).toContain('too many values');
+    expect(process.memoryUsage().rss - before).toBeLessThan(10_000_000);
+  });
+
+  test('of any kind: a value, or MalformedError', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
+        reader.begin(bytes);
+        const fault = faultOfReading();
+        expect(fault === null || fault instanceof MalformedError).toBe(true);
+      }),
+      { numRuns: inGate(5_000, 1_000) },
+    );
+  });
+
+  test('with one bit changed: a value, or MalformedError', () => {
+    const bytes = written([
+      { a: [1, 'x', new Map([[1, new Set([2n])]])] },
+      new Error('x'),
+      2n ** 70n,
+    ]);
+    for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+      const changed = Uint8Array.from(bytes);
+      changed[bit >> 3] = (changed[bit >> 3] ?? 0) ^ (1 << (bit & 7));
+      reader.begin(changed);
+      const fault = faultOfReading();
+      expect(fault === null || fault instanceof MalformedError).toBe(true);
+    }
+  });
+});
+
+/** Nested extensions. */
+function nested(code: number, levels: number): string {
+  const header = (bytes: number) => `c9${bytes.toString(16).padStart(8, '0')}0${code}`;
+  return Array.from({ length: levels }, (_, level) => header(6 * (levels - 1 - level))).join('');
+}
+
+function faultOfReading(): unknown {
+  try {
+    do reader.value();
+    while (!reader.isAtEnd);
+    return null;
+  } catch (error) {
+    return error;
+  }
+}

@@ -1,0 +1,36 @@
+/** The interval between polls of the inbox. */
+import { expect, test } from 'vitest';
+import { InboxPoll } from '../../../src/durable/scheduler/inbox-poll.ts';
+import { TestClock } from '../../../src/testing/index.ts';
+
+test.each([
+  [1_000, 5_000],
+  [12_000, 15_000],
+])('after a poll that took %i ms, the next one waits for %i ms', async (tookMs, restMs) => {
+  const clock = new TestClock();
+  const looks: number[] = [];
+  const waitingKinds = async () => {
+    looks.push(clock.now());
+    if (looks.length === 1) await new Promise((end) => clock.setTimeout(() => end(null), tookMs));
+    return [];
+  };
+  const store = {
+    waitingKinds,
+    waiting: () => expect.unreachable(),
+    park: () => expect.unreachable(),
+  };
+  const poll = new InboxPoll({
+    store,
+    clock,
+    wakingOf: () => undefined,
+    shardsOf: () => [],
+    found: () => {},
+  });
+  poll.soon();
+  for (let steps = 0; looks.length < 2 && steps < 10; steps += 1) {
+    clock.runNext();
+    await new Promise((next) => setImmediate(next));
+  }
+  poll.stop();
+  expect(looks).toEqual([10, 10 + tookMs + restMs]);
+});

@@ -85,7 +85,9 @@ export const KIND_MUTANTS = [
   {
     name: 'feeds: a shard owner writes only to the feeds that its own code version declares',
     seed: 66,
-    edits: [edit('src/durable/entity/step-rows.ts', 'if (begun === undefined) return', 'return')],
+    edits: [
+      edit('src/durable/entity/transition-rows.ts', 'if (begun === undefined) return', 'return'),
+    ],
   },
   {
     name: 'feeds: a high-water mark skips undelivered transitions with lower ids',

@@ -1,6 +1,6 @@
 /** `history`: the stored steps of an entity, the oldest first. */
 import { storedHistory } from '../durable/query/history.ts';
-import type { HistoryEntry } from '../durable/record/step-entry.ts';
+import type { HistoryEntry } from '../durable/record/transition-entry.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import { hidden, isSecretName } from '../inventory/redaction.ts';

@@ -6,7 +6,7 @@
 import type { StateValue } from 'xstate';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
-import type { PastStep } from '../inventory/view.ts';
+import type { PastTransition } from '../inventory/view.ts';
 import { NodeId } from '../membership/node-id.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import type { Call, Command } from './call.ts';
@@ -59,7 +59,7 @@ class Lines {
   readonly #isEntity: boolean;
   readonly #waiting: unknown[] = [];
   /** The last steps up to the last line. Null before the first line. */
-  #known: readonly PastStep[] | null = null;
+  #known: readonly PastTransition[] | null = null;
 
   constructor(call: Call, node: NodeId | undefined, hide: (state: unknown) => unknown) {
     this.#call = call;
@@ -95,7 +95,7 @@ class Lines {
   }
 
   /** Empty while the instance is out of reach, and after its end. */
-  async #steps(): Promise<readonly PastStep[]> {
+  async #steps(): Promise<readonly PastTransition[]> {
     const [view] = await findViews(this.#call, this.#reader, this.#node).catch(() => []);
     if (this.#isEntity) this.#node = NodeId.tryParse(view?.node);
     return view?.steps ?? [];
@@ -103,8 +103,8 @@ class Lines {
 }
 
 /** The index of the first step after the known ones. Several steps may have the same time. */
-function firstNew(steps: readonly PastStep[], known: readonly PastStep[]): number {
+function firstNew(steps: readonly PastTransition[], known: readonly PastTransition[]): number {
   const last = known.at(-1)?.at ?? Number.NEGATIVE_INFINITY;
-  const count = (all: readonly PastStep[]) => all.filter(({ at }) => at === last).length;
+  const count = (all: readonly PastTransition[]) => all.filter(({ at }) => at === last).length;
   return steps.filter(({ at }) => at < last).length + Math.min(count(steps), count(known));
 }

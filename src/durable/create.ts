@@ -8,7 +8,7 @@ import { InvalidArgumentError } from '../errors/actors.ts';
 import { EntityError } from '../errors/durable.ts';
 import { preview } from '../errors.ts';
 import { checkKey } from './entity/checked-strings.ts';
-import type { EntityService } from './service/entity-service.ts';
+import type { ClusterEntities } from './service/cluster-entities.ts';
 import { isDatabase } from './store/sqlite/driver.ts';
 
 type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | undefined };
@@ -18,7 +18,7 @@ type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | 
  * thrown synchronously, because a synchronous transaction could commit before it saw a rejection.
  */
 export function createEntity(
-  service: EntityService,
+  service: ClusterEntities,
   kind: string,
   key: string,
   input: unknown,

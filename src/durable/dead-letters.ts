@@ -9,7 +9,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { checkLimit, type EntityDeadLetter } from './query/dead-letter-queries.ts';
-import type { EntityService } from './service/entity-service.ts';
+import type { ClusterEntities } from './service/cluster-entities.ts';
 
 export interface DeadLetterPage {
   /** Lists only the dead letters addressed to the entity with this key. */
@@ -40,7 +40,7 @@ export interface DeadLetterCalls {
   discard(letters: DeadLetterSelection, options?: AskOptions): Promise<number>;
 }
 
-export function deadLetterCalls({ router }: EntityService, kind: string): DeadLetterCalls {
+export function deadLetterCalls({ router }: ClusterEntities, kind: string): DeadLetterCalls {
   const take = async (name: 'resend' | 'discard', given: unknown, options?: AskOptions) => {
     const selection = selectionIn(given);
     let total = 0;

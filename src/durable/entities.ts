@@ -47,8 +47,8 @@ import {
 } from './options.ts';
 import { checkFilter } from './query/filter.ts';
 import { wholePage } from './query/pages.ts';
-import type { HistoryEntry } from './record/step-entry.ts';
-import { EntityService } from './service/entity-service.ts';
+import type { HistoryEntry } from './record/transition-entry.ts';
+import { ClusterEntities } from './service/cluster-entities.ts';
 import type { HandlerTransaction, Transaction } from './store/transaction.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
@@ -284,7 +284,7 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
   dropFeed(name: string, options?: AskOptions): Promise<number>;
 }
 
-const services = new WeakMap<Actors, EntityService>();
+const services = new WeakMap<Actors, ClusterEntities>();
 
 /**
  * Makes this node host the entities of a kind. They are stored in `options.store`, or else in the
@@ -385,7 +385,7 @@ export function entities(
 }
 
 function serve(
-  service: EntityService,
+  service: ClusterEntities,
   given: AnyKind | EntityOptions,
   { store: ownStore, ifServed }: ServeOptions,
 ): Promise<void> {
@@ -403,15 +403,15 @@ export async function announcedKinds(cluster: EntityCluster): Promise<readonly s
 }
 
 /**
- * Returns the cluster object's `EntityService`, which all its kinds share. The first call creates
+ * Returns the cluster object's `ClusterEntities`, which all its kinds share. The first call creates
  * it.
  */
-export function serviceOf(cluster: EntityCluster): EntityService {
+export function serviceOf(cluster: EntityCluster): ClusterEntities {
   const internals = internalsOf(cluster);
   const { actors } = internals;
   const service =
     services.get(actors) ??
-    new EntityService({ ...internals, probe: (node) => answers(cluster, node) });
+    new ClusterEntities({ ...internals, probe: (node) => answers(cluster, node) });
   services.set(actors, service);
   return service;
 }

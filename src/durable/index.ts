@@ -64,7 +64,7 @@ export { defineKind, type Kind, type KindOptions } from './kind.ts';
 export type * from './machine/action-key.ts';
 export type { EntityOptions, ServeOptions } from './options.ts';
 export type { EntityDeadLetter } from './query/dead-letter-queries.ts';
-export type { HistoryEntry } from './record/step-entry.ts';
+export type { HistoryEntry } from './record/transition-entry.ts';
 export type { RepairChanges, RepairOptions, RepairResult } from './repair.ts';
 export { RepairError, type RepairErrorReason } from './repair-error.ts';
 export type { EntityStore } from './store/entity-store.ts';

@@ -3,7 +3,7 @@ import type { StateValue } from 'xstate';
 import { covers } from '../xstate/machines.ts';
 import type { Chart, ChartEdge } from './chart.ts';
 import { type MachineRecord, positionText } from './machine-record.ts';
-import type { StoredStep } from './view.ts';
+import type { StoredTransition } from './view.ts';
 
 export interface Move {
   readonly at: number;
@@ -14,7 +14,7 @@ export interface Move {
 }
 
 /** A history has the states before and after each event. The edges between them are inferred. */
-export function storedStepOf(machine: MachineRecord | null, move: Move): StoredStep {
+export function storedStepOf(machine: MachineRecord | null, move: Move): StoredTransition {
   const { at, event, by, from, to } = move;
   const step = { at, event, by, state: positionText(to), edges: [] };
   if (machine === null || from === null) return step;

@@ -2,11 +2,11 @@
 import type { AnyActorRef, AnyMachineSnapshot, AnyTransitionDefinition } from 'xstate';
 import { edgeIndexOf } from './chart.ts';
 import type { MachineRecord, Position } from './machine-record.ts';
-import { Steps, type Taken } from './steps.ts';
+import { RecentTransitions, type Taken } from './recent-transitions.ts';
 import type { Recorder } from './tap.ts';
 import { Visit } from './visits.ts';
 
-/** Kept of a step: a loop of `always` may take many thousands of edges. */
+/** Kept of a transition: a loop of `always` may take many thousands of edges. */
 const MAX_EDGES = 32;
 
 /** Times of an instance that goes on from a record, by the clock that does not jump. */
@@ -35,10 +35,10 @@ export class Instance extends Visit implements Recorder {
   readonly key: string | number;
   /** Null before the start and after the end. */
   position: Position | null = null;
-  /** Null until the first step. */
-  steps: Steps | null = null;
+  /** Null until the first transition. */
+  transitions: RecentTransitions | null = null;
   #further: readonly FurtherVisit[] = NONE;
-  /** In the present step. */
+  /** In the present transition. */
   #taken: Taken | null = null;
   readonly #restored: Restored | null;
 
@@ -56,9 +56,9 @@ export class Instance extends Visit implements Recorder {
     this.#restored = restored;
   }
 
-  /** `steps` begins with the start of the instance. */
+  /** `transitions` begins with the start of the instance. */
   get hasAllSteps(): boolean {
-    return this.#restored === null && this.steps?.isCut !== true;
+    return this.#restored === null && this.transitions?.isCut !== true;
   }
 
   get visits(): readonly Visit[] {
@@ -96,18 +96,18 @@ export class Instance extends Visit implements Recorder {
       const { since = now, recordedAt = now } = this.#restored ?? {};
       this.#move(next, since ?? recordedAt);
     } else {
-      this.steps ??= this.#begun(position);
-      this.steps.add(now, this.#taken, next);
+      this.transitions ??= this.#begun(position);
+      this.transitions.add(now, this.#taken, next);
       if (next !== position) this.#move(next, now);
     }
     this.#taken = null;
   }
 
-  /** Begins with the way into the first state. Kept only now, since many instances take no step. */
-  #begun(first: Position): Steps {
-    const steps = new Steps();
-    if (this.#restored?.since !== null) steps.add(this.since, null, first);
-    return steps;
+  /** Begins with the way into the first state. Created late, since many instances never move. */
+  #begun(first: Position): RecentTransitions {
+    const transitions = new RecentTransitions();
+    if (this.#restored?.since !== null) transitions.add(this.since, null, first);
+    return transitions;
   }
 
   ended(): void {

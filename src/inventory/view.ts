@@ -8,8 +8,8 @@ import type { Chart } from './chart.ts';
 import { Instance } from './instance.ts';
 import { type InstanceRow, rowOf } from './instances.ts';
 import { logicName } from './labels.ts';
+import type { RecentTransition } from './recent-transitions.ts';
 import { shown } from './redaction.ts';
-import type { Step } from './steps.ts';
 import { recorderOf } from './tap.ts';
 
 export interface Invocation {
@@ -38,7 +38,7 @@ export interface InvocationView {
   readonly progress?: unknown;
 }
 
-export interface PastStep {
+export interface PastTransition {
   readonly at: number;
   /** Empty for the unknown step into a state that was stored. */
   readonly event: string;
@@ -48,14 +48,14 @@ export interface PastStep {
   readonly edges: readonly number[];
 }
 
-export interface StoredStep extends PastStep {
+export interface StoredTransition extends PastTransition {
   /** Who has sent the event, if the sender has said so. */
   readonly by: string | null;
 }
 
 export interface StoredHistory {
   /** The last ones; the oldest of them comes first. */
-  readonly steps: readonly StoredStep[];
+  readonly steps: readonly StoredTransition[];
   /** The number of steps before these. */
   readonly earlier: number;
 }
@@ -80,7 +80,7 @@ export interface InstanceView extends InstanceRow {
   /** What it waits for: the events with an edge from the active states. */
   readonly events: readonly string[];
   /** The last ones; the oldest of them comes first. */
-  readonly steps: readonly PastStep[];
+  readonly steps: readonly PastTransition[];
   /** There were no others before `steps`. */
   readonly hasAllSteps: boolean;
   /** Of an entity whose kind keeps a history. */
@@ -117,10 +117,10 @@ export function statesOf({ visits: stays }: Instance, offset: number): InstanceV
   return Object.fromEntries(times);
 }
 
-export function stepsOf(instance: Instance, offset: number): readonly PastStep[] {
-  const { steps, machine, hasAllSteps } = instance;
+export function stepsOf(instance: Instance, offset: number): readonly PastTransition[] {
+  const { transitions, machine, hasAllSteps } = instance;
   const { edges } = machine.chart;
-  const past = ({ at, taken, position }: Step, index: number): PastStep => {
+  const past = ({ at, taken, position }: RecentTransition, index: number): PastTransition => {
     const isStart = index === 0 && hasAllSteps;
     const isPlain = typeof taken === 'number';
     const event = isPlain ? edges[taken]?.event : taken?.event;
@@ -131,7 +131,7 @@ export function stepsOf(instance: Instance, offset: number): readonly PastStep[]
       edges: isPlain ? [taken] : (taken?.edges ?? []),
     };
   };
-  return (steps?.all ?? []).map(past);
+  return (transitions?.all ?? []).map(past);
 }
 
 /** Events for people: none of XState's own. */

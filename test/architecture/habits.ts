@@ -44,7 +44,7 @@ const HABITS: readonly Habit[] = [
   },
   {
     pattern:
-      /\b(?:serviceOf|EntityService|(?:Entity)?[Rr]outer|[Ll]iveKind\w*)\b|\bactors\??\.entities\b/g,
+      /\b(?:serviceOf|ClusterEntities|(?:Entity)?[Rr]outer|[Ll]iveKind\w*)\b|\bactors\??\.entities\b/g,
     advice: 'a command calls the public API: use the object that `entities()` returns',
     forbiddenIn: 'cli',
   },

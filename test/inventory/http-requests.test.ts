@@ -2,7 +2,7 @@
 import { inspect } from 'node:util';
 import { expect, test } from 'vitest';
 import { logEvent } from '../../src/api/reports/log.ts';
-import { hiddenFacts } from '../../src/durable/executor/step-facts.ts';
+import { hiddenFacts } from '../../src/durable/executor/transition-facts.ts';
 import { withoutRequests } from '../../src/inventory/http-requests.ts';
 import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
 

@@ -116,11 +116,13 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
       ['m.c', 'm.a', 'back', null],
     ]);
     expect(inventory.counts()[0]?.edges).toEqual({ 0: 1, 1: 1, 2: 1, 3: 1 });
-    expect(instance?.steps?.all.map(({ taken, position }) => [taken, position.text])).toEqual([
-      [null, 'a'],
-      [{ event: 'xstate.after.50.m.a', edges: [0, 1] }, 'c'],
-      [{ event: 'anything', edges: [2, 3] }, 'a'],
-    ]);
+    expect(instance?.transitions?.all.map(({ taken, position }) => [taken, position.text])).toEqual(
+      [
+        [null, 'a'],
+        [{ event: 'xstate.after.50.m.a', edges: [0, 1] }, 'c'],
+        [{ event: 'anything', edges: [2, 3] }, 'a'],
+      ],
+    );
   });
 
   test('machines inside a machine have records of their own, until they end', () => {
@@ -308,7 +310,7 @@ test('an instance keeps its last eight transitions', () => {
     clock.advance(10);
     actor.send({ type: 'flip' });
   }
-  const steps = instance?.steps?.all ?? [];
+  const steps = instance?.transitions?.all ?? [];
   const first = steps[0]?.at ?? 0;
   expect(steps.map(({ at }) => at - first)).toEqual([0, 10, 20, 30, 40, 50, 60, 70]);
   expect(steps.at(-1)).toMatchObject({ taken: 0, position: { text: 'on' } });
@@ -346,7 +348,7 @@ test('a transition of a thousand edges is counted in full, and listed in part', 
   actor.start();
   actor.send({ type: 'begin' });
   expect(inventory.counts()[0]?.edges).toEqual({ 0: 1, 1: 1_000 });
-  const [, step] = instance?.steps?.all ?? [];
+  const [, step] = instance?.transitions?.all ?? [];
   expect(step?.taken).toEqual({ event: 'begin', edges: [0, ...Array<number>(31).fill(1)] });
 });
 

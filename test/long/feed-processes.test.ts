@@ -2,7 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { sqliteStore } from '../../src/durable/index.ts';
-import { writeContext, writeEntry, writeFacts } from '../../src/durable/record/step-entry.ts';
+import { writeContext, writeEntry, writeFacts } from '../../src/durable/record/transition-entry.ts';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { fieldsOf } from '../../src/fields.ts';
 import { usePostgres } from '../durable/store/postgres/lab.ts';

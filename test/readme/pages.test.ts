@@ -40,7 +40,7 @@ describe.each(PAGES)('%s', (page) => {
 });
 
 test('ARCHITECTURE.md shows the layers that are checked', () => {
-  const drawn = blockOf('ARCHITECTURE.md', '-> api ->');
+  const drawn = blockOf('ARCHITECTURE.md', '-> sharding ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
   const present = readdirSync(join(root, 'src')).map((name) => name.replace(/\.ts$/, ''));
   expect(present.filter((name) => !layers.includes(name))).toEqual([]);

@@ -2,7 +2,7 @@
 import type { InstanceRow } from '../../inventory/instances.ts';
 import type { MachineCounts } from '../../inventory/inventory.ts';
 import type { StoredTotals, StoredTrouble } from '../../inventory/stored.ts';
-import type { InstanceView, Invocation, PastStep } from '../../inventory/view.ts';
+import type { InstanceView, Invocation, PastTransition } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock } from '../../ports.ts';
 
@@ -63,7 +63,7 @@ export function rowLater<T extends InstanceRow>(row: T, offset: number): T {
 }
 
 export function viewLater(view: InstanceView, offset: number): InstanceView {
-  const later = <T extends PastStep>(step: T) => ({ ...step, at: step.at + offset });
+  const later = <T extends PastTransition>(step: T) => ({ ...step, at: step.at + offset });
   const history = view.history && { ...view.history, steps: view.history.steps.map(later) };
   const deferred = view.deferred?.map(({ event, at }) => ({ event, at: at + offset }));
   const states = Object.entries(view.states).map(([id, since]) => [id, since + offset]);

@@ -24,7 +24,7 @@ import {
   type Invocation,
   type InvocationView,
   type StoredHistory,
-  type StoredStep,
+  type StoredTransition,
   statesOf,
   stepsOf,
 } from '../../inventory/view.ts';
@@ -41,7 +41,7 @@ import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
 import { AT_ONCE } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
-import { readEntry } from '../record/step-entry.ts';
+import { readEntry } from '../record/transition-entry.ts';
 import type { EntityTable } from '../scheduler/entity-table.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
@@ -257,7 +257,7 @@ export class StoredKind implements StoredInstances {
       isAwake: awake !== null,
       isUnreadable,
       ...(columns.version < this.#kind.version && { oldVersion: columns.version }),
-      history: await this.#history(key, envelope?.lastStep?.seq ?? 0),
+      history: await this.#history(key, envelope?.lastTransition?.seq ?? 0),
     };
   }
 
@@ -266,13 +266,13 @@ export class StoredKind implements StoredInstances {
     const { store, clock } = this.#host;
     if (keepHistoryMs === null) return undefined;
     const since = Math.floor(clock.wallNow()) - keepHistoryMs;
-    const steps: StoredStep[] = [];
+    const steps: StoredTransition[] = [];
     // Read the latest history entries. A page has a byte limit, so large events may make several
     // reads necessary.
     for (let after = Math.max(0, last - MAX_SHOWN); after < last; ) {
       const page = { after, limit: last - after, maxBytes: HISTORY.pageBytes };
       const rows = await store.history({ kind, key, since, ...page });
-      steps.push(...rows.map((row) => this.#stepOf(key, row)));
+      steps.push(...rows.map((row) => this.#transitionOf(key, row)));
       after = rows.at(-1)?.seq ?? last;
     }
     return { steps, earlier: Math.max(0, last - steps.length) };
@@ -282,7 +282,7 @@ export class StoredKind implements StoredInstances {
    * Summarizes a history entry for display, with only the type of its event. If the entry cannot be
    * decoded, the error message is shown in place of that type.
    */
-  #stepOf(key: string, { at, body }: HistoryRow): StoredStep {
+  #transitionOf(key: string, { at, body }: HistoryRow): StoredTransition {
     try {
       const { event, by, from, to } = readEntry(key, body);
       return storedStepOf(this.#machine, { at, event: shortened(event.type), by, from, to });

@@ -158,7 +158,7 @@ export class Dispatcher {
     this.execution = 'reason' in execution ? null : execution;
     if ('reason' in execution) return { type: 'refused', refusal: execution };
     this.#parts.inputHash = inputHashOf(input, this.#host);
-    execution.steps?.begunBy(by);
+    execution.transitions?.begunBy(by);
     this.taken.push(entry);
     execution.markDirty();
     return { type: 'created', execution };
@@ -220,7 +220,7 @@ export class Dispatcher {
     if (execution.invalidation) entry.refusal = execution.invalidation;
     const onlyCreates = alwaysCreates && refusal?.reason === 'no_transition' && askId === null;
     if (refusal !== null && !onlyCreates) return refusal;
-    if (isFirst && !isSingleton) execution.steps?.begunBy(by);
+    if (isFirst && !isSingleton) execution.transitions?.begunBy(by);
     this.taken.push(entry);
     execution.markDirty();
     const unused: Refusal | null = wasFinished ? { reason: 'finished', cause: undefined } : refusal;
@@ -236,7 +236,7 @@ export class Dispatcher {
     if (execution.deferred.defers(event)) return this.#defer(execution, event, incoming);
     const { keptReplyTo } = this.#assignment.kind.policies;
     const taken = keptReplyTo === 'dropped' ? markedAsWhole(event) : event;
-    execution.steps?.expect(taken, incoming.by);
+    execution.transitions?.expect(taken, incoming.by);
     return execution.take(taken, work, this.mustGoOn);
   }
 

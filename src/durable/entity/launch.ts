@@ -2,7 +2,7 @@
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { NOT_KEPT_AWAKE, scheduleWarning } from '../executor/migration/schedules.ts';
-import { StepLog } from '../executor/step-log.ts';
+import { TransitionLog } from '../executor/transition-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
@@ -10,8 +10,8 @@ import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { isLeftRunning, wasKeptAwake } from './kept-awake.ts';
 import type { Repair } from './repair/request.ts';
 import { noteRepair, repaired, stampOf } from './repair.ts';
-import { readersOf } from './step-rows.ts';
 import type { StoredEntity } from './stored-entity.ts';
+import { readersOf } from './transition-rows.ts';
 
 /**
  * Creates the entity's `Execution`: from its record if it has one, and otherwise as a new machine
@@ -48,9 +48,9 @@ export function launch(
   const warn = (error: unknown) => host.troubled(id, error);
   const readers = readersOf(kind, row?.columns.feeds, inventory?.isSecret);
   // Transitions get sequence numbers if the entity has a history or a change feed, or has ever had
-  // one (`lastStep` is set). So the numbering continues while the history is turned off. If it is
+  // one (`lastTransition`). So the numbering continues while the history is turned off. If it is
   // turned on again, the gap in the numbers shows that transitions are missing.
-  const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastStep;
+  const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastTransition;
   const executionHost: ExecutionHost = {
     id,
     input: envelope ? undefined : input(),
@@ -84,7 +84,7 @@ export function launch(
       inventory?.attemptFailed(`entity:${kind.name}`, key, failure);
       host.attemptFailed(id, failure);
     },
-    steps: isCounted ? new StepLog(readers, clock, warn) : null,
+    transitions: isCounted ? new TransitionLog(readers, clock, warn) : null,
     created: (root, stored) => {
       const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };
       inventory?.watch(root, `entity:${kind.name}`, key, restored);

@@ -7,20 +7,20 @@ import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Receipt } from '../executor/asks.ts';
 import { withActors } from '../executor/logic/placeholders.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import { stateOf, stepOf } from '../executor/step-log.ts';
+import { stateOf, transitionOf } from '../executor/transition-log.ts';
 import type {
   EntityRecord,
   ReturnAddress,
   StoredActor,
   StoredRequest,
 } from '../record/entity-record.ts';
-import type { LastStep } from '../record/envelope.ts';
+import type { LastTransition } from '../record/envelope.ts';
 import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
-import { FORGET_EVENT, writeContext } from '../record/step-entry.ts';
+import { FORGET_EVENT, writeContext } from '../record/transition-entry.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
-import { feedsOf, rowsOfSteps } from './step-rows.ts';
 import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts';
+import { feedsOf, rowsOfTransitions } from './transition-rows.ts';
 
 const EMPTY = new Uint8Array();
 
@@ -69,7 +69,7 @@ export function removalOf(
   if (isErased) return { receipts, messages, erases: born };
   // Ask the store to delete the history only if the entity has ever logged a transition. Otherwise
   // there is no history to delete.
-  return { receipts, messages, erasesHistory: lastStepIn(stored) !== undefined };
+  return { receipts, messages, erasesHistory: lastTransitionIn(stored) !== undefined };
 }
 
 /**
@@ -88,18 +88,24 @@ function lastEntries(
   if (!stored.exists || feeds.length === 0) return [];
   const state = stateOf(last ?? { status: 'unreadable' });
   const draft = { event, by: null, at, from: state, to: state, emitted: [] };
-  const step = stepOf(draft, { isSecret: null, feeds: feeds.length }, () => {});
-  const steps = { list: [step], context: writeContext(last?.context) };
-  return rowsOfSteps(assignment, steps, lastStepIn(stored), feeds, columns?.version).fed;
+  const transition = transitionOf(draft, { isSecret: null, feeds: feeds.length }, () => {});
+  const transitions = { list: [transition], context: writeContext(last?.context) };
+  return rowsOfTransitions(
+    assignment,
+    transitions,
+    lastTransitionIn(stored),
+    feeds,
+    columns?.version,
+  ).fed;
 }
 
 function lastState({ root }: EntityRecord): StoredActor {
   return { ...root, context: withActors(root.context, ({ id }) => ({ id })) };
 }
 
-function lastStepIn(stored: StoredEntity): LastStep | undefined {
+function lastTransitionIn(stored: StoredEntity): LastTransition | undefined {
   try {
-    return stored.envelope?.lastStep;
+    return stored.envelope?.lastTransition;
   } catch {
     return undefined;
   }

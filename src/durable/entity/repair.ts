@@ -190,7 +190,7 @@ function valuesOf(record: EntityRecord, { name }: EntityKind) {
 }
 
 /** Adds the repair to the history and the feeds, as a transition that keeps the state. */
-export function noteRepair({ steps, root }: Execution, repair: Repair): void {
+export function noteRepair({ transitions, root }: Execution, repair: Repair): void {
   const { changes, inputs, newKeys, by } = repair;
   const event = {
     type: REPAIR_EVENT,
@@ -198,9 +198,9 @@ export function noteRepair({ steps, root }: Execution, repair: Repair): void {
     ...(Object.keys(inputs).length > 0 && { inputs }),
     ...(newKeys.length > 0 && { newKeys }),
   };
-  steps?.begin();
-  steps?.expect(event, by);
-  steps?.end(event, root.getSnapshot(), root.getSnapshot(), false);
+  transitions?.begin();
+  transitions?.expect(event, by);
+  transitions?.end(event, root.getSnapshot(), root.getSnapshot(), false);
 }
 
 function compared(

@@ -26,7 +26,7 @@ import { fieldsFrom, indexChanges, leasesWithSignature } from './indexed-fields.
 import { withKeptAwake } from './kept-awake.ts';
 import type { RefusedCall } from './refusals.ts';
 import { shardOf } from './shard-of.ts';
-import { feedsOf, rowsOfSteps } from './step-rows.ts';
+import { feedsOf, rowsOfTransitions } from './transition-rows.ts';
 
 /**
  * Thrown when this node's view of an entity is stale: the store has a different record, or an inbox
@@ -269,8 +269,9 @@ export class StoredEntity {
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
     const feeds = feedsOf(this.#assignment.kind, this.row?.columns.feeds);
-    const steps =
-      written.steps && rowsOfSteps(this.#assignment, written.steps, before?.lastStep, feeds);
+    const transitions =
+      written.transitions &&
+      rowsOfTransitions(this.#assignment, written.transitions, before?.lastTransition, feeds);
     const envelope = {
       version,
       inputHash,
@@ -279,7 +280,7 @@ export class StoredEntity {
       since,
       due: due ?? forgetAt,
       record: body,
-      lastStep: steps?.last ?? before?.lastStep,
+      lastTransition: transitions?.last ?? before?.lastTransition,
     };
     const bytes = this.#host.envelopes.write(envelope, written.format);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
@@ -301,12 +302,16 @@ export class StoredEntity {
     // Point `envelope.record` to the copy of `body` inside `bytes`, to save memory. `body` itself
     // is a slice of a larger buffer that other records share, and the envelope would keep that
     // whole buffer alive.
-    envelope.record = envelope.lastStep
+    envelope.record = envelope.lastTransition
       ? this.#host.envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
     const row = { body: bytes, due: halted === null ? envelope.due : null, columns };
-    const all = steps
-      ? { ...parts, messages: [...parts.messages, ...steps.fed], history: steps.history }
+    const all = transitions
+      ? {
+          ...parts,
+          messages: [...parts.messages, ...transitions.fed],
+          history: transitions.history,
+        }
       : parts;
     const { kind, leaseId: writer } = this.#assignment;
     const noted = leasesWithSignature(this.#host.store, kind);

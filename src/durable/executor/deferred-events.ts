@@ -28,7 +28,7 @@ import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { markedAsWhole } from './logic/whole-events.ts';
 import type { NestedRequests } from './nested-requests.ts';
 import type { Refusal } from './refusal.ts';
-import type { StepLog } from './step-log.ts';
+import type { TransitionLog } from './transition-log.ts';
 
 /** A deferred event as it arrived, before the kind's schema validated it. */
 export type Arrival = Pick<DeferredEvent, 'id' | 'once' | 'hash' | 'message'>;
@@ -42,7 +42,7 @@ interface Execution {
   readonly root: AnyActorRef;
   readonly asks: Asks;
   readonly nested: NestedRequests;
-  readonly steps: StepLog | null;
+  readonly transitions: TransitionLog | null;
   readonly isInputStopped: boolean;
   readonly isDirty: boolean;
   readonly isFinished: boolean;
@@ -195,7 +195,7 @@ export class DeferredEvents {
     if (execution.isFinished) return { reason: 'finished', cause: undefined };
     const event = this.#host.policies.keptReplyTo === 'dropped' ? markedAsWhole(kept) : kept;
     const before: unknown = execution.root.getSnapshot().context;
-    execution.steps?.expect(event, message.from);
+    execution.transitions?.expect(event, message.from);
     const refusal = execution.take(event, undefined, true);
     const after: unknown = execution.root.getSnapshot().context;
     // Check now that the new context can be stored, so that an error is attributed to this deferred

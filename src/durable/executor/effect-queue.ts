@@ -63,11 +63,12 @@ export class EffectQueue {
     this.#leaving = NONE;
     let failed: Set<number> | undefined;
     for (const effect of effects) {
-      const { step, kind } = effect;
+      const { transition, kind } = effect;
       // As in XState, an action that throws skips the remaining actions of its transition.
-      const isLeftOut = step !== null && failed?.has(step);
+      const isLeftOut = transition !== null && failed?.has(transition);
       if (isLeftOut || (this.#isStopped && kind !== 'stop')) continue;
-      if (!this.#try(effect) && step !== null) failed = (failed ?? new Set<number>()).add(step);
+      if (!this.#try(effect) && transition !== null)
+        failed = (failed ?? new Set<number>()).add(transition);
     }
   }
 

@@ -33,7 +33,7 @@ import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { withoutInnerReplyTo } from './logic/whole-events.ts';
 import type { RecordForm } from './record-form.ts';
 import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from './restore.ts';
-import type { StepLog } from './step-log.ts';
+import type { TransitionLog } from './transition-log.ts';
 
 export interface ActorsHost {
   /** The entity as `kind/key`, which is also the id of its root actor. */
@@ -71,7 +71,7 @@ export interface ActorsHost {
    * either. The log remains after both are turned off, so that transitions still get sequence
    * numbers. A gap in the numbers then shows that some transitions were not stored.
    */
-  readonly steps: StepLog | null;
+  readonly transitions: TransitionLog | null;
   /** Called when a delay fires, with the time since its deadline. */
   readonly delayed?: ((lateMs: number) => void) | undefined;
   /**
@@ -282,8 +282,8 @@ export class EntityActors implements EffectHost {
     return this.#host.policies;
   }
 
-  get steps(): StepLog | null {
-    return this.#host.steps;
+  get transitions(): TransitionLog | null {
+    return this.#host.transitions;
   }
 
   get wasHalted(): boolean {
@@ -314,7 +314,7 @@ export class EntityActors implements EffectHost {
     return this.#owner.refuses(error);
   }
 
-  get step(): number {
+  get transition(): number {
     return this.#counter;
   }
 

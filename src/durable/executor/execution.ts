@@ -37,7 +37,7 @@ import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queu
 import type { RecordForm, ReferenceResolver } from './record-form.ts';
 import type { Refusal } from './refusal.ts';
 import { startWork } from './restore.ts';
-import type { StepLog, Steps } from './step-log.ts';
+import type { TransitionLog, Transitions } from './transition-log.ts';
 
 /**
  * Several events share one write (a batch). The batch takes no more events once it has this many
@@ -122,7 +122,7 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly hasMoved: boolean;
   readonly messages: readonly Outgoing[];
   /** The transitions since the last record. Undefined if there are none or they are not logged. */
-  readonly steps: Steps | undefined;
+  readonly transitions: Transitions | undefined;
 }
 
 export type { Refusal };
@@ -260,8 +260,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#actors.tree.root;
   }
 
-  get steps(): StepLog | null {
-    return this.#host.steps;
+  get transitions(): TransitionLog | null {
+    return this.#host.transitions;
   }
 
   get isFinished(): boolean {
@@ -407,7 +407,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       effects + this.#messages.length >= FULL_PARTS ||
       effects * this.#recordBytes >= FULL_COPY_BYTES ||
       this.#messageBytes + this.asks.answeredBytes >= FULL_BYTES ||
-      this.steps?.isFull(this.#recordBytes) === true
+      this.transitions?.isFull(this.#recordBytes) === true
     );
   }
 
@@ -537,7 +537,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       asks,
     };
     const body = form.write({ ...unwritten, deferred }, this.#resolver, this.#recordBytes);
-    const steps = this.steps?.take(tree.root.getSnapshot().context);
+    const transitions = this.transitions?.take(tree.root.getSnapshot().context);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;
     for (const ask of stored.asks)
@@ -566,7 +566,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       snapshot: tree.root.getSnapshot(),
       hasMoved,
       messages,
-      steps,
+      transitions,
       answered,
       receipts,
     };

@@ -136,7 +136,13 @@ export function effectOf(
     return held.find((effect) => effect.kind === 'start' && effect.self === self) ?? null;
   }
   const event = tree.restored(stored.event);
-  return { self, step: null, kind: 'other', run: () => self.send(event), store: () => stored };
+  return {
+    self,
+    transition: null,
+    kind: 'other',
+    run: () => self.send(event),
+    store: () => stored,
+  };
 }
 
 /** Creates an effect that sends a message to an actor outside the entity. */
@@ -148,5 +154,5 @@ export function sendEffect(
   const run = () => {
     if (isTarget(to)) relay(self.system, self, to, event);
   };
-  return { self, step: null, kind: 'other', run, store: () => ({ kind: 'send', to, event }) };
+  return { self, transition: null, kind: 'other', run, store: () => ({ kind: 'send', to, event }) };
 }

@@ -11,7 +11,7 @@ import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { FEEDS } from '../../limits/transitions.ts';
 import type { InboxPosition, StoreSession, WaitingPage } from '../store/entity-store.ts';
-import type { WaitingStep } from '../store/feed-session.ts';
+import type { WaitingEntry } from '../store/feed-session.ts';
 import { Delivery, type DeliveryHost } from './delivery.ts';
 import { waitMsOf } from './retry-note.ts';
 import { cooldownAfter, type NextScan, POLL_MS, ScanLoop } from './scan-loop.ts';
@@ -137,7 +137,7 @@ export class Consumer {
   async #readySteps(cursors: readonly InboxPosition[], isParked: boolean) {
     const { store, queue, clock } = this.#host;
     const keys = [...new Set(cursors.map(({ key }) => key))];
-    const ready: WaitingStep[] = [];
+    const ready: WaitingEntry[] = [];
     const held = new Set<string>();
     let waitMs = Number.POSITIVE_INFINITY;
     for (const step of await store.firstSteps(queue, keys, FEEDS.stepsPerEntity)) {

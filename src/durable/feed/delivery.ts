@@ -7,8 +7,8 @@ import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
 import { FEEDS } from '../../limits/transitions.ts';
-import { readEntry } from '../record/step-entry.ts';
-import type { FeedSession, FeedTransaction, WaitingStep } from '../store/feed-session.ts';
+import { readEntry } from '../record/transition-entry.ts';
+import type { FeedSession, FeedTransaction, WaitingEntry } from '../store/feed-session.ts';
 import type { HandlerTransaction } from '../store/transaction.ts';
 import { type CallHost, type Failure, HandlerCall } from './handler-call.ts';
 import { whileLocking } from './locking-handlers.ts';
@@ -41,11 +41,11 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
  * The transitions that a transaction has taken from the inbox. Each maps to the failure of its
  * handler, or to null if there was none.
  */
-type Taken = Map<WaitingStep, Failure | null>;
+type Taken = Map<WaitingEntry, Failure | null>;
 
 export class Delivery {
   readonly #host: DeliveryHost;
-  #remaining: WaitingStep[];
+  #remaining: WaitingEntry[];
   #taken = 0;
   /**
    * True if the delivery has ended early, because this consumer needed the lock on the whole feed
@@ -57,7 +57,7 @@ export class Delivery {
    * `steps` are the transitions to deliver. They must be grouped by entity, and each group must
    * start with the entity's oldest waiting transition.
    */
-  constructor(host: DeliveryHost, steps: readonly WaitingStep[]) {
+  constructor(host: DeliveryHost, steps: readonly WaitingEntry[]) {
     this.#host = host;
     this.#remaining = [...steps];
   }
@@ -142,7 +142,7 @@ export class Delivery {
    * error. A later scan retries the transition without backoff, and no failure is counted. The
    * handler is not at fault: the lock timeout is deliberately short, to avoid deadlocks.
    */
-  async #giveWay(step: WaitingStep, transaction: FeedTransaction, taken: Taken): Promise<void> {
+  async #giveWay(step: WaitingEntry, transaction: FeedTransaction, taken: Taken): Promise<void> {
     taken.set(step, null);
     this.#skip(step.key);
     this.#host.conflicted();
@@ -150,7 +150,7 @@ export class Delivery {
   }
 
   async #handle(
-    step: WaitingStep,
+    step: WaitingEntry,
     body: Uint8Array,
     shared: FeedTransaction,
   ): Promise<Failure | null> {
@@ -191,7 +191,7 @@ export class Delivery {
     parked();
   }
 
-  #failed(step: WaitingStep, { reason, ...rest }: Failure): void {
+  #failed(step: WaitingEntry, { reason, ...rest }: Failure): void {
     const { queue, limitMs, parked, report } = this.#host;
     parked();
     const attempt = failuresOf(step) + 1;

@@ -9,7 +9,7 @@ import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Random } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { feedKindOf } from '../record/step-entry.ts';
+import { feedKindOf } from '../record/transition-entry.ts';
 import { randomId, type StoreSession } from '../store/entity-store.ts';
 import { keyFault } from '../store/storable.ts';
 

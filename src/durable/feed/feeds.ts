@@ -9,7 +9,7 @@ import { fieldsOf } from '../../fields.ts';
 import { FEEDS } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { feedKindOf } from '../record/step-entry.ts';
+import { feedKindOf } from '../record/transition-entry.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { feedOfQueue } from '../store/feed-session.ts';
 import { Consumer } from './consumer.ts';

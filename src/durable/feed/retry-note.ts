@@ -3,7 +3,7 @@
  * failed. It holds the retry state for all nodes, as `<failures> <time of the next attempt>`.
  */
 import { FEEDS } from '../../limits/transitions.ts';
-import type { WaitingStep } from '../store/feed-session.ts';
+import type { WaitingEntry } from '../store/feed-session.ts';
 
 /**
  * The retry note for a transition that was rolled back together with others, and may not be at
@@ -12,7 +12,7 @@ import type { WaitingStep } from '../store/feed-session.ts';
  */
 export const BLAMELESS = '0 0';
 
-export function failuresOf({ note }: WaitingStep): number {
+export function failuresOf({ note }: WaitingEntry): number {
   return numbersIn(note)[0];
 }
 
@@ -20,7 +20,7 @@ export function failuresOf({ note }: WaitingStep): number {
  * Returns the retry note after one more failure, such as '3 1767225600000': the number of failures,
  * and the time of the next attempt in ms since 1970. The backoff doubles with each failure.
  */
-export function nextNote(step: WaitingStep, wallNow: number): string {
+export function nextNote(step: WaitingEntry, wallNow: number): string {
   const failures = failuresOf(step);
   const backoffMs = Math.min(FEEDS.firstRetryMs * 2 ** failures, FEEDS.lastRetryMs);
   return `${failures + 1} ${Math.ceil(wallNow + backoffMs)}`;
@@ -30,7 +30,7 @@ export function nextNote(step: WaitingStep, wallNow: number): string {
  * The time in ms until the next attempt. A wait far beyond the maximum backoff can only come from a
  * wrong clock, so it counts as 0.
  */
-export function waitMsOf({ note }: WaitingStep, wallNow: number): number {
+export function waitMsOf({ note }: WaitingEntry, wallNow: number): number {
   const waitMs = numbersIn(note)[1] - wallNow;
   return waitMs > 2 * FEEDS.lastRetryMs ? 0 : Math.max(0, waitMs);
 }

@@ -12,7 +12,7 @@ import { shardOf } from '../entity/shard-of.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import { NOTHING_FOREIGN } from '../record/envelope.ts';
 import { RecordCodec } from '../record/record-codec.ts';
-import { isFeedKind } from '../record/step-entry.ts';
+import { isFeedKind } from '../record/transition-entry.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import type { RelayRequest } from '../routing/frames.ts';
 import type { RelayBatch, StoreSession } from '../store/entity-store.ts';

@@ -9,7 +9,7 @@ import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { type HistoryEntry, readEntry } from '../record/step-entry.ts';
+import { type HistoryEntry, readEntry } from '../record/transition-entry.ts';
 import type { HistoryQuery, StoreSession } from '../store/entity-store.ts';
 
 type CheckedPage = Pick<HistoryQuery, 'after' | 'limit' | 'descending'>;

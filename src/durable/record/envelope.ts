@@ -26,7 +26,7 @@ export type RecordFormat = 2 | 3;
 const READABLE_FORMATS: readonly unknown[] = [1, 2, 3];
 
 /** The sequence number and time of an entity's latest `HistoryEntry`. */
-export interface LastStep {
+export interface LastTransition {
   readonly seq: number;
   /** When the transition happened, in milliseconds since 1970. */
   readonly at: number;
@@ -53,7 +53,7 @@ export interface Envelope {
   readonly due: number | null;
   readonly record: Uint8Array;
   /** The entity's latest transition. Missing until the entity writes to its history or a feed. */
-  readonly lastStep?: LastStep | undefined;
+  readonly lastTransition?: LastTransition | undefined;
 }
 
 export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
@@ -62,9 +62,9 @@ export class EnvelopeCodec {
   readonly #codec = new RecordCodec(NOTHING_FOREIGN);
 
   write(envelope: Envelope, format: RecordFormat): Uint8Array {
-    const { version, inputHash, isOver, state, since, due, record, lastStep } = envelope;
+    const { version, inputHash, isOver, state, since, due, record, lastTransition } = envelope;
     const parts = [format, version, inputHash, isOver, state, since, due, record];
-    if (lastStep) parts.push(lastStep.seq, lastStep.at);
+    if (lastTransition) parts.push(lastTransition.seq, lastTransition.at);
     return this.#codec.write(parts);
   }
 
@@ -81,7 +81,7 @@ export class EnvelopeCodec {
       throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2 or 3`);
     }
     const inputHash = format === 1 ? null : hash;
-    const lastStep = seq === undefined ? undefined : { seq, at };
-    return { version, inputHash, isOver, state, since, due, record, lastStep };
+    const lastTransition = seq === undefined ? undefined : { seq, at };
+    return { version, inputHash, isOver, state, since, due, record, lastTransition };
   }
 }

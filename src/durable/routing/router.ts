@@ -32,7 +32,7 @@ import { noState, type ShownState } from '../entity/shown-state.ts';
 import { checkMayWait } from '../feed/locking-handlers.ts';
 import { checkHistoryPage } from '../query/history.ts';
 import { isOnce } from '../record/request-id.ts';
-import { type HistoryEntry, readEntry } from '../record/step-entry.ts';
+import { type HistoryEntry, readEntry } from '../record/transition-entry.ts';
 import { Deferred } from '../support/deferred.ts';
 import { atMost } from '../support/timers.ts';
 import { Acknowledgements } from './acknowledgements.ts';

@@ -16,7 +16,7 @@ export interface FeedLag {
   readonly heldUp: number;
 }
 
-export interface WaitingStep {
+export interface WaitingEntry {
   readonly key: string;
   readonly id: number;
   /**
@@ -37,7 +37,7 @@ export interface FeedSession {
     queue: string,
     keys: readonly string[],
     limit: number,
-  ): Promise<readonly WaitingStep[]>;
+  ): Promise<readonly WaitingEntry[]>;
   /**
    * Stops a kind's entities from writing their transitions to `feed`, by removing that name from
    * their column `feeds`. Each call handles one page of entities, starting after the key `after`.
@@ -91,14 +91,14 @@ export interface FeedTransaction {
    * `following` are the transitions that the caller expects to take next. The store may prefetch
    * and lock them. Those that are not taken stay in the inbox.
    */
-  take(step: WaitingStep, following?: readonly WaitingStep[]): Promise<Uint8Array | null>;
+  take(step: WaitingEntry, following?: readonly WaitingEntry[]): Promise<Uint8Array | null>;
   /**
    * Undoes the latest `take` and all queries since, so that the transition is pending again. `note`
    * is the retry state, which is stored in the transition's inbox row. The row also gets the flag
    * `parked`: consumers then skip it when they poll for new transitions, and find it when they poll
    * for retries.
    */
-  putBack(step: WaitingStep, note: string): Promise<void>;
+  putBack(step: WaitingEntry, note: string): Promise<void>;
   commit(): Promise<void>;
   /**
    * Rolls back the whole transaction. It never rejects, and does nothing if the transaction has

@@ -10,7 +10,7 @@ import { coreOf, isMachine } from '../../xstate/machines.ts';
 import { fieldNames, fieldsFrom } from '../entity/indexed-fields.ts';
 import { isLeftRunning } from '../entity/kept-awake.ts';
 import type { EntityKind } from '../entity/kind.ts';
-import { readersOf } from '../entity/step-rows.ts';
+import { readersOf } from '../entity/transition-rows.ts';
 import { Execution, type ExecutionHost, type Written } from '../executor/execution.ts';
 import {
   droppedRequest,
@@ -25,7 +25,7 @@ import {
 import { entryFor, reconcileRecord } from '../executor/migration/reconcile.ts';
 import { NOT_KEPT_AWAKE } from '../executor/migration/schedules.ts';
 import { RecordForm } from '../executor/record-form.ts';
-import { StepLog } from '../executor/step-log.ts';
+import { TransitionLog } from '../executor/transition-log.ts';
 import { LocalPermits } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
@@ -58,7 +58,7 @@ export class DryRun {
   readonly form = new RecordForm(this.#references.codec);
   readonly envelopes = new EnvelopeCodec();
   readonly #kind: EntityKind;
-  readonly #host: Omit<ExecutionHost, 'id' | 'self' | 'steps'>;
+  readonly #host: Omit<ExecutionHost, 'id' | 'self' | 'transitions'>;
   /** The context fields of a new entity. Null until they are first needed. */
   #fields: readonly string[] | null = null;
 
@@ -154,7 +154,7 @@ export class DryRun {
     //   The entity's stored row may still name a feed.
     // - Redact every field in the history (`() => true`), because only running nodes know which
     //   fields are secret.
-    const steps = new StepLog(
+    const transitions = new TransitionLog(
       { ...readersOf(kind, undefined, () => true), feeds: 1 },
       this.#host.clock,
       ignore,
@@ -163,7 +163,7 @@ export class DryRun {
       ...this.#host,
       id: `${kind.name}/${key}`,
       self: this.#references.refTo(kind.name, key),
-      steps,
+      transitions,
     };
     // Using an actor reference throws in a dry run, and `#references` remembers that error. Clear
     // any such error that is left over from the previous entity.

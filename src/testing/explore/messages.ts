@@ -1,6 +1,6 @@
 /** Delays messages between entities. Those from one sender to one receiver keep their order. */
 import { readMessage } from '../../durable/record/message.ts';
-import { isFeedKind } from '../../durable/record/step-entry.ts';
+import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Agenda } from './agenda.ts';

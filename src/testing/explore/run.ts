@@ -3,7 +3,7 @@
  * checked, and the world makes one move, or time passes.
  */
 import type { AnyKind } from '../../durable/kind.ts';
-import { isFeedKind } from '../../durable/record/step-entry.ts';
+import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
 import { fieldsOf } from '../../fields.ts';
 import { EXPLORE } from '../../limits/explore.ts';

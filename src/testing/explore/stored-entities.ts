@@ -5,7 +5,7 @@ import { RecordForm } from '../../durable/executor/record-form.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
 import { EnvelopeCodec } from '../../durable/record/envelope.ts';
-import { readEntry } from '../../durable/record/step-entry.ts';
+import { readEntry } from '../../durable/record/transition-entry.ts';
 import type { StoredReceipt, WriteRequest } from '../../durable/store/entity-store.ts';
 import { InertReferences } from '../../durable/versions/inert-references.ts';
 import { coarse, formatEvent, formatState, formatValue } from './format.ts';

@@ -14,7 +14,7 @@ import {
 } from 'xstate';
 import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
-import { rowsOfSteps } from '../../../src/durable/entity/step-rows.ts';
+import { rowsOfTransitions } from '../../../src/durable/entity/transition-rows.ts';
 import {
   defineKind,
   entities,
@@ -26,7 +26,7 @@ import {
 } from '../../../src/durable/index.ts';
 import { definitionOf } from '../../../src/durable/kind.ts';
 import { storedHistory } from '../../../src/durable/query/history.ts';
-import { readEntry } from '../../../src/durable/record/step-entry.ts';
+import { readEntry } from '../../../src/durable/record/transition-entry.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { createGuest } from '../../../src/index.ts';
 import { entity, reply } from '../../../src/machine.ts';
@@ -315,7 +315,12 @@ describe('a history', () => {
     const step = { by: null, from: 'a', to: 'a', hidden: Uint8Array.of(1), open: null };
     const list = [4_000, 6_000.5, 5_500].map((at) => ({ ...step, at }));
     const place = { kind: definitionOf(orders()), key: 'o' };
-    const { history } = rowsOfSteps(place, { list, context: null }, { seq: 8, at: 5_000 }, []);
+    const { history } = rowsOfTransitions(
+      place,
+      { list, context: null },
+      { seq: 8, at: 5_000 },
+      [],
+    );
     expect(history.map(({ seq, at }) => `${seq} ${at}`)).toEqual(['9 5000', '10 6000', '11 6000']);
   });
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Delivery } from '../../../src/durable/feed/delivery.ts';
 import { StoreError } from '../../../src/durable/index.ts';
-import { writeEntry, writeFacts } from '../../../src/durable/record/step-entry.ts';
+import { writeEntry, writeFacts } from '../../../src/durable/record/transition-entry.ts';
 import type { FeedTransaction } from '../../../src/durable/store/feed-session.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 

@@ -6,14 +6,14 @@ import {
   type StoreSession,
   type WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
-import type { WaitingStep } from '../../../src/durable/store/feed-session.ts';
+import type { WaitingEntry } from '../../../src/durable/store/feed-session.ts';
 import { MemoryStore } from '../../../src/durable/store/memory/memory-store.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 import { systemRandom } from '../../../src/system/random.ts';
 
 const QUEUE = 'orders/invoices';
 const LIFE = 7;
-const NO_STEP: WaitingStep = { key: 'none', id: 0, note: null };
+const NO_STEP: WaitingEntry = { key: 'none', id: 0, note: null };
 
 const plain = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString();
 

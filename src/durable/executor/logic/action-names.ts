@@ -37,7 +37,7 @@ type Info = ActionArgs<MachineContext, EventObject, EventObject>;
 interface Call {
   readonly host: EffectHost;
   readonly self: AnyActorRef;
-  readonly step: number;
+  readonly transition: number;
   readonly info: Info;
   readonly params: unknown;
   /**
@@ -100,7 +100,7 @@ export class ActionNames {
     host: EffectHost,
     actorAt: (placeholder: ActorPlaceholder) => AnyActorRef,
   ): Effect {
-    const { name, key, step, at, id } = stored;
+    const { name, key, step: transition, at, id } = stored;
     const action = this.#find(name, (machine, way) =>
       actionsIn(machine).get(name.slice(way.length)),
     );
@@ -118,7 +118,7 @@ export class ActionNames {
     const context = stored.context ? restored(stored.context.value) : self.getSnapshot().context;
     const info = { context, event, self, system: self.system };
     const params = restored(stored.params);
-    return this.effect(exec, { host, self, step, info, params, key });
+    return this.effect(exec, { host, self, transition, info, params, key });
   }
 
   /**
@@ -154,7 +154,7 @@ export class ActionNames {
   }
 
   /** Wraps a call of an action as an effect, which runs once the record is stored. */
-  effect(exec: Exec, { host, self, step, info, params, key = host.nextKey() }: Call): Effect {
+  effect(exec: Exec, { host, self, transition, info, params, key = host.nextKey() }: Call): Effect {
     const named = this.#names.get(exec);
     const name = named?.name;
     if (name === undefined) this.#warnOfNoName(host, exec);
@@ -180,11 +180,21 @@ export class ActionNames {
       const isPresent = at !== null && self.getSnapshot().context === info.context;
       const context = isPresent ? null : { value: info.context };
       const { id } = self;
-      const stored = { kind: 'action', name, key, step, event, params, at, id, context } as const;
+      const stored = {
+        kind: 'action',
+        name,
+        key,
+        step: transition,
+        event,
+        params,
+        at,
+        id,
+        context,
+      } as const;
       const signature = named?.action.signature;
       return signature ? { ...stored, signature } : stored;
     };
-    return { self, step, kind: 'other', run, store };
+    return { self, transition, kind: 'other', run, store };
   }
 
   /** Warns that code has mutated a context. `who` names that code in the message. */

@@ -46,7 +46,7 @@ export interface Effect {
    * Identifies the transition that produced the effect. When an action throws, the later actions of
    * the same transition are skipped. Effects with null always run.
    */
-  readonly step: number | null;
+  readonly transition: number | null;
   /**
    * Whether the effect starts or stops invoked code (a promise, a callback, an observable or a
    * step), or does something else.
@@ -61,7 +61,7 @@ export interface RootState {
 }
 
 /** Observes the transitions of the root machine. */
-export interface StepWatch {
+export interface TransitionWatch {
   begin(): void;
   /**
    * Called when the event has triggered a transition that the chart defines, such as one in `on`,
@@ -126,12 +126,12 @@ export interface EffectHost {
    * Collects the transitions for the entity's history and change feeds. Null if the entity has
    * never had a history or a feed.
    */
-  readonly steps: StepWatch | null;
+  readonly transitions: TransitionWatch | null;
   /**
    * A number that identifies the current transition. Each effect of the transition gets it as
-   * `Effect.step`.
+   * `Effect.transition`.
    */
-  readonly step: number;
+  readonly transition: number;
   /** Returns an idempotency key, which stays the same when a crash makes the effect run again. */
   nextKey(): string;
   nextActorId(): string;

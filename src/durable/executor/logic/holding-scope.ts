@@ -49,7 +49,7 @@ export class HoldingScope {
    */
   readonly #machine: AnyStateMachine | null;
   readonly #inside: AnyActorScope;
-  #step = 0;
+  #transition = 0;
   /** The children that `spawnChild` has created without an id during this transition. */
   #unnamed: AnyActorRef[] = [];
   /** The children that this transition stops. */
@@ -78,7 +78,7 @@ export class HoldingScope {
       actionExecutor: (action) => this.#execute(action),
       defer: (run) => this.#defer(run),
       emit: (event) => {
-        if (parentOf(scope.self) === undefined) this.hosted.host.steps?.emit(event);
+        if (parentOf(scope.self) === undefined) this.hosted.host.transitions?.emit(event);
         this.#hold(() => scope.emit(event));
       },
       logger: (...args) => this.#hold(() => scope.logger(...args)),
@@ -91,7 +91,7 @@ export class HoldingScope {
    * then buffered, until `release` runs them or `discard` drops them.
    */
   begin(mayBeRefused: boolean): AnyActorScope {
-    this.#step = this.hosted.host.step;
+    this.#transition = this.hosted.host.transition;
     this.#waiting = mayBeRefused ? [] : null;
     if (this.#stopped.length > 0) this.#stopped = [];
     return this.#inside;
@@ -157,7 +157,13 @@ export class HoldingScope {
 
   #hold(run: () => void): void {
     const { self } = this.#scope;
-    const effect = { self, step: this.#step, kind: 'other', run, store: () => null } as const;
+    const effect = {
+      self,
+      transition: this.#transition,
+      kind: 'other',
+      run,
+      store: () => null,
+    } as const;
     this.#inOrder(() => this.hosted.host.hold(effect));
   }
 
@@ -212,7 +218,7 @@ export class HoldingScope {
         return () => sendTo(replyTo, value);
       }
     }
-    const call = { host, self, step: this.#step, info, params };
+    const call = { host, self, transition: this.#transition, info, params };
     return () => host.hold(this.#names.effect(exec, call));
   }
 

@@ -51,7 +51,7 @@ export class HostedSystem {
   /**
    * The number of transitions since the last external event. It is counted to detect endless loops.
    */
-  #steps = 0;
+  #transitions = 0;
   #eventWithoutEffect: EventObject | null = null;
 
   constructor(host: EffectHost, system: System) {
@@ -121,8 +121,8 @@ export class HostedSystem {
    * @throws EndlessLoopError
    */
   countStep({ name }: Computing, { type }: EventObject): void {
-    this.#steps += 1;
-    if (this.#steps <= DURABLE.maxSteps || type === STOP_EVENT) return;
+    this.#transitions += 1;
+    if (this.#transitions <= DURABLE.maxSteps || type === STOP_EVENT) return;
     throw new EndlessLoopError(name, DURABLE.maxSteps, type);
   }
 
@@ -130,12 +130,12 @@ export class HostedSystem {
     const logic = this.#logic;
     if (inspection.type === '@xstate.microstep') {
       if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);
-      const { steps } = this.host;
-      if (steps && !parentOf(inspection.actorRef) && edgesIn(inspection).length > 0)
-        steps.tookEdge();
+      const { transitions } = this.host;
+      if (transitions && !parentOf(inspection.actorRef) && edgesIn(inspection).length > 0)
+        transitions.tookEdge();
     } else if (inspection.type === '@xstate.event' && inspection.event) {
       const isFirst = this.#depth === 0 && !isFromChild(inspection.event);
-      if (isFirst) this.#steps = 0;
+      if (isFirst) this.#transitions = 0;
       this.#eventWithoutEffect =
         isFirst && inspection.sourceRef === undefined ? inspection.event : null;
     } else if (

@@ -111,7 +111,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         const at = host.pathOf(self);
         return at && ({ kind: 'start', at } as const);
       };
-      host.hold({ self, step: null, kind: 'start', run: () => start(scope), store });
+      host.hold({ self, transition: null, kind: 'start', run: () => start(scope), store });
     },
     transition: (state, event: EventObject, scope) => {
       const host = hostOf(scope);
@@ -123,7 +123,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       host.markDirty();
       throwIfFailed(event);
       if (event.type === STOP_EVENT) {
-        host.hold({ self, step: null, kind: 'stop', run: pass, store: () => null });
+        host.hold({ self, transition: null, kind: 'stop', run: pass, store: () => null });
         return { ...state, status: 'stopped', input: undefined };
       }
       if (!isCallback) return logic.transition(state, event, scope);
@@ -131,7 +131,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         const at = host.pathOf(self);
         return at && ({ kind: 'tell', at, event } as const);
       };
-      host.hold({ self, step: null, kind: 'other', run: pass, store });
+      host.hold({ self, transition: null, kind: 'other', run: pass, store });
       return state;
     },
   };

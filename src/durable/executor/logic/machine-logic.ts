@@ -89,9 +89,9 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     const isRoot = parentOf(scope.self) === undefined;
     const mayBeRefused = isRoot && hosted.hasHadNoEffect(event) && event.type !== STOP_EVENT;
     const hasChanged = host.watchesContext && before ? contextWatch(before.context) : null;
-    const steps = isRoot ? host.steps : null;
+    const transitions = isRoot ? host.transitions : null;
     let snapshot: AnyMachineSnapshot;
-    steps?.begin();
+    transitions?.begin();
     try {
       if (before === null || !computing.countsMicrosteps) hosted.countStep(computing, event);
       const inside = held.begin(mayBeRefused);
@@ -119,7 +119,9 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     if (isRoot && machine && before && !isDeepStrictEqual(before.value, snapshot.value))
       host.moved();
     const isStep =
-      steps && isForMachine(event) && steps.end(event, before, snapshot, machine !== null);
+      transitions &&
+      isForMachine(event) &&
+      transitions.end(event, before, snapshot, machine !== null);
     // Request a write of the record in three cases:
     // - The snapshot has changed.
     // - The logic is not a machine, so an identical snapshot does not prove that nothing changed.

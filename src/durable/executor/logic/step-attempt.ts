@@ -265,7 +265,7 @@ export class StepAttempt implements TicketHolder {
   }
 
   #hold(kind: 'start' | 'stop', run: () => void): void {
-    this.#host.hold({ self: this.#scope.self, step: null, kind, run, store: () => null });
+    this.#host.hold({ self: this.#scope.self, transition: null, kind, run, store: () => null });
   }
 
   get #isActive(): boolean {

@@ -10,7 +10,7 @@ import {
   type FeedLag,
   type FeedTransaction,
   lagOfQueues,
-  type WaitingStep,
+  type WaitingEntry,
 } from '../feed-session.ts';
 import type { TransactionRow } from '../letters.ts';
 import type { Inbox } from './inbox.ts';
@@ -29,7 +29,7 @@ interface Holder {
 }
 
 interface Taken {
-  readonly step: WaitingStep;
+  readonly step: WaitingEntry;
   /** The retry state to store if the handler failed on this transition; null if it did not fail. */
   note: string | null;
   statements: CommittedStatement[];
@@ -59,7 +59,7 @@ export class MemoryFeeds {
     });
   }
 
-  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingStep[] {
+  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingEntry[] {
     const rows = keys.flatMap((key) => this.#inbox.rowsOf(queue, key, limit));
     return rows.map(({ key, id, once }) => ({ key, id, note: once }));
   }
@@ -70,7 +70,7 @@ export class MemoryFeeds {
     return rows.length;
   }
 
-  lock(queue: string, { key, id }: WaitingStep, holder: Holder, now: number): Uint8Array | null {
+  lock(queue: string, { key, id }: WaitingEntry, holder: Holder, now: number): Uint8Array | null {
     const row = this.#inbox.find(queue, key, id);
     if (row === null || (this.#locks.get(row)?.until ?? now) > now) return null;
     this.#locks.set(row, holder);
@@ -116,7 +116,7 @@ export class MemoryFeedTransaction implements FeedTransaction {
     this.#idleMs = limitMs + FEEDS.graceMs;
   }
 
-  async take(step: WaitingStep): Promise<Uint8Array | null> {
+  async take(step: WaitingEntry): Promise<Uint8Array | null> {
     const holder = this.#holder;
     const body = await this.#host.run((feeds, now) => {
       if (holder.until <= now) return null;
@@ -139,7 +139,7 @@ export class MemoryFeedTransaction implements FeedTransaction {
     return { rows: [] };
   }
 
-  async putBack(_: WaitingStep, note: string): Promise<void> {
+  async putBack(_: WaitingEntry, note: string): Promise<void> {
     Object.assign(this.#taken.at(-1) ?? {}, { note, statements: [], posts: [] });
   }
 

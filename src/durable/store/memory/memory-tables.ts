@@ -30,7 +30,7 @@ import {
   type WaitingQuery,
   type WriteRequest,
 } from '../entity-store.ts';
-import type { FeedLag, WaitingStep } from '../feed-session.ts';
+import type { FeedLag, WaitingEntry } from '../feed-session.ts';
 import { walkInbox } from '../inbox-pages.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
@@ -263,7 +263,7 @@ export class MemoryTables implements Tables {
     return this.feeds.lag(this.now);
   }
 
-  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingStep[] {
+  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingEntry[] {
     return this.feeds.firstSteps(queue, keys, limit);
   }
 

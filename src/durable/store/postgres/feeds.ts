@@ -6,7 +6,7 @@ import {
   type FeedLag,
   type FeedTransaction,
   feedOfQueue,
-  type WaitingStep,
+  type WaitingEntry,
 } from '../feed-session.ts';
 import type { PlainQuery } from './client.ts';
 import type { CheckedOutConnection } from './connections.ts';
@@ -160,8 +160,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * they would be handled out of order.
    */
   async take(
-    step: WaitingStep,
-    following: readonly WaitingStep[] = [],
+    step: WaitingEntry,
+    following: readonly WaitingEntry[] = [],
   ): Promise<Uint8Array | null> {
     if (this.#savepoint === 'current') this.#savepoint = 'previous';
     if (!this.#bodies.get(step.id)) await this.#lock(step, following);
@@ -182,7 +182,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * A row must match in cluster, queue and key as well as in id, because ids are reused after a
    * database restore.
    */
-  async #lock(step: WaitingStep, following: readonly WaitingStep[]): Promise<void> {
+  async #lock(step: WaitingEntry, following: readonly WaitingEntry[]): Promise<void> {
     const { cluster, queue, table } = this.#target;
     const prefetched = following
       .slice(0, this.#taken * FEEDS.prefetchFactor)
@@ -264,7 +264,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
     throw new TypeError('tx.query() takes one statement at a time');
   }
 
-  async putBack({ id }: WaitingStep, note: string): Promise<void> {
+  async putBack({ id }: WaitingEntry, note: string): Promise<void> {
     const { table } = this.#target;
     const rollback = this.#savepoint === 'current' ? 'rollback to savepoint chartmesh_step;' : '';
     this.#toDelete.delete(id);

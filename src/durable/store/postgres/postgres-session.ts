@@ -25,7 +25,7 @@ import type {
   WriteRequest,
 } from '../entity-store.ts';
 import { checkEnvironment } from '../environment.ts';
-import type { FeedLag, FeedTransaction, WaitingStep } from '../feed-session.ts';
+import type { FeedLag, FeedTransaction, WaitingEntry } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import { type Call, invoke } from '../operations.ts';
 import type {
@@ -430,7 +430,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     queue: string,
     keys: readonly string[],
     limit: number,
-  ): Promise<readonly WaitingStep[]> {
+  ): Promise<readonly WaitingEntry[]> {
     const values = [this.#cluster, queue, textArray(keys), `${limit}`];
     const rows = await this.#feeds.run(FIRST_STEPS, values, DURABLE.slowStatementMs);
     return rows.map(([key, id, note = null]) => ({ key: key ?? '', id: Number(id), note }));

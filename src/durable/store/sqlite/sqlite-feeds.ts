@@ -6,7 +6,7 @@ import {
   type FeedLag,
   type FeedTransaction,
   lagOfQueues,
-  type WaitingStep,
+  type WaitingEntry,
 } from '../feed-session.ts';
 import type { Connection } from './connection.ts';
 import { failure, failureOf, isBusy } from './failure.ts';
@@ -65,8 +65,8 @@ export function firstSteps(
   queue: string,
   keys: readonly string[],
   limit: number,
-): readonly WaitingStep[] {
-  return keys.flatMap((key) => statements.all<WaitingStep>(FIRST_STEPS, { queue, key, limit }));
+): readonly WaitingEntry[] {
+  return keys.flatMap((key) => statements.all<WaitingEntry>(FIRST_STEPS, { queue, key, limit }));
 }
 
 export function endFeed(
@@ -181,7 +181,7 @@ class SqliteFeedTransaction implements FeedTransaction {
     this.#onUnlock = onUnlock;
   }
 
-  async take({ id, key }: WaitingStep): Promise<Uint8Array | null> {
+  async take({ id, key }: WaitingEntry): Promise<Uint8Array | null> {
     return this.#run((connection) => {
       if (this.#hasSavepoint) connection.exec('release chartmesh_step');
       connection.exec('savepoint chartmesh_step');
@@ -196,7 +196,7 @@ class SqliteFeedTransaction implements FeedTransaction {
     return { rows: [...this.#file.connection.rowsOrNone<Record<string, unknown>>(text, values)] };
   }
 
-  async putBack({ id, key }: WaitingStep, note: string): Promise<void> {
+  async putBack({ id, key }: WaitingEntry, note: string): Promise<void> {
     this.#run((connection) => {
       connection.exec('rollback to chartmesh_step');
       connection.run(PARK, { ...this.#names, id, key, note });

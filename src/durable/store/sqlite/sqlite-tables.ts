@@ -28,7 +28,7 @@ import {
   type WaitingQuery,
   type WriteRequest,
 } from '../entity-store.ts';
-import type { FeedLag, WaitingStep } from '../feed-session.ts';
+import type { FeedLag, WaitingEntry } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import { fieldsIn } from '../search.ts';
@@ -283,7 +283,7 @@ export class SqliteTables implements Tables {
     return feeds.feedLag(this.#statements, this.#inbox.kinds());
   }
 
-  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingStep[] {
+  firstSteps(queue: string, keys: readonly string[], limit: number): readonly WaitingEntry[] {
     return feeds.firstSteps(this.#statements, queue, keys, limit);
   }
 

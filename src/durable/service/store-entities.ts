@@ -82,11 +82,11 @@ const SWEEP_MS = 500;
 
 export interface ServerHost {
   readonly mesh: EntityMesh;
-  /** The lease ids of this process, one for each `EntityServer`. */
+  /** The lease ids of this process, one for each `StoreEntities`. */
   readonly leaseIds: Set<number>;
   /**
    * After a crash, limits how many of the entities that may have caused it run at once. Repeated
-   * crashes narrow them down to the one at fault. All `EntityServer`s of this node share it.
+   * crashes narrow them down to the one at fault. All `StoreEntities`s of this node share it.
    */
   readonly crashIsolation: CrashIsolation;
   readonly nodePermits: NodePermits;
@@ -97,7 +97,7 @@ export interface ServerHost {
   refTo(kind: string, key: string): EntityRef;
   /**
    * Sends an ownership message to the node `to`, or to all other nodes if `to` is null. A shard's
-   * new owner may be another `EntityServer` of this same node, which has one per store object. In
+   * new owner may be another `StoreEntities` of this same node, which has one per store object. In
    * that case, the `owner` message is also passed directly to that server.
    */
   say(message: OwnershipMessage, to: string | null): void;
@@ -110,7 +110,7 @@ export interface ServerHost {
 type Asked = Extract<EntityRequest, { type: 'ask' }>;
 type Respond = (outcome: Outcome | ShownState | Extract<EntityAnswer, { type: 'answer' }>) => void;
 
-export class EntityServer {
+export class StoreEntities {
   readonly ownership: Ownership;
   readonly table: EntityTable;
   readonly health: StoreHealth;
@@ -509,7 +509,7 @@ export class EntityServer {
     const { inventory } = this.#nodeRun.node;
     const machine = `entity:${kind}`;
     // Remove the kind from the node's inventory of running machines, unless the entry belongs to
-    // another `EntityServer`. That happens if the application has moved the kind to another store.
+    // another `StoreEntities`. That happens if the application has moved the kind to another store.
     if (inventory === null || inventory.stored.get(machine) !== this.#listed.get(kind)) return;
     inventory.stored.delete(machine);
     inventory.forget(machine);

@@ -13,7 +13,7 @@ import { isError, shortened, thrownText } from '../../errors/short-text.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { type Enter, type IsSecret, redacted } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits/transitions.ts';
-import { type Facts, isReference, writeFacts } from '../record/step-entry.ts';
+import { type Facts, isReference, writeFacts } from '../record/transition-entry.ts';
 
 export interface WrittenFacts extends Pick<Facts, 'omitted'> {
   readonly bytes: Uint8Array;

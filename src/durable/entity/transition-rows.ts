@@ -4,10 +4,10 @@
  * compare-and-swap, so no number can be skipped or used twice.
  */
 import { type IsSecret, isSecretName } from '../../inventory/redaction.ts';
-import type { StepReaders, Steps } from '../executor/step-log.ts';
-import type { LastStep } from '../record/envelope.ts';
+import type { TransitionReaders, Transitions } from '../executor/transition-log.ts';
+import type { LastTransition } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
-import { feedKindOf, writeEntry } from '../record/step-entry.ts';
+import { feedKindOf, writeEntry } from '../record/transition-entry.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { EntityAssignment } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
@@ -32,15 +32,15 @@ export function readersOf(
   kind: EntityKind,
   begun: string | undefined,
   isSecret: IsSecret = isSecretName,
-): StepReaders {
+): TransitionReaders {
   return {
     isSecret: kind.keepHistoryMs === null ? null : isSecret,
     feeds: feedsOf(kind, begun).length,
   };
 }
 
-export interface StepRows {
-  readonly last: LastStep;
+export interface TransitionRows {
+  readonly last: LastTransition;
   readonly history: readonly HistoryRow[];
   readonly fed: readonly Outgoing[];
 }
@@ -50,13 +50,13 @@ export interface StepRows {
  * was stored, after which the numbering continues. `version` is the machine version whose state
  * names the transitions use.
  */
-export function rowsOfSteps(
+export function rowsOfTransitions(
   { kind, key }: Pick<EntityAssignment, 'kind' | 'key'>,
-  { list, context }: Steps,
-  before: LastStep | undefined,
+  { list, context }: Transitions,
+  before: LastTransition | undefined,
   feeds: readonly string[],
   version = kind.version,
-): StepRows {
+): TransitionRows {
   let { seq, at } = before ?? { seq: 0, at: 0 };
   const history: HistoryRow[] = [];
   const fed: Outgoing[] = [];
@@ -66,11 +66,11 @@ export function rowsOfSteps(
     // time, so a row with a lower time would be deleted before its predecessors, and leave a hole
     // in the history.
     at = Math.max(at, Math.floor(wallTime));
-    const step = { seq, at, by, version, from, to };
+    const transition = { seq, at, by, version, from, to };
     if (hidden)
-      history.push({ seq, at, body: writeEntry({ ...step, facts: hidden, context: null }) });
+      history.push({ seq, at, body: writeEntry({ ...transition, facts: hidden, context: null }) });
     if (open === null || feeds.length === 0) continue;
-    const body = writeEntry({ ...step, facts: open, context });
+    const body = writeEntry({ ...transition, facts: open, context });
     for (const feed of feeds)
       fed.push({ kind: feedKindOf(kind.name, feed), key, once: null, body });
   }

@@ -1,5 +1,5 @@
 /**
- * Manages the entities during one run of this node, from start to stop. It holds an `EntityServer`
+ * Manages the entities during one run of this node, from start to stop. It holds an `StoreEntities`
  * for each store, and the routes to other nodes.
  */
 import type { NodeRun, Obstacle, Serving } from '../../actors/actors.ts';
@@ -17,7 +17,7 @@ import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
 import { queryOf } from '../routing/queries.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { atMost, pause } from '../support/timers.ts';
-import { EntityServer, type ServerHost } from './entity-server.ts';
+import { type ServerHost, StoreEntities } from './store-entities.ts';
 
 /** Delay between attempts to open an unavailable store. */
 const REOPEN_MS = 500;
@@ -43,19 +43,19 @@ export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'route
   stopped(): void;
 }
 
-export class EntitySession {
+export class RunEntities {
   readonly mesh: EntityMesh;
   readonly #nodeRun: NodeRun;
   readonly #host: SessionHost;
-  readonly #servers = new Map<EntityStore, Promise<EntityServer>>();
+  readonly #servers = new Map<EntityStore, Promise<StoreEntities>>();
   /** The servers whose store is open. */
-  readonly #opened = new Set<EntityServer>();
-  /** The lease ids of this process, one for each `EntityServer`. */
+  readonly #opened = new Set<StoreEntities>();
+  /** The lease ids of this process, one for each `StoreEntities`. */
   readonly #leaseIds = new Set<number>();
   /** The kinds that this node should serve, by name. `serve` adds a kind, and `stop` removes it. */
   readonly #wanted = new Map<string, Wanted>();
   /** The server of each kind that this node serves, by kind name. */
-  readonly #serving = new Map<string, EntityServer>();
+  readonly #serving = new Map<string, StoreEntities>();
   /** Kinds that are being handed over to other nodes. */
   readonly #leaving = new Set<string>();
   /**
@@ -175,7 +175,7 @@ export class EntitySession {
    */
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    const leave = async (server: EntityServer) => {
+    const leave = async (server: StoreEntities) => {
       await server.leave();
       await atMost(this.#nodeRun.ports.clock, CLOSE_MS, server.stop());
     };
@@ -258,7 +258,7 @@ export class EntitySession {
     );
   }
 
-  async #stop(kind: string, store: EntityStore, server: EntityServer | undefined): Promise<void> {
+  async #stop(kind: string, store: EntityStore, server: StoreEntities | undefined): Promise<void> {
     // If the application stops all kinds of a store at once, the first of these stops already stops
     // their shared server. The others then have nothing left to do.
     if (server === undefined || !this.#opened.has(server)) return;
@@ -289,11 +289,11 @@ export class EntitySession {
     this.mesh.announce(new Map([...this.#serving].map(([kind, { storeId }]) => [kind, storeId])));
   }
 
-  #each(run: (server: EntityServer) => void): void {
+  #each(run: (server: StoreEntities) => void): void {
     for (const server of this.#opened) run(server);
   }
 
-  #serverOf(store: EntityStore): Promise<EntityServer> {
+  #serverOf(store: EntityStore): Promise<StoreEntities> {
     const present = this.#servers.get(store);
     if (present) return present;
     const opened = this.#open(store);
@@ -305,7 +305,7 @@ export class EntitySession {
   }
 
   /** Retries while the store is unavailable. Rejects on an error that is not retryable. */
-  async #open(store: EntityStore): Promise<EntityServer> {
+  async #open(store: EntityStore): Promise<StoreEntities> {
     const { clusterName, ports, environment = null } = this.#nodeRun;
     const { clock } = ports;
     const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
@@ -327,9 +327,9 @@ export class EntitySession {
     }
   }
 
-  #newServer(store: EntityStore, opened: StoreSession): EntityServer {
+  #newServer(store: EntityStore, opened: StoreSession): StoreEntities {
     const { refTo, probe, routed } = this.#host;
-    const server: EntityServer = new EntityServer(store, opened, this.#nodeRun, {
+    const server: StoreEntities = new StoreEntities(store, opened, this.#nodeRun, {
       mesh: this.mesh,
       leaseIds: this.#leaseIds,
       crashIsolation: this.#crashIsolation,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { hiddenFacts, openFacts } from '../../../src/durable/executor/step-facts.ts';
+import { hiddenFacts, openFacts } from '../../../src/durable/executor/transition-facts.ts';
 import { isSecretName } from '../../../src/inventory/redaction.ts';
 
 const error = new Error('no token=abc for ann@example.com');

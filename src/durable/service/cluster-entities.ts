@@ -14,7 +14,7 @@ import { Router } from '../routing/router.ts';
 import type { EntityStore } from '../store/entity-store.ts';
 import { isDatabase } from '../store/sqlite/driver.ts';
 import { atMost } from '../support/timers.ts';
-import { EntitySession } from './entity-session.ts';
+import { RunEntities } from './run-entities.ts';
 
 /**
  * How long a stopping node waits for pending `send` calls. Events that are undelivered after this
@@ -42,14 +42,14 @@ interface Served {
   readonly store: EntityStore | null;
 }
 
-export class EntityService {
+export class ClusterEntities {
   readonly router: Router;
   readonly #host: ServiceHost;
   readonly #feeds = new Feeds();
   readonly #served = new Map<string, Served>();
   /** The promise of the latest `stop` call for each kind. */
   readonly #stops = new Map<string, Promise<void>>();
-  #session: EntitySession | null = null;
+  #session: RunEntities | null = null;
   #poster: Poster | null = null;
   readonly #earlyPosts: EarlyPosts;
   /** The current run of the node, or the last one while the node is stopped. */
@@ -59,7 +59,7 @@ export class EntityService {
    * stays short, because the router raises only a limited number of warnings.
    */
   readonly #warnings: Warning[] = [];
-  readonly #waiting: ((session: EntitySession) => void)[] = [];
+  readonly #waiting: ((session: RunEntities) => void)[] = [];
   /**
    * The `resolve` functions of the `#serveIn` calls that are waiting to start a kind. They wait
    * while this node has no connection to the other nodes of its store (see `#isHeldBack`).
@@ -147,7 +147,7 @@ export class EntityService {
     await session.mesh.whenAnnounced();
   }
 
-  async #serveIn(session: EntitySession, served: Served): Promise<void> {
+  async #serveIn(session: RunEntities, served: Served): Promise<void> {
     let store: EntityStore | null;
     try {
       store = this.#storeOf(served);
@@ -305,7 +305,7 @@ export class EntityService {
 
   #begin(nodeRun: NodeRun): void {
     const { router } = this;
-    const session: EntitySession = new EntitySession(nodeRun, {
+    const session: RunEntities = new RunEntities(nodeRun, {
       probe: (node) => this.#host.probe(node),
       refTo: (kind, key) => this.refTo(kind, key),
       routed: () => router.routed(),
@@ -351,7 +351,7 @@ export class EntityService {
     return problem === null ? null : new InvalidEntityOptionError(problem);
   }
 
-  #running(): Promise<EntitySession> {
+  #running(): Promise<RunEntities> {
     if (this.#session) return Promise.resolve(this.#session);
     return new Promise((resolve) => this.#waiting.push(resolve));
   }

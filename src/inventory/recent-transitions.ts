@@ -1,10 +1,10 @@
-/** The last steps of an instance, in one small array. */
+/** The last transitions of an instance, in one small array. */
 import type { Position } from './machine-record.ts';
 
-/** The edges of a step. A number alone: one edge, whose event is that of the step. */
+/** The edges of a transition. A number alone: one edge, whose event is that of the transition. */
 export type Taken = number | { readonly event: string; readonly edges: readonly number[] };
 
-export interface Step {
+export interface RecentTransition {
   readonly at: number;
   readonly taken: Taken | null;
   readonly position: Position;
@@ -13,13 +13,13 @@ export interface Step {
 const MOST = 8;
 const FIELDS = 3;
 
-export class Steps {
-  /** Time, edges and states of each step. Grows to its full length, then the oldest go. */
-  #fields: Step[keyof Step][] = [];
+export class RecentTransitions {
+  /** Time, edges and states of each transition. Grows to its full length, then the oldest go. */
+  #fields: RecentTransition[keyof RecentTransition][] = [];
   #next = 0;
   #isCut = false;
 
-  /** The oldest steps are gone. */
+  /** The oldest transitions are gone. */
   get isCut(): boolean {
     return this.#isCut;
   }
@@ -39,13 +39,13 @@ export class Steps {
   }
 
   /** The oldest comes first. */
-  get all(): readonly Step[] {
+  get all(): readonly RecentTransition[] {
     const fields = [...this.#fields.slice(this.#next), ...this.#fields.slice(0, this.#next)];
-    const steps: Step[] = [];
+    const transitions: RecentTransition[] = [];
     for (let index = 0; index < fields.length; index += FIELDS) {
       const [at, taken, position] = fields.slice(index, index + FIELDS);
-      steps.push({ at, taken, position } as Step);
+      transitions.push({ at, taken, position } as RecentTransition);
     }
-    return steps;
+    return transitions;
   }
 }

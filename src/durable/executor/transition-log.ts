@@ -1,8 +1,7 @@
 /**
  * Collects the root machine's transitions since the last write, for the history and the feeds.
- * ("Step" in this file means a transition, not the work of `step()`.) Transitions get their
- * sequence numbers only when they are written, because a failure before the write discards the
- * running machine together with this log.
+ * Transitions get their sequence numbers only when they are written, because a failure before the
+ * write discards the running machine together with this log.
  */
 import type { EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -11,18 +10,18 @@ import { preview } from '../../errors.ts';
 import type { IsSecret } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
-import { writeContext } from '../record/step-entry.ts';
-import type { RootState, StepWatch } from './logic/effects.ts';
-import { hiddenFacts, openFacts } from './step-facts.ts';
+import { writeContext } from '../record/transition-entry.ts';
+import type { RootState, TransitionWatch } from './logic/effects.ts';
+import { hiddenFacts, openFacts } from './transition-facts.ts';
 
 /** Where an entity's transitions are written: to its history, if any, and to how many feeds. */
-export interface StepReaders {
+export interface TransitionReaders {
   /** Selects the fields to redact in the history. Null if there is no history. */
   readonly isSecret: IsSecret | null;
   readonly feeds: number;
 }
 
-export interface Step {
+export interface Transition {
   /** When the transition happened, in milliseconds since 1970. */
   readonly at: number;
   readonly by: string | null;
@@ -38,23 +37,23 @@ export interface Step {
 }
 
 /** The transitions of one write. */
-export interface Steps {
-  readonly list: readonly Step[];
+export interface Transitions {
+  readonly list: readonly Transition[];
   /** The encoded context after the last transition. Null without feeds. */
   readonly context: Uint8Array | null;
 }
 
 /** A transition whose events are not encoded yet. */
-export interface Draft extends Pick<Step, 'at' | 'by' | 'from' | 'to'> {
+export interface Draft extends Pick<Transition, 'at' | 'by' | 'from' | 'to'> {
   readonly event: EventObject;
   readonly emitted: readonly unknown[];
 }
 
-export class StepLog implements StepWatch {
-  readonly #readers: StepReaders;
+export class TransitionLog implements TransitionWatch {
+  readonly #readers: TransitionReaders;
   readonly #clock: Pick<Clock, 'wallNow'>;
   readonly #warn: (error: unknown) => void;
-  #steps: Step[] = [];
+  #transitions: Transition[] = [];
   #bytes = 0;
   /**
    * The latest transition, not yet encoded. XState emits a transition's events only after the
@@ -66,7 +65,11 @@ export class StepLog implements StepWatch {
   /** The event from outside the entity that the machine is about to process, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
 
-  constructor(readers: StepReaders, clock: Pick<Clock, 'wallNow'>, warn: (error: unknown) => void) {
+  constructor(
+    readers: TransitionReaders,
+    clock: Pick<Clock, 'wallNow'>,
+    warn: (error: unknown) => void,
+  ) {
     this.#readers = readers;
     this.#clock = clock;
     this.#warn = warn;
@@ -83,8 +86,8 @@ export class StepLog implements StepWatch {
   /** Attributes the initial transition to whoever created the entity. */
   begunBy(by: string | null): void {
     this.#close();
-    const [first] = this.#steps;
-    if (first?.from === null) this.#steps[0] = { ...first, by };
+    const [first] = this.#transitions;
+    if (first?.from === null) this.#transitions[0] = { ...first, by };
   }
 
   begin(): void {
@@ -124,9 +127,9 @@ export class StepLog implements StepWatch {
    *
    * @throws NotStorableError if they are too large for one write
    */
-  take(context: unknown): Steps | undefined {
+  take(context: unknown): Transitions | undefined {
     this.#close();
-    const list = this.#steps;
+    const list = this.#transitions;
     if (list.length === 0) return undefined;
     const written = this.#readers.feeds > 0 ? writeContext(context) : null;
     const bytes = this.#bytesWith(written?.length ?? 0);
@@ -134,13 +137,13 @@ export class StepLog implements StepWatch {
       const size = `take ${bytes} bytes in history and feeds, and the limit is ${HISTORY.maxWriteBytes}`;
       throw new NotStorableError(`the ${list.length} transitions of one write`, size);
     }
-    this.#steps = [];
+    this.#transitions = [];
     this.#bytes = 0;
     return { list, context: written };
   }
 
   #bytesWith(contextBytes: number): number {
-    return this.#bytes + this.#steps.length * this.#readers.feeds * contextBytes;
+    return this.#bytes + this.#transitions.length * this.#readers.feeds * contextBytes;
   }
 
   #close(): void {
@@ -150,30 +153,31 @@ export class StepLog implements StepWatch {
     // Once the log is above the size limit, `take` will throw. Encoding more events would only
     // waste memory.
     const readers = this.#bytes > HISTORY.maxWriteBytes ? NO_READERS : this.#readers;
-    const step = stepOf(draft, readers, this.#warn);
-    this.#steps.push(step);
-    this.#bytes += (step.hidden?.length ?? 0) + readers.feeds * (step.open?.length ?? 0);
+    const transition = transitionOf(draft, readers, this.#warn);
+    this.#transitions.push(transition);
+    this.#bytes +=
+      (transition.hidden?.length ?? 0) + readers.feeds * (transition.open?.length ?? 0);
   }
 }
 
-const NO_READERS: StepReaders = { isSecret: null, feeds: 0 };
+const NO_READERS: TransitionReaders = { isSecret: null, feeds: 0 };
 
 /**
  * Encodes a transition for the history and the feeds. `warn` is called if a feed's entry has to
  * omit data, since the application may need it.
  */
-export function stepOf(
-  { event, emitted, ...step }: Draft,
-  { isSecret, feeds }: StepReaders,
+export function transitionOf(
+  { event, emitted, ...transition }: Draft,
+  { isSecret, feeds }: TransitionReaders,
   warn: (error: unknown) => void,
-): Step {
+): Transition {
   const open = feeds > 0 ? openFacts(event, emitted) : null;
   if (open?.omitted) {
     const what = `The feeds get the entry for ${preview(event.type)} without ${open.omitted}`;
     warn(new NotDurableError(what, 'Let invocations return, and machines emit, plain data.'));
   }
   const hidden = isSecret && hiddenFacts(event, emitted, isSecret).bytes;
-  return { ...step, hidden, open: open?.bytes ?? null };
+  return { ...transition, hidden, open: open?.bytes ?? null };
 }
 
 /** The state value of a snapshot, or its status for `fromTransition` logic, which has no states. */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { UnreadableRecordError } from '../../../src/durable/index.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
-import { readEntry } from '../../../src/durable/record/step-entry.ts';
+import { readEntry } from '../../../src/durable/record/transition-entry.ts';
 
 const bytes = (base64: string) => Buffer.from(base64, 'base64');
 const STEP = {
@@ -39,10 +39,10 @@ test('a row of a feed is decoded', () => {
 });
 
 test('an envelope with its last transition is decoded', () => {
-  const { lastStep, record } = new EnvelopeCodec().read(
+  const { lastTransition, record } = new EnvelopeCodec().read(
     bytes('mgICwMKkb3BlbgXAxAEBB8tCeis868QAAA=='),
   );
-  expect([lastStep, ...record]).toEqual([{ seq: 7, at: 1_798_313_000_000 }, 1]);
+  expect([lastTransition, ...record]).toEqual([{ seq: 7, at: 1_798_313_000_000 }, 1]);
 });
 
 test.each(['', 'wA==', 'kQE=', 'kQI='])('the bytes %j are not an entry', (base64) => {

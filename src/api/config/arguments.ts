@@ -1,4 +1,4 @@
-/** Checks of arguments and options, before a call does anything. */
+/** Validates arguments and options before a call has any effect. */
 
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import type { Placement } from '../../actors/placement.ts';
@@ -33,13 +33,17 @@ export function checkText(name: string, value: unknown): void {
   refuse(name, 'must be a non-empty string', value);
 }
 
-/** @throws InvalidArgumentError for the info of a node, which would match no id */
+/** @throws InvalidArgumentError for an object such as a `NodeInfo`, which would match no id */
 export function checkNodeId(value: unknown, name = 'nodeId'): void {
   if (typeof value !== 'object' || value === null) return;
   throw new InvalidArgumentError(`${name} must be a string: use the \`id\` of the node`, name);
 }
 
-/** Checks the result of a function, too. @throws InvalidArgumentError */
+/**
+ * Validates the option `on`. A function is wrapped, so that its result is validated too.
+ *
+ * @throws InvalidArgumentError
+ */
 export function checkedPlacement(on: Placement | undefined): Placement | undefined {
   checkNodeId(on, 'on');
   if (typeof on !== 'function') return on;
@@ -61,7 +65,7 @@ function refuse(name: string, rule: string, value: unknown): never {
   throw new InvalidArgumentError(`${name} ${rule}, got ${preview(value)}`, name);
 }
 
-/** @throws InvalidArgumentError for a reference, whose method `stop` would end the actor */
+/** @throws InvalidArgumentError for a reference, whose `stop` would end the actor itself */
 export function checkMonitor(value: unknown): void {
   const isMonitor = !(value instanceof ActorRefBase) && fieldsOf(value).ref instanceof ActorRefBase;
   if (isMonitor && typeof fieldsOf(value).stop === 'function') return;
@@ -70,7 +74,7 @@ export function checkMonitor(value: unknown): void {
   throw new InvalidArgumentError(message, 'monitor');
 }
 
-/** @throws InvalidArgumentError for a reference, which the call would not find */
+/** @throws InvalidArgumentError for a reference, since `conceal` needs the actor itself */
 export function checkNoReference(actor: unknown): void {
   if (!(actor instanceof ActorRefBase)) return;
   const message = 'conceal takes the actor given to expose, not its reference';

@@ -37,7 +37,7 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly advertise: Advertise;
   /** Emits a process warning. The same warnings also appear in `events$`. */
   readonly warn: (message: string, code: string) => void;
-  /** Prints a line of the log of a node without a `logger`. Undefined: nothing is printed. */
+  /** Prints a line of the default log, which a node without a `logger` uses. Optional. */
   readonly print?: ((line: string) => void) | undefined;
   /** Calls `stop` on SIGTERM or SIGINT, until the returned function is called. */
   readonly stopOnSignals?: ((stop: () => Promise<void>) => () => void) | undefined;
@@ -55,12 +55,12 @@ export interface ClusterPorts extends Ports, EncryptionPorts {
   readonly storeOfKinds?: ClusterStore | undefined;
 }
 
-/** Limits the search for the own address: the node must start even with a silent name server. */
+/** Timeout for detecting this node's address, so that a dead name server cannot block `start`. */
 const MAX_ADVERTISE_MS = 1_000;
 
 const runtime = runtimeOf(process.versions);
 
-/** Received bytes may wait for the read scheduler. `afterPoll` waits until they are handled. */
+/** The system clock, whose `afterPoll` also waits for bytes queued in the read scheduler. */
 const clock: Clock = {
   ...systemClock,
   afterPoll: (run) => systemClock.afterPoll(() => afterMembers(run)),
@@ -70,11 +70,11 @@ const clock: Clock = {
 const collector = new YoungCollector(systemHeap);
 
 const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, done) => {
-  let isOver = false;
+  let isDone = false;
   const lastResort = lastResortFor(seeds, systemRandom);
   const finish = (host: string) => {
-    if (isOver) return;
-    isOver = true;
+    if (isDone) return;
+    isDone = true;
     systemClock.clearTimeout(timer);
     done(host);
   };
@@ -85,8 +85,11 @@ const systemAdvertise: Advertise = ({ host: bindHost, advertiseHost, seeds }, do
   advertisedHost({ bindHost, advertiseHost, seeds, lastResort }, systemSources, finish);
 };
 
-/** A link serves many callers, so it must not keep the context of a `connect` or `start` call. */
-function apart<TNetwork extends Network>(network: TNetwork): TNetwork {
+/**
+ * Runs `dial` and `listen` outside the caller's async context. A link serves many callers, so it
+ * must not inherit the `AsyncLocalStorage` of one `connect` or `start` call.
+ */
+function contextFree<TNetwork extends Network>(network: TNetwork): TNetwork {
   return {
     ...network,
     dial: (...args) => withoutContext(network.dial, ...args),
@@ -94,17 +97,20 @@ function apart<TNetwork extends Network>(network: TNetwork): TNetwork {
   };
 }
 
-/** @throws InvalidClusterConfigError where each handshake would fail with a misleading reason */
+/**
+ * @throws InvalidClusterConfigError if the runtime lacks this TLS mode. Each handshake would
+ * otherwise fail with a misleading reason.
+ */
 function secureNetwork(tls: TlsSettings): SecureNetwork {
   const problem = tlsProblem(runtime, tls.kind === 'certificates');
   if (problem !== null) throw new InvalidClusterConfigError(problem);
-  return apart(tlsNetwork(tls));
+  return contextFree(tlsNetwork(tls));
 }
 
-/** `behaviors` are for the default node. Any further node gets a registry of its own. */
+/** The ports of a real node. Without `behaviors`, the node gets a new behavior registry. */
 export function systemPorts(behaviors?: Behaviors): ClusterPorts {
   // Bun 1.3 takes the option `onread`, but does not fill the buffer.
-  const network = apart(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
+  const network = contextFree(tcpNetwork({ sharesBuffer: runtime.name === 'Node.js' }));
   return {
     actors: new Actors(behaviors),
     clock,

@@ -1,4 +1,4 @@
-/** The rule of every option. `parseConfig` adds the name and the value to each message. */
+/** The schema of each option. `parseConfig` adds the option's name and value to the messages. */
 
 import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';
@@ -17,11 +17,11 @@ export type Inspector = Observer<InspectionEvent> | ((event: InspectionEvent) =>
 
 function integer(lowest: number, highest: number) {
   const rule = `must be an integer from ${lowest} to ${highest}`;
-  const isRight = (value: number) => Number.isInteger(value) && value >= lowest && value <= highest;
-  return v.pipe(v.number(rule), v.check(isRight, rule));
+  const isValid = (value: number) => Number.isInteger(value) && value >= lowest && value <= highest;
+  return v.pipe(v.number(rule), v.check(isValid, rule));
 }
 
-/** A string. `problem` returns the fault of a value, or null. */
+/** A string schema. `problem` returns an error message for an invalid value, or null. */
 function text(rule: string, problem: (value: string) => string | null) {
   return v.pipe(
     v.string(rule),
@@ -32,7 +32,7 @@ function text(rule: string, problem: (value: string) => string | null) {
   );
 }
 
-/** Removes the noun of a problem ("host must ..."): the option's name takes its place. */
+/** Removes the subject of a message ("host must ..."), since the option's name replaces it. */
 function withoutNoun(noun: string, problem: string | null): string | null {
   return problem === null ? null : problem.replace(new RegExp(`^${noun} `), '');
 }
@@ -43,31 +43,31 @@ const nodeName = text('is required and must be a string, the name in name@host:p
   return problem === null || similar === null ? problem : `${problem}, like "${similar}"`;
 });
 
-const hostText = text('must be an IP address or a host name', (value) =>
+const hostString = text('must be an IP address or a host name', (value) =>
   withoutNoun('host', hostProblem(bareHost(value))),
 );
 
-const host = v.pipe(hostText, v.transform(bareHost));
+const host = v.pipe(hostString, v.transform(bareHost));
 
 const advertiseHost = v.pipe(
-  hostText,
+  hostString,
   v.check((value) => !isWildcard(value), 'must be an address others can dial, not a wildcard'),
   v.transform(bareHost),
 );
 
-/** One text may hold several seeds, as an environment variable does. */
-const seedsInText = v.pipe(
+/** A string of seeds. It may hold several, as an environment variable does. */
+const seedString = v.pipe(
   text('must be a string, name@host:port or host:port', seedsProblem),
-  v.transform((value): readonly Seed[] => seedTexts(value).map(parseSeed)),
+  v.transform((value): readonly Seed[] => splitSeeds(value).map(parseSeed)),
 );
 
-/** An empty environment variable holds no seed. */
-function seedTexts(value: string): readonly string[] {
+/** Splits a string into seeds. An empty string, as from an unset variable, gives none. */
+function splitSeeds(value: string): readonly string[] {
   return value.split(/[\s,;]+/).filter((part) => part !== '');
 }
 
 function seedsProblem(value: string): string | null {
-  const texts = seedTexts(value);
+  const texts = splitSeeds(value);
   for (const one of texts) {
     try {
       parseSeed(one);
@@ -81,12 +81,12 @@ function seedsProblem(value: string): string | null {
 }
 
 const seedLists = v.array(
-  seedsInText,
+  seedString,
   'must be an array of strings, name@host:port or host:port, or one string',
 );
 
 const seeds = v.pipe(
-  v.lazy((input) => (typeof input === 'string' ? seedsInText : seedLists)),
+  v.lazy((input) => (typeof input === 'string' ? seedString : seedLists)),
   v.transform((lists): readonly Seed[] => [
     ...new Map(lists.flat().map((item) => [item.text, item])).values(),
   ]),
@@ -99,7 +99,7 @@ const secret = v.pipe(
     (value) => value.length <= FIXED.maxSecretLength,
     `must have at most ${FIXED.maxSecretLength} characters or bytes`,
   ),
-  // A copy: the caller may overwrite its bytes later.
+  // Copy the bytes, because the caller may overwrite them later.
   v.transform((value) => Uint8Array.from(Buffer.from(value))),
 );
 
@@ -125,7 +125,7 @@ const clusterName = text('must be a string', (value) =>
     : `must have 1 to ${FIXED.maxClusterNameBytes} printable ASCII characters`,
 );
 
-/** Explains why the name is no valid `environment`; null if it is valid. */
+/** Returns an error message if the name is not a valid `environment`, and null otherwise. */
 export function environmentFault(name: string): string | null {
   return /^[!-~]{1,64}$/.test(name) ? null : 'must have 1 to 64 ASCII characters, without spaces';
 }
@@ -147,7 +147,7 @@ const inspect = v.custom<Inspector>(
 
 const phiRule = 'must be true, false or an object with threshold, acceptablePauseMs, minStdDevMs';
 
-/** `true` means the defaults of Akka. */
+/** The option `phiAccrual`. `true` selects `PHI_DEFAULTS`, which are the defaults of Akka. */
 const phiAccrual = v.pipe(
   v.union(
     [
@@ -169,7 +169,7 @@ const phiAccrual = v.pipe(
   }),
 );
 
-/** Beyond a phi of 16, a double cannot tell the probability from 0. */
+/** A number within a range. `threshold` ends at 16, where a double rounds the probability to 0. */
 function phiNumber(lowest: number, highest: number) {
   return v.pipe(v.number(), v.minValue(lowest), v.maxValue(highest));
 }
@@ -179,7 +179,10 @@ const COUNT_RANGES: ReadonlyMap<string, readonly [lowest: number, highest: numbe
   ['maxPendingAsks', [1, FIXED.maxPendingAsks]],
 ]);
 
-/** Times are limited to the longest timer, except retentions, which are only compared with ages. */
+/**
+ * The schema of one limit. A duration must fit a Node.js timer, except a retention, which is only
+ * compared with ages.
+ */
 function limit(name: string) {
   const isTimer = name.endsWith('Ms') && !name.endsWith('RetentionMs');
   const highest = isTimer ? FIXED.maxTimerMs : Number.MAX_VALUE;
@@ -202,9 +205,9 @@ const limits = v.pipe(
   v.transform((values): Limits => ({ ...LIMITS, ...values })),
 );
 
-/** A number that fits a timer of Node.js. */
-function upToTimer(lowest: number, byDefault: number) {
-  return v.optional(integer(lowest, FIXED.maxTimerMs), byDefault);
+/** An optional integer, at most the longest delay of a Node.js timer. */
+function upToTimer(lowest: number, defaultValue: number) {
+  return v.optional(integer(lowest, FIXED.maxTimerMs), defaultValue);
 }
 
 export const CONFIG_SCHEMA = {

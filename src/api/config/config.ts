@@ -1,4 +1,4 @@
-/** The options of `Cluster.start`, and their check. */
+/** The options of `Cluster.start`, and their validation. */
 import * as v from 'valibot';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
 import { FIXED, LIMITS, LISTING, type Limits } from '../../limits.ts';
@@ -31,6 +31,19 @@ export interface ClusterConfig {
   /**
    * Addresses of nodes to join, as `name@host:port` or `host:port`. A string may hold several
    * addresses, separated by commas, semicolons or white space. Blank entries are skipped.
+   *
+   * One reachable seed is enough. An unreachable seed is dialled again with backoff, and its name
+   * is resolved for each dial. After a minute without any seed, the node warns with
+   * `CHARTMESH_ALONE`.
+   *
+   * A seed may be a load balancer, a headless service, or a name with several addresses. The nodes
+   * behind it could form separate clusters, so a connected node keeps dialling such a seed, at
+   * intervals from `reconnectBaseDelayMs` up to `reconnectMaxDelayMs`. If it reaches another
+   * cluster, the two merge. With sticky sessions a node always reaches the same target, and the
+   * merge has to wait for the dial of another node.
+   *
+   * A node has one name lookup in flight at a time, so an unresponsive name server does not block
+   * the lookups of the rest of the program.
    */
   readonly seeds?: string | readonly string[] | undefined;
   /**
@@ -41,22 +54,59 @@ export interface ClusterConfig {
   /**
    * The interval between heartbeats. Default 5,000. A node counts as down after it has been silent
    * for this interval times `heartbeatMissThreshold` (the heartbeat timeout).
+   *
+   * A node suspects and pings a peer after 1.2 intervals of silence, or after 2/3 of the timeout if
+   * that is sooner (`peer.suspect`; `peer.fresh` on a reply). After 2/3 of the timeout it asks
+   * three other nodes to ping the peer, and the side with the smaller id dials a new link
+   * (`session.closed`, cause `replaced`). Any message from the peer ends the suspicion. `nodeDown`
+   * comes after 1 to 1.1 timeouts. An interval far below a second may add 20 ms.
+   *
+   * If one of those three nodes has since received something from the same process of the peer,
+   * only the link is broken. The node then emits `link.fault` along with `nodeDown`, does not
+   * report the peer as dead to others, and keeps dialling it. It asks for such witnesses again
+   * every `limits.hearsayRetentionMs`, and considers the peer dead once there is none.
+   *
+   * Each heartbeat says for how long its sender has received nothing. A node whose messages do not
+   * arrive therefore suspects the link within one heartbeat, asks for witnesses, and also emits
+   * `link.fault`. If the other side falls silent instead, both ends close the link together. When a
+   * heartbeat reports 1.2 intervals of silence, a receiver with the smaller id dials a new link at
+   * once. On a busy machine, one late heartbeat can thus replace a link without a `nodeDown`.
    */
   readonly heartbeatIntervalMs?: number | undefined;
   /**
    * Missed heartbeats after which a node counts as down. Default 3. With 1, a single late heartbeat
    * is enough.
+   *
+   * A node extends the timeout when it is the slow one itself. If a timer is late by more than 100
+   * ms and more than a quarter of the heartbeat interval, the node emits `timer.late`, adds the
+   * delay to the timeout of every link, and reads all pending data before it checks any peer.
+   *
+   * A node also keeps a health score from 0 (healthy) to 8, and emits `health.changed`. The score
+   * rises by 1 when a timer is late, when the node has to refute a report of its own death, and
+   * when most of its peers (two or more) fall silent at once. It falls by 1 for each interval
+   * without these. The timeout is multiplied by `1 + score / 4`. Together with pauses it triples at
+   * most, except that a single long pause counts in full.
    */
   readonly heartbeatMissThreshold?: number | undefined;
   /**
    * The maximum backoff before the first reconnect. It doubles with each attempt. Default 1,000.
    */
   readonly reconnectBaseDelayMs?: number | undefined;
-  /** The cap on the reconnect backoff. Default 30,000. */
+  /**
+   * The cap on the reconnect backoff. Default 30,000.
+   *
+   * A lost node is dialled at least once in this time plus 5 s, even if hundreds are lost.
+   */
   readonly reconnectMaxDelayMs?: number | undefined;
   /**
    * The host that other nodes dial, if it differs from the bound address, as behind NAT or in a
    * container. Default: `host`, or a detected address if `host` means every interface.
+   *
+   * The detected address is the one from which the node reaches its seeds, or else that of the
+   * default route or of a network interface. Other nodes test it. If it does not work, as after the
+   * machine has got a new address, the node keeps its id: its peers try the address that its
+   * connections come from, and pass that on to all nodes. If that fails too, or if this option is
+   * set, both sides emit `address.unreachable`, and the node warns with `CHARTMESH_ADDRESS`.
    */
   readonly advertiseHost?: string | undefined;
   /** The port that other nodes dial. Default: `port`. */
@@ -65,6 +115,12 @@ export interface ClusterConfig {
    * `true` encrypts connections, and is as secure as `clusterSecret`. An object with `key`, `cert`
    * and `ca` enables mutual TLS. All nodes need the same mode: nodes with and without TLS refuse
    * each other. Default: plain TCP.
+   *
+   * Links use TLS 1.3. The proof of the secret is bound to one TLS connection, so a relayed proof
+   * is refused with `auth`, even if the attacker has the key of the CA. Without a `clusterSecret`,
+   * `true` stops only passive eavesdroppers, and the node warns with `CHARTMESH_TLS_NO_SECRET`.
+   * Each new link costs one more round trip and some CPU time. On Bun TLS works only with
+   * certificates, and on Deno not at all.
    */
   readonly tls?: boolean | TlsOptions | undefined;
   /**
@@ -72,6 +128,34 @@ export interface ClusterConfig {
    * PostgreSQL `store`. 'store' skips TCP, and binds loopback by default. Both need a
    * `clusterSecret` or certificates, and always use TLS through the store. A node with 'tcp'
    * accepts no such link. Default: 'tcp' for a node, and 'auto' for a guest that can use it.
+   *
+   * Set it on all nodes. 'auto' tries TCP for 500 ms, and moves a link to TCP once that works.
+   * Guests and the command line fall back to the nodes that have opted in; 'store' saves a guest
+   * the 500 ms, and 'tcp' forbids the fallback. A firewall does not keep out a process that has the
+   * database URL and the secret. These links need Node.js, and do not work with SQLite.
+   *
+   * The first node with the option creates the unlogged table `chartmesh_packet`, with the owner
+   * and the privileges of `chartmesh_entity`. If its role may not create tables, `start` rejects:
+   * run `psql -f node_modules/chartmesh/sql/postgres-links.sql` once as the owner. Rows are deleted
+   * when they are read, and otherwise within two minutes.
+   *
+   * The node needs no additional database connection. An ask takes about four more statements,
+   * which concurrent asks share. On a direct connection, `NOTIFY` wakes the receiver. Behind a
+   * transaction pooler such as PgBouncer, an idle process polls 20 times a second, so the first
+   * message after a pause waits up to 50 ms in each direction. A process also polls while `NOTIFY`
+   * is blocked.
+   *
+   * The store does not report a killed process. Its entities move after `leaseMs`, and `nodeDown`
+   * comes after the heartbeat timeout. If it was the only node, a guest finds its replacement only
+   * after that timeout; until then the guest can post, but its other calls wait. Links survive a
+   * short database outage, and reconnect if packets were lost. An outage longer than the heartbeat
+   * timeout acts like a network partition until the database is back. Nodes warn with
+   * `CHARTMESH_STORE_LINKS` after ten seconds of outage.
+   *
+   * A process warns with `CHARTMESH_STORE_FALLBACK` at its first fallback, and names the TCP
+   * failure. `chartmesh members` and the metric `chartmesh.link.store` count these links, and
+   * `chartmesh doctor` lists them. In a simulation, `config: { links: 'auto', clusterSecret }` uses
+   * `sim.store` without TLS, and the faults of that store lose and repeat packets.
    */
   readonly links?: 'tcp' | 'auto' | 'store' | undefined;
   /** Nodes with different cluster names refuse each other. Default 'default'. */
@@ -84,6 +168,23 @@ export interface ClusterConfig {
    * How long this node keeps its entities while it does not renew its lease in the store, as when
    * its event loop is blocked. Default 4,000; from 2,000 to 600,000. A longer lease also delays the
    * takeover after a machine has failed. Nodes may have different values.
+   *
+   * The node renews its lease every second. If its machine or network fails, other nodes take over
+   * after `leaseMs` and up to 2 s more; the same wait follows when all nodes are killed and return
+   * at other addresses. If only its process ends and its host still answers over TCP, they take
+   * over promptly. A node that cannot reach the store aborts its steps 7/8 of `leaseMs` after its
+   * last renewal. A paused node continues its work if no other node has taken over.
+   *
+   * With the default, running steps survive a store outage or a lock of 2 s. To raise it, allow for
+   * the longest outage or block, plus a quarter, plus 2 s. Calls to the entities of a failed
+   * machine then fail unless their `timeoutMs` (default 10,000) is longer than the lease.
+   *
+   * A step that blocks the event loop, as with `execSync`, also blocks the renewals. The next node
+   * repeats the step and blocks in turn, until the entity halts. After a block of half the lease or
+   * more, the node emits `entity.troubled` with the code `EVENT_LOOP_BLOCKED`, the step and the
+   * duration. If the block came after the step's first `await`, the event lists the steps that were
+   * running. Without a running step, a block of a whole lease gives the warning
+   * `CHARTMESH_BLOCKED`.
    */
   readonly leaseMs?: number | undefined;
   /**
@@ -101,6 +202,10 @@ export interface ClusterConfig {
    * Delays nodeUp for flapping nodes. Default true. If a node goes up or down more than five times
    * in a minute, its next nodeUp comes after 1, 2, 4 ... 60 s, provided that it is still connected.
    * Queries and `connectedNodes$` show the node without delay.
+   *
+   * The event `node.held` reports the delay. If the node goes down during it, the callbacks,
+   * `nodeUp$` and `nodeDown$` report neither change. `connect()` and `events$` are never delayed. A
+   * quiet minute resets the count.
    */
   readonly flapDamping?: boolean | undefined;
   /**
@@ -108,11 +213,17 @@ export interface ClusterConfig {
    * heartbeats. Default false. The timeout is their mean interval, plus `acceptablePauseMs`
    * (default 3,000), plus a few standard deviations of at least `minStdDevMs` (default 100): a node
    * is down when phi reaches `threshold` (default 8, from 1 to 16).
+   *
+   * The detector uses the last 200 intervals of each peer. A phi of 8 stands for one chance in
+   * 10^8. With the defaults, a steady heartbeat of 1 s gives a timeout of 4.5 s. The other stages
+   * of failure detection still use the fixed heartbeat timeout.
    */
   readonly phiAccrual?: boolean | Partial<PhiOptions> | undefined;
   /**
    * By default (false), guests can only read, send and ask. If true, they may also start, stop,
    * name and link actors of this node, and retry, repair or forget its entities.
+   *
+   * This only prevents mistakes, since a guest has the same secret as a node.
    */
   readonly guestsMayManage?: boolean | undefined;
   /**
@@ -136,6 +247,12 @@ export interface ClusterConfig {
    * Stops the node on SIGTERM and SIGINT. Default false. Unless the application has its own
    * listener for the signal, running HTTP requests get up to 4 s to finish first, and the process
    * exits after the stop. A second signal ends the process at once.
+   *
+   * The process exits with code 0. Its HTTP servers close first; event streams are not awaited, and
+   * the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. With a listener
+   * of the application, the node stops at once, and leaves the servers and the exit to it. The
+   * listener of a library such as `signal-exit` counts as well: if the process then keeps running,
+   * call `stop` and `process.exit` yourself.
    */
   readonly stopOnSignals?: boolean | undefined;
   /**
@@ -164,18 +281,52 @@ export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
    *
    * `start` rejects with the reason `store` if it cannot read the store. Once the node is running,
    * its TCP links do not depend on the store.
+   *
+   * Each node renews its entry in the table `chartmesh_node` every second, and dials the nodes that
+   * it finds there. Nodes that start at the same moment form one cluster. An entry only leads to a
+   * dial: the handshake decides who joins, and accepts only the process that wrote the entry.
+   * During a store outage only new nodes have to wait, and after ten seconds a node warns with
+   * `CHARTMESH_NOT_LISTED`. `stop` removes the entry. A killed node leaves it behind, and `start`
+   * waits until such an entry is two seconds old.
+   *
+   * The node tries 256 ports, unless `port` or `advertisePort` is set. On a private IPv6 network
+   * (`fc00::/7`), "every interface" includes IPv6, and the node also lists its IPv6 address. The
+   * store keeps the address that a node had at its start. If two running nodes both get a new IP
+   * address, one is isolated until it restarts; where that can happen, also set `seeds` with host
+   * names. Set `seeds` as well if some nodes run without this option.
+   *
+   * If two live nodes cannot connect, one isolates itself. It warns with `CHARTMESH_APART`, is not
+   * ready (`alone`), and gives up its entities. Its calls for a kind that no connected node serves
+   * fail at once, with the text of the warning in `cause`. It keeps dialling, and serves again when
+   * it has the link or the other node has ended. The node that continues is, in this order:
+   *
+   * - the one that serves a kind of entities, if the other serves none;
+   * - the one of the older cluster, which keeps its age while its nodes are replaced one by one;
+   * - the one with more links, which is on the larger side of a partition;
+   * - the one that started first.
+   *
+   * A new node that is refused is already isolated when `start` resolves. If its dials get no
+   * answer, or a link is lost later, the decision takes `heartbeatIntervalMs` plus three seconds.
+   * Until then a new node is not ready (`starting`). If all nodes stop while a misconfigured one
+   * runs, that node becomes the cluster, and the returning nodes are isolated: stop it, or correct
+   * its options.
+   *
+   * Nodes that pass a store only to `entities` do not find each other through it. They warn with
+   * `CHARTMESH_NO_LINK` after five seconds without a link to a live node of that store. Such a node
+   * is not ready while it has neither a shard of a kind nor a link to a node that serves the kind.
    */
   readonly store: ClusterStore;
   /**
    * The name in the node id, `name@host:port`. Default 'node'. With `links` and without
-   * certificates the default has a random suffix, since instances may have equal addresses.
+   * certificates the default has a random suffix, as in `node-3e900e4c`, since instances may have
+   * equal addresses. A name that you set, or that a certificate proves, must be unique.
    */
   readonly nodeName?: string | undefined;
 }
 
-/** The checked configuration: the part of the node, and the part of the facade. */
+/** The validated options with their defaults: those of the node, plus those of the facade. */
 export interface ResolvedConfig extends NodeConfig {
-  /** Null: plain TCP. */
+  /** The TLS mode and certificates. Null for plain TCP. */
   readonly tls: TlsSettings | null;
   readonly secretNames: readonly string[];
   readonly stopOnSignals: boolean;
@@ -209,7 +360,7 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   if (values.store !== undefined) values.nodeName ??= 'node';
   const isHostGiven = values.host !== undefined && values.host !== null;
   values.host ??= options.defaultHost;
-  // Port 0, a free port from the system, is for tests: no seed list can name the node.
+  // Port 0 lets the system choose a port. Only tests may use it, since no seed could name it.
   const isFreePort = values.port === 0 && options.allowPortZero === true;
   if (isFreePort) values.port = undefined;
   const parsed = v.safeParse(SCHEMA, values, { abortEarly: true });
@@ -222,17 +373,17 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   const { isGuest = false } = options;
   const config = { ...rest, port, silenceLimitMs, tls, secrets: clusterSecret ?? [], isGuest };
   const { store = null } = rest;
-  const links = rest.links ?? (isGuest && store !== null && isProven(config) ? 'auto' : 'tcp');
+  const links = rest.links ?? (isGuest && store !== null && requiresAuth(config) ? 'auto' : 'tcp');
   // A certificate may name its node, and would not match a name with a suffix.
   const hasNameSuffix = links !== 'tcp' && !isNameGiven && tls?.kind !== 'certificates';
   const isLocal =
     (links === 'store' && !isGuest) ||
-    (store !== null && !(store.spansMachines && isProven(config)));
+    (store !== null && !(store.spansMachines && requiresAuth(config)));
   const host = isLocal && !isHostGiven ? '127.0.0.1' : rest.host;
-  // A forwarded port leads to one port of the node, so `advertisePort` ends the search, too.
-  const isPortSought =
+  // Do not search for a free port if `advertisePort` is set: it is forwarded to one fixed port.
+  const searchesPort =
     store !== null && !isFreePort && (values.port ?? advertisePort) === undefined;
-  const lastPort = isPortSought ? port + LISTING.ports - 1 : port;
+  const lastPort = searchesPort ? port + LISTING.ports - 1 : port;
   const resolved = {
     ...config,
     host,
@@ -249,8 +400,8 @@ export function parseConfig(input: unknown, options: ParseOptions = {}): Resolve
   return resolved;
 }
 
-/** Whether other nodes have to prove that they belong to the cluster. */
-export function isProven({ secrets, tls }: Pick<ResolvedConfig, 'secrets' | 'tls'>): boolean {
+/** Whether peers must authenticate, with a secret or a certificate. */
+export function requiresAuth({ secrets, tls }: Pick<ResolvedConfig, 'secrets' | 'tls'>): boolean {
   return secrets.length > 0 || tls?.kind === 'certificates';
 }
 
@@ -264,14 +415,14 @@ export function parseSecrets(input: unknown): readonly Uint8Array[] {
 }
 
 function refuseContradictions(config: ResolvedConfig): void {
-  if (config.links !== 'tcp' && (config.store === null || !isProven(config))) {
+  if (config.links !== 'tcp' && (config.store === null || !requiresAuth(config))) {
     const missing = config.store === null ? 'the option store' : 'a clusterSecret, or certificates';
     throw new InvalidClusterConfigError(`links: '${config.links}' needs ${missing}`);
   }
   if (config.isGuest && config.seeds.length === 0 && config.store === null) {
     throw new InvalidClusterConfigError('seeds must name a node: a guest cannot be alone');
   }
-  if (config.store !== null && !isProven(config) && !isLoopback(config.host)) {
+  if (config.store !== null && !requiresAuth(config) && !isLoopback(config.host)) {
     throw new InvalidClusterConfigError(
       `host must be a loopback address for a node with a store and no secret, got ${preview(config.host)}: ` +
         'give all nodes the same clusterSecret, or certificates',

@@ -1,4 +1,4 @@
-/** The network of one start of the node: plain, or with TLS. */
+/** The network for one run of the node, either plain or wrapped in TLS. */
 import { InvalidClusterConfigError } from '../../errors.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { certifiedName } from '../../membership/node-name.ts';
@@ -43,7 +43,7 @@ export class Encryption {
     this.network = this.#secured ?? ports.network;
   }
 
-  /** For links through the store, which use TLS even without the option `tls`. */
+  /** The settings for links through the store, which use TLS even without the option `tls`. */
   get storeSettings(): TlsSettings {
     return this.#settings ?? { kind: 'anonymous' };
   }

@@ -1,4 +1,4 @@
-/** The option `tls`, for `start` and `setTls`. */
+/** Validates the option `tls` of `start`, and the argument of `setTls`. */
 
 import { isBytes } from '../../codec/realm.ts';
 import { InvalidClusterConfigError, preview } from '../../errors.ts';
@@ -8,26 +8,51 @@ import { isOptionsObject, refuseUnknown } from './arguments.ts';
 
 export type Pem = string | Uint8Array;
 
-/** Mutual TLS 1.3: every node has a certificate, and checks the certificates of its peers. */
+/**
+ * Mutual TLS 1.3: every node has a certificate, and checks the certificates of its peers.
+ *
+ * Both sides check that the peer's certificate is valid today and belongs to that node. A refusal
+ * has the reason `certificate`, also if only one side has certificates. `start` and `setTls` warn
+ * with `CHARTMESH_TLS_CERTIFICATE` if this node's own certificate has expired, is not valid yet, or
+ * is for another node.
+ */
 export interface TlsOptions {
-  /** The node's private key, as PEM. */
+  /**
+   * The node's private key, as PEM.
+   *
+   * Prefer an elliptic-curve key. The node computes a signature for every incoming connection, even
+   * an unauthenticated one, and RSA makes that expensive.
+   */
   readonly key: Pem;
   /**
    * The node's certificate as PEM, for servers and clients alike, followed by intermediates. It
    * names the node's host, or has the URI `chartmesh://<clusterName>/<nodeName>`.
+   *
+   * The host is a DNS name or an IP address, and the URI is percent-encoded. The `nodeName` of a
+   * guest is `guest` by default. An `extendedKeyUsage` must allow `serverAuth` and `clientAuth`.
    */
   readonly cert: Pem;
-  /** The CA that signs the certificates of all nodes. To rotate the CA, list both old and new. */
+  /**
+   * The CA that signs the certificates of all nodes. To rotate the CA, list both old and new.
+   *
+   * The CAs of the operating system are never trusted.
+   */
   readonly ca: Pem | readonly Pem[];
   /** The passphrase of an encrypted key. */
   readonly passphrase?: string | undefined;
-  /** Certificate revocation lists, as PEM. */
+  /**
+   * Certificate revocation lists, as PEM.
+   *
+   * Every CA in the chain then needs a current list, and `cRLSign` if it has `keyUsage`. With an
+   * expired list the node refuses all peers; `start` and `setTls` warn of that with
+   * `CHARTMESH_TLS_CRL`. `openssl crl -inform der -in ca.crl.der -out ca.crl` converts DER to PEM.
+   */
   readonly crl?: Pem | readonly Pem[] | undefined;
 }
 
 const OPTIONS: readonly (keyof TlsOptions)[] = ['key', 'cert', 'ca', 'passphrase', 'crl'];
 
-/** Null: plain TCP. */
+/** Validates the option `tls`. Returns null for plain TCP. */
 export function parseTls(input: unknown): TlsSettings | null {
   if (input === undefined || input === false) return null;
   if (input === true) return { kind: 'anonymous' };
@@ -52,19 +77,21 @@ export function parseCertificates(input: unknown): TlsCertificates {
 }
 
 function pem(input: object, name: keyof TlsOptions): string {
-  return textOf(Reflect.get(input, name)) ?? refuse(name, 'PEM data, as a string or a Uint8Array');
+  return (
+    pemString(Reflect.get(input, name)) ?? refuse(name, 'PEM data, as a string or a Uint8Array')
+  );
 }
 
 function list(input: object, name: keyof TlsOptions): readonly string[] {
   const value: unknown = Reflect.get(input, name);
   const values: readonly unknown[] = Array.isArray(value) ? value : [value];
-  const texts = values.map(textOf).filter((text) => text !== null);
+  const texts = values.map(pemString).filter((text) => text !== null);
   if (texts.length > 0 && texts.length === values.length) return texts;
   return refuse(name, 'PEM data, or an array of PEM data');
 }
 
-/** A copy: the caller may overwrite its bytes later. */
-function textOf(value: unknown): string | null {
+/** Returns PEM data as a string, or null if it is invalid. The caller may reuse its buffer. */
+function pemString(value: unknown): string | null {
   if (typeof value === 'string' && value !== '') return value;
   return isBytes(value) && value.length > 0 ? Buffer.from(value).toString() : null;
 }

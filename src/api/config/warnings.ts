@@ -1,12 +1,12 @@
 import { FIXED } from '../../limits.ts';
 import { isLoopback } from '../../membership/address.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
-import { isProven, type ResolvedConfig } from './config.ts';
+import { type ResolvedConfig, requiresAuth } from './config.ts';
 
-/** Options that are valid but probably a mistake. */
+/** Returns warnings for options that are valid but probably a mistake. */
 export function warningsFor(config: ResolvedConfig, canCollect: boolean): Warning[] {
   const warnings: Warning[] = [];
-  const isOpen = !isProven(config);
+  const isOpen = !requiresAuth(config);
   if (isOpen && !config.isGuest && !isLoopback(config.host)) {
     warnings.push({
       code: 'CHARTMESH_NO_SECRET',

@@ -21,7 +21,7 @@ const NO_ANSWER: DialFailure = { reason: 'timeout', detail: 'no answer so far' }
 export interface MissingLink {
   readonly store: ClusterStore;
   /** Whether this node has a secret or certificates. */
-  readonly isProven: boolean;
+  readonly requiresAuth: boolean;
   /** Whether this node has links through the store. */
   readonly hasStoreLinks?: boolean;
   readonly self: NodeId;
@@ -61,7 +61,7 @@ function remedyOf(link: MissingLink, reason: ConnectReason): string {
   return `${remedy} If the instances share only the database, give all nodes links: 'auto'.`;
 }
 
-function networkRemedyOf({ store, isProven, self, other }: MissingLink, reason: ConnectReason) {
+function networkRemedyOf({ store, requiresAuth, self, other }: MissingLink, reason: ConnectReason) {
   const hasLoopback = (id: NodeId) => isLoopback(NodeId.components(id).host);
   if (!hasLoopback(self) && !hasLoopback(other)) {
     const nat = 'give each node the advertiseHost and advertisePort at which the others reach it.';
@@ -71,7 +71,7 @@ function networkRemedyOf({ store, isProven, self, other }: MissingLink, reason: 
   }
   const problem = 'A loopback address cannot be reached from another container or machine';
   const sharing = 'Applications that only share the store need different values of clusterName.';
-  if (isProven && store.spansMachines && hasLoopback(self)) {
+  if (requiresAuth && store.spansMachines && hasLoopback(self)) {
     return `${problem}: the option host of this node is loopback, or its machine has no other address. ${sharing}`;
   }
   const options = store.spansMachines ? 'clusterSecret' : "clusterSecret, and host: '0.0.0.0'";

@@ -20,7 +20,7 @@ import {
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { RunningNode } from '../../node/node.ts';
 import type { Clock, ClusterStore, ListedNode, NodeList, Timer } from '../../ports.ts';
-import { isProven, type ResolvedConfig } from '../config/config.ts';
+import { type ResolvedConfig, requiresAuth } from '../config/config.ts';
 import { AddressEntry, addressesIn } from './address-entry.ts';
 import { apartText } from './apart-text.ts';
 import { type Listed, ListedDials } from './listed-dials.ts';
@@ -317,7 +317,7 @@ export class Listing implements StoreMembership {
     if (status === 'apart' && outranking) {
       const link = {
         store: this.#store,
-        isProven: isProven(this.#config),
+        requiresAuth: requiresAuth(this.#config),
         hasStoreLinks: this.#owner.links !== null,
         self: nodes.self.id,
         other: outranking.id,

@@ -12,7 +12,7 @@ function textOf(
   return apartText({
     hasStoreLinks,
     store: { name: 'postgres', spansMachines, open: () => Promise.reject(new Error('unused')) },
-    isProven: true,
+    requiresAuth: true,
     self: NodeId.parse(`${self}:4369`),
     other: NodeId.parse(`${other}:4369`),
     more: 0,

@@ -1,7 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { blockOf, everyBlockOf, fencesOf, PAGES } from './blocks.ts';
+import { blockOf, everyBlockOf, fencesOf, filesOf, PAGES } from './blocks.ts';
 import { fences } from './markdown.ts';
+import { runFiles } from './run-program.ts';
 
 const folder = new URL('../', import.meta.url);
 const CALL = /\b(blockOf|everyBlockOf)\(\s*'([^']+)',\s*(['"])(.+?)\3/g;
@@ -36,4 +37,15 @@ test('no kind of fence hides a block', () => {
     { line: 8, language: 'js', code: 'waves\n' },
     { line: 11, language: 'md', code: '```\n' },
   ]);
+});
+
+test('the blocks of a page run as files that import each other', async () => {
+  const files = filesOf([
+    '// lib/price.ts\nexport const price: number = 1;\n',
+    '// lib/price.ts\nexport const price: number = 2;\n',
+    "import { price } from './lib/price.ts';\nconsole.log('%s', price * 3);\n",
+  ]);
+  const program = runFiles(files);
+  expect(await program.exit(), program.log).toBe(0);
+  expect(program.stdout).toBe('6\n');
 });

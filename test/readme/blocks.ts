@@ -7,10 +7,14 @@ import { type Fence, fences } from './markdown.ts';
 
 const root = new URL('../../', import.meta.url);
 
-export const PAGES = ['', 'docs/', 'docs/guides/', 'docs/recipes/'].flatMap((folder) =>
-  readdirSync(new URL(`./${folder}`, root))
+const pagesIn = (folder: string, recursive: boolean) =>
+  readdirSync(new URL(`./${folder}`, root), { recursive, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
-    .map((name) => `${folder}${name}`),
+    .map((name) => `${folder}${name}`);
+
+/** The pages at the root and in docs/, without the generated reference. */
+export const PAGES = [...pagesIn('', false), ...pagesIn('docs/', true)].filter(
+  (page) => !page.startsWith('docs/reference/'),
 );
 
 export function fencesOf(page: string): readonly Fence[] {
@@ -29,4 +33,14 @@ export function everyBlockOf(page: string, language: string): readonly string[] 
   const blocks = fencesOf(page).filter((fence) => fence.language === language);
   if (blocks.length === 0) throw new Error(`${page} has no block in ${language}`);
   return blocks.map(({ code }) => code);
+}
+
+/** A block whose first line is `// name.ts` is that file, which other blocks of its page import. */
+export function fileNameOf(code: string): string | undefined {
+  return /^\s*\/\/ ([\w./[\]-]+\.tsx?)\n/.exec(code)?.[1];
+}
+
+/** The blocks by file name. A block without a name is `main.ts`; the last of one name wins. */
+export function filesOf(blocks: readonly string[]): Record<string, string> {
+  return Object.fromEntries(blocks.map((code) => [fileNameOf(code) ?? 'main.ts', code]));
 }

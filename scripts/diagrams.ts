@@ -1,5 +1,5 @@
-// Writes docs/state-charts.md from the charts in the source: `npm run docs:charts`. A test compares
-// the page with the source.
+// Writes docs/internals/state-charts.md from the charts in the source: `npm run docs:charts`.
+// A test compares the page with the source.
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
@@ -7,7 +7,9 @@ import { clusterMachine } from '../src/machines/cluster.ts';
 import { peerMachine } from '../src/machines/peer.ts';
 import { seedMachine } from '../src/machines/seed.ts';
 
-export const PAGE_PATH = fileURLToPath(new URL('../docs/state-charts.md', import.meta.url));
+export const PAGE_PATH = fileURLToPath(
+  new URL('../docs/internals/state-charts.md', import.meta.url),
+);
 
 const INTRO = `# State charts
 
@@ -49,7 +51,7 @@ function section(machine: AnyStateMachine, about: string): string {
   return [
     `## ${machine.id}`,
     '',
-    `${about} [Source](../${source})`,
+    `${about} [Source](../../${source})`,
     '',
     '```mermaid',
     ...drawing(machine),

@@ -1,5 +1,5 @@
-// Writes docs/reliability.md from docs/figures: `npm run docs:reliability`. A test compares the
-// page with the figures.
+// Writes docs/internals/reliability.md from docs/figures: `npm run docs:reliability`. A test
+// compares the page with the figures.
 //
 // A campaign with `--record` writes <name>.json into docs/figures. The page has one row for each
 // campaign.
@@ -8,7 +8,9 @@ import { fileURLToPath } from 'node:url';
 import * as v from 'valibot';
 import { GUARANTEES, type Summary } from './reliability/guarantees.ts';
 
-export const PAGE_PATH = fileURLToPath(new URL('../docs/reliability.md', import.meta.url));
+export const PAGE_PATH = fileURLToPath(
+  new URL('../docs/internals/reliability.md', import.meta.url),
+);
 const FIGURES_DIR = fileURLToPath(new URL('../docs/figures/', import.meta.url));
 
 const FiguresSchema = v.object({

@@ -1,5 +1,5 @@
 // Prints the measurements of a campaign as a table. With `--record`, also writes them as JSON for
-// docs/reliability.md (`npm run docs:reliability`).
+// docs/internals/reliability.md (`npm run docs:reliability`).
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
@@ -59,7 +59,7 @@ export function circumstances() {
 }
 
 /** Files written by campaigns. */
-const WRITTEN = [':!docs/figures', ':!docs/reliability.md'];
+const WRITTEN = [':!docs/figures', ':!docs/internals/reliability.md'];
 
 /** The present commit, with a `+` when the working files differ from the commit. */
 export function commit() {

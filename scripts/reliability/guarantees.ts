@@ -1,4 +1,4 @@
-// The text of docs/reliability.md: the guarantees, and the campaigns that test them.
+// The text of docs/internals/reliability.md: the guarantees, and the campaigns that test them.
 
 /** A result to show: its label on the page, and part of the name under which it is recorded. */
 export type Shown = readonly [label: string, recorded: string];
@@ -36,7 +36,7 @@ export const GUARANTEES: readonly Guarantee[] = [
   {
     title: 'Acknowledged events survive crashes',
     text: `An event that an entity has acknowledged is stored, and is applied once and in order.
-[Concepts](concepts.md) has the exact guarantees. In these campaigns, real processes serve entities
+[Concepts](../concepts.md) has the exact guarantees. In these campaigns, real processes serve entities
 under load while faults are injected. Afterwards the stored state is compared with what the callers
 were told. A wrong event is one that was lost, duplicated or applied out of order.`,
     campaigns: {
@@ -88,7 +88,7 @@ commits, and entities then continue from their older state.`,
   {
     title: 'Deploys lose no work, and limits hold',
     text: `A node that stops hands its entities over, and repeats no step that ends in time. A
-[limit](machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.
+[limit](../machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.
 In the rolling restarts, five nodes, their callers and PostgreSQL saturate the machine's two cores,
 so the latency includes waiting for a CPU.`,
     campaigns: {
@@ -122,7 +122,7 @@ so the latency includes waiting for a CPU.`,
   {
     title: 'Membership converges',
     text: `Nodes that can reach each other end up with exactly one session, and a failed node is
-[reported as down](failure-detection.md). All nodes of these campaigns share one machine. When many
+[reported as down](../failure-detection.md). All nodes of these campaigns share one machine. When many
 start at once and saturate its cores, live nodes may be reported as down and then up again.`,
     campaigns: {
       simulation: {
@@ -158,7 +158,7 @@ start at once and saturate its cores, live nodes may be reported as down and the
   {
     title: 'Hostile input is contained',
     text: `A client without the secret cannot join, and malformed input cannot crash a node.
-[Security](../SECURITY.md) says what each kind of attacker can still do. If you raise the accept
+[Security](../../SECURITY.md) says what each kind of attacker can still do. If you raise the accept
 limits and expect floods, start Node.js with \`--max-semi-space-size=1\`.`,
     campaigns: {
       'hostile-frames': {

@@ -3,8 +3,9 @@ import { describe, expect, it } from 'vitest';
 import { createMachine, setup } from 'xstate';
 import { chartsPage, drawing, PAGE_PATH } from '../../scripts/diagrams.ts';
 
-it('docs/state-charts.md shows the charts as they are', () => {
-  const advice = 'docs/state-charts.md is stale: run `npm run docs:charts` and commit the result';
+it('docs/internals/state-charts.md shows the charts as they are', () => {
+  const advice =
+    'docs/internals/state-charts.md is stale: run `npm run docs:charts` and commit the result';
   expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(chartsPage());
 });
 

@@ -1,4 +1,4 @@
-/** docs/formats.md has the tables, columns and encodings that the code has. */
+/** docs/internals/formats.md has the tables, columns and encodings that the code has. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { blake2b } from '@noble/hashes/blake2.js';
 import { expect, test } from 'vitest';
@@ -9,7 +9,7 @@ import { backticked, section, tableRows } from '../readme/markdown.ts';
 
 const root = new URL('../../', import.meta.url);
 const read = (path: string) => readFileSync(new URL(path, root), 'utf8');
-const page = read('docs/formats.md');
+const page = read('docs/internals/formats.md');
 
 /** The rows of the first table below a heading. */
 const rowsOf = (heading: string) =>

@@ -7,8 +7,9 @@ import { section, tableRows } from '../readme/markdown.ts';
 const recorded = recordedFigures();
 const races = recorded.filter(({ name }) => name === 'races');
 
-test('docs/reliability.md is made of the figures that were recorded', () => {
-  const advice = 'docs/reliability.md is stale: run `npm run docs:reliability` and commit it';
+test('docs/internals/reliability.md is made of the figures that were recorded', () => {
+  const advice =
+    'docs/internals/reliability.md is stale: run `npm run docs:reliability` and commit it';
   expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(reliabilityPage(recorded));
 });
 

@@ -16,7 +16,7 @@ describeBrowser('Mermaid', () => {
     const diagrams = [
       ...everyBlockOf('README.md', 'mermaid'),
       ...everyBlockOf('ARCHITECTURE.md', 'mermaid'),
-      ...everyBlockOf('docs/state-charts.md', 'mermaid'),
+      ...everyBlockOf('docs/internals/state-charts.md', 'mermaid'),
     ];
     for (const code of diagrams) expect(await draw(code)).toMatch(/^<svg /);
     await expect(draw('sequenceDiagram\n  A->>B: one; two')).rejects.toThrow('Expected an arrow');

@@ -110,8 +110,8 @@ test('the limits that the README names are the limits', () => {
   );
 });
 
-test('each headline figure of the README is a ratio of two rates in docs/performance.md', () => {
-  const tables = read('docs/performance.md').split('\n\n').map(tableRows);
+test('each headline figure of the README is a ratio of two rates in docs/internals/performance.md', () => {
+  const tables = read('docs/internals/performance.md').split('\n\n').map(tableRows);
   const rateOf = (cell = '') => Number(cell.replaceAll(',', '').replace(/k$/, 'e3'));
   const ratiosTo = (rival: string) =>
     tables.flatMap((rows) => {

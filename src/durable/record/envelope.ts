@@ -10,8 +10,8 @@ import { preview } from '../../errors.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
- * The storage format of an entity's record and its metadata (the envelope). docs/formats.md
- * specifies the formats.
+ * The storage format of an entity's record and its metadata (the envelope).
+ * docs/internals/formats.md specifies the formats.
  *
  * An envelope is the array `[format, version, inputHash, isOver, state, since, due, record]`. An
  * entity with a history or a feed appends the `seq` and `at` of its last transition.

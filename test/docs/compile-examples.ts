@@ -68,7 +68,7 @@ function versionsOf(blocks: readonly Fence[]): readonly Map<string, Fence>[] {
 
 /** The errors of one compiler run, each as `path:line: message`. */
 export async function typeErrors(all: readonly Examples[]): Promise<readonly string[]> {
-  const files = new Map(
+  const files = new Map<string, Fence & { path: string }>(
     all
       .flatMap(({ path, blocks }) => versionsOf(blocks).map((version) => ({ path, version })))
       .flatMap(({ path, version }, folder) =>

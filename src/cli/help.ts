@@ -1,3 +1,5 @@
+import { HELP_TOPICS } from './help-topics.ts';
+
 export const HELP = `Inspects and manages a running cluster.
 
   chartmesh members              the nodes of the cluster
@@ -61,7 +63,14 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --no-open              prints the address of the page, and opens no browser
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\`
   --json                 one line of JSON for each result, and for an error
-  --help, --version
+  --help                 this summary; after a command, also the exact rules of that command
+  --version
 
 Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot connect to a node.
 `;
+
+/** The summary of all commands, followed by the topics of one command. */
+export function helpFor(command: string): string {
+  const topics = HELP_TOPICS.filter(({ commands }) => commands?.includes(command) ?? true);
+  return [HELP, ...topics.map(({ title, text }) => `${title.toUpperCase()}${text}`)].join('\n');
+}

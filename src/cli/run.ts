@@ -16,7 +16,7 @@ import type { BaseCall, Command, Examination, Surroundings } from './call.ts';
 import { COMMANDS } from './commands.ts';
 import { readEvent, readJson, textFor } from './events.ts';
 import { exitCodeOf, failureText, NotFoundError, UsageError } from './failures.ts';
-import { HELP } from './help.ts';
+import { HELP, helpFor } from './help.ts';
 import { openStore } from './open-store.ts';
 import { Printer } from './printer.ts';
 import { hiding } from './secrets.ts';
@@ -46,7 +46,9 @@ export async function run(args: readonly string[], around: Surroundings): Promis
     const given = readArguments(args);
     const { values, positionals } = given;
     if (values.help || values.version) {
-      around.stdout.write(values.help ? HELP : `${RELEASE}\n`);
+      const [name = ''] = positionals;
+      const help = COMMANDS.has(name) ? helpFor(name) : HELP;
+      around.stdout.write(values.help ? help : `${RELEASE}\n`);
       return 0;
     }
     const repeated = repeatedFilter(given);

@@ -1,0 +1,364 @@
+/** The exact rules of the commands, which `chartmesh COMMAND --help` prints after the summary. */
+
+export interface HelpTopic {
+  readonly title: string;
+  /** The commands whose help includes the topic. Missing: all commands. */
+  readonly commands?: readonly string[];
+  /** Plain text for a terminal, from its first line break on. */
+  readonly text: string;
+}
+
+/** The topics of single commands come last, where a terminal leaves them in view. */
+export const HELP_TOPICS: readonly HelpTopic[] = [
+  {
+    title: 'Connecting',
+    text: `
+An option overrides the variables, and CHARTMESH_SEEDS overrides CHARTMESH_STORE. The store
+does not hold the cluster's secret, so you need that with --store too.
+
+--store also takes ~/shop.db, file:shop.db, sqlite:shop.db and postgresql:// URLs. A URL
+needs the package pg, and takes its parameters. Add ?schema=NAME if the store has a schema.
+Keep a URL with a password in the variable, because other users of the machine can see
+arguments. A misspelt file or database is an error, and the command creates no tables there.
+
+A secret file may be in UTF-16, and may have a final line break or a byte order mark. If the
+nodes refuse the decoded secret, the command tries the raw bytes, since a node may have read
+it that way.
+
+Commands reach the kinds of all databases through the nodes. Those that read a store
+themselves, such as \`check\` and \`migrate\`, need the --store of the kind.
+`,
+  },
+  {
+    title: 'Output and exit codes',
+    text: `
+A command that has no effect, such as a \`send\` that the machine ignores, prints a warning
+and exits with 0, or with 1 under --strict. A command whose output pipe is closed, as by
+\`head\`, keeps its own exit code. A narrow terminal cuts other columns, but never a key.
+`,
+  },
+  {
+    title: 'Permission',
+    commands: ['retry', 'repair', 'forget', 'resend', 'discard', 'drop-feed', 'drain'],
+    text: `
+Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`.
+`,
+  },
+  {
+    title: 'Events',
+    commands: ['ask', 'send'],
+    text: `
+  pay                    an event with only this type, which may also be like order:paid
+  '{"type":"pay"}'       JSON, in a POSIX shell or in PowerShell 7.3 and later
+  "{\\"type\\":\\"pay\\"}"   JSON, in cmd.exe
+  '@event.json'          a file in UTF-8 or UTF-16, in any shell
+  -                      standard input
+
+Write an integer that JavaScript would round as a string, or the event is refused. The
+history records the sender as chartmesh:USER, with the user name from the shell's variables.
+`,
+  },
+  {
+    title: 'Lists',
+    commands: ['ls'],
+    text: `
+\`ls\` counts the instances of each machine by state, and names their problems. It also counts
+an instance as stuck if it stays far longer than usual in a state without
+\`meta.stuckAfterMs\`. Set that on states that wait for people or webhooks.
+
+\`ls entities\` and \`ls actors\` start with the instance that is longest in its state.
+Instances of \`fromTransition\` are listed as active. \`ls names\` includes functions and
+servers, which have no states. Nodes that do not answer, and kinds that no node serves, are
+named on standard error.
+`,
+  },
+  {
+    title: 'Filters',
+    commands: ['ls', 'retry', 'send', 'forget'],
+    text: `
+An instance is selected if it matches all given filters. \`--older 0s\` selects all.
+
+--state selects the state and those inside it. It matches the end of a state's path, so
+\`failed\` also selects \`refund.failed\`, which a command reports before it acts. To select one
+state, start with the machine's id, as in \`order.failed\`.
+
+--halted and --cause also select unreadable entities. In --cause, … is a wildcard.
+
+--where needs a kind. The value 17 matches both the number and the string. Such a list is
+sorted by key, and lacks the columns \`due\` and \`node\`.
+
+If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a
+command that changes entities is refused.
+`,
+  },
+  {
+    title: 'Renamed states',
+    commands: ['ls', 'retry', 'send', 'forget'],
+    text: `
+--state follows migrations. After \`states: { open: 'unpaid' }\`, \`--state unpaid\` also
+selects the entities that are still stored as \`open\`. Counts use the new name, while rows
+show the stored name until the entity is written again. With --where, only the new name is
+known, and rows show it.
+
+If the migration is a function, the totals of \`ls\` count unmigrated entities under their
+stored name. Only --state loads their records, and is slower while the node migrates each in
+memory. If a migration gives an old name to another state, \`ls\` scans all entities with that
+name until they are migrated. A node on SQLite is blocked during each part of that scan.
+
+During a deploy, commands use the state names of the highest version that a node serves. A
+name that this version lacks selects only the entities that are still stored under it, and
+the command says so. With --where, the names are those of whichever node answers, and the
+command warns. After a rollback, the old name misses the entities that the newer version has
+stored, without a warning.
+`,
+  },
+  {
+    title: 'Acting on many entities',
+    commands: ['retry', 'send', 'forget'],
+    text: `
+1. The command counts the entities and asks for confirmation. Without --yes and without a terminal,
+   it does nothing and exits with 2.
+2. It acts on 32 entities at a time, and on at most 1,000,000. It skips the entities that no longer
+   match or were not counted.
+3. It reports how many were done, were unaffected or failed, with the ten most common of the first
+   20,000 different errors. A failure does not stop the other entities, and makes the exit code 1.
+
+You can repeat an interrupted command. If \`send\` has the same --once both times, within the
+\`onceForMs\` of the kind, no entity gets the event twice.
+`,
+  },
+  {
+    title: 'Showing an instance',
+    commands: ['show', 'watch'],
+    text: `
+\`show ENTITY\` prints the state, context, pending work, problems and last transitions. It
+includes the attempt, last error and next retry of each step. For a halted entity it prints
+the message of the error and those of its causes. \`show NODE\` prints the node's status, and
+its machines by state.
+
+A node remembers the last 8 transitions of an entity until the entity sleeps, moves or
+fails. After an entity has slept or moved, the age of its child machines counts from its
+last write.
+
+When states pass quickly, \`watch\` prints up to 7 in a row without their context. The states
+just before an actor ends may be missing.
+`,
+  },
+  {
+    title: 'Hidden values',
+    commands: ['ls', 'show', 'watch', 'history', 'snapshot', 'ask', 'repair'],
+    text: `
+\`ls\`, \`show\`, \`watch\` and \`history\` hide the values of fields such as password, token and
+email. The nodes' option \`secretNames\` adds names. In error messages they also hide the
+value after such a name, as in token=abc, and anything that looks like the password of a
+URL, a bearer token, an API key, a card number or an email address. Any other secret stays
+visible.
+
+\`snapshot\` and \`ask\` hide nothing.
+`,
+  },
+  {
+    title: 'While no node runs',
+    commands: ['ls', 'show', 'history'],
+    text: `
+With --store, \`ls\`, \`ls entities\`, \`show\` and \`history\` read the store when no node answers,
+and say so. The store holds no machines, so they cannot show awaited events or old versions,
+do not apply \`secretNames\`, and refuse --where.
+
+--state then does not know custom ids. In \`--state a.b\` it takes \`a\` for the id of the
+machine, unless some entity is in a state \`a\`.
+`,
+  },
+  {
+    title: 'Retrying',
+    commands: ['retry'],
+    text: `
+\`retry\` succeeds once the work has started again, so the entity may halt again afterwards.
+An entity that halts before the answer counts as failed. A halted step gets one more
+attempt, or with --reset-attempts all its retries.
+
+Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
+refused, since it may be an unset shell variable.
+
+--restart is for invocations that hang. It aborts each running invocation, and starts it
+again with the same input and idempotency key. With filters it skips halted entities, unless
+--halted or --cause selects them. It first waits until the completed actions are recorded,
+and times out if actions keep causing further actions. An attempt that ignores its signal
+keeps its permit.
+`,
+  },
+  {
+    title: 'Repairing',
+    commands: ['repair'],
+    text: `
+\`repair\` changes the context of a halted or unreadable entity. Objects are merged, and any
+other value replaces the present one. The command prints a plan and asks for confirmation.
+The history and the feeds record an event chartmesh.repair with the changes.
+
+A repair changes no state, no delay, and no message that has been sent. An overdue delay
+fires at once, and an \`always\` sees the change only with the next event. An unreadable
+entity is changed before its migration, so give the values in the form of the old version.
+No value is converted: a string in place of a Date or BigInt stays a string, and the plan
+says so. A value that contains [hidden] is refused.
+
+All actions of the last stored transition run again, including those before the one that
+threw. A repeated \`ask\` with \`once\` still gets the answer from before the repair.
+
+Exit code 0 means that the change is stored and the work has started again. If the entity
+halts again before the answer, or a node or the store fails, the command exits with 1 and
+says whether the repair is or may be stored. Check with \`show\` before you repeat it, above
+all with --new-key.
+`,
+  },
+  {
+    title: 'Inputs and keys in a repair',
+    commands: ['repair'],
+    text: `
+The plan shows the input with which each unfinished invocation will run. If the input
+function reads only the context, the input is computed again. The repair is refused until
+you give --input if that function reads the event, throws, or does not give the stored input
+for the old context. The same holds for a spawned actor, for several invokes with one id,
+for a child machine whose input would change, and for the other computed values that the
+plan names. The history records the value under \`inputs\`. To change only an input, give '{}'
+for the context.
+
+--input and --new-key may be repeated. Their NAME is one of these:
+
+  charge           the id of one invocation, or the name of an actor for all its invocations
+  payment          a child machine, into whose context --input is merged
+  payment/charge   an invocation of that child machine
+  action:pay       a pending action, whose params --input changes
+  context:pay      that action's copy of the context
+  event:remind     delayed or waiting events, whose type and receiver cannot be changed
+  event:remind:2   only the second such event; a plan lists up to 100
+  output           the output of the entity
+
+An invocation keeps its idempotency key, and a call that failed here may have succeeded at
+the provider. The provider would then repeat its old answer or refuse the new input. Look
+the key up at the provider first, and use --new-key only if you want a new call.
+
+The input of an askEntity that has been sent cannot be changed. --input hold='{}' keeps the
+request and its answer. --new-key hold asks again, and undoes nothing that the first request
+did.
+`,
+  },
+  {
+    title: 'Forgetting',
+    commands: ['forget'],
+    text: `
+\`forget\` asks for confirmation even for a single entity. Messages and posts that wait for
+the entity outlive it and become first events for its key, unless you pass --purge.
+`,
+  },
+  {
+    title: 'Dead letters',
+    commands: ['resend', 'discard'],
+    text: `
+\`resend\` and \`discard\` ask for confirmation. An empty id is refused, since it may be an
+unset shell variable.
+
+\`resend\` says how many of the dead letters come from an askEntity. The asking entity has
+already received the refusal, and may have asked again or undone its part. Discard such a
+dead letter unless its work is still wanted.
+`,
+  },
+  {
+    title: 'Dropping a feed',
+    commands: ['drop-feed'],
+    text: `
+\`drop-feed\` also removes the backlog of the feed.
+`,
+  },
+  {
+    title: 'Draining a node',
+    commands: ['drain'],
+    text: `
+The node hands its shards and entities to the others, finishes its running requests within
+five seconds, and leaves. The command waits for that, and warns if no other node serves one
+of the node's kinds. The process exits unless other work, such as an HTTP server, keeps it
+alive. For deploys, stop the node with SIGTERM instead.
+`,
+  },
+  {
+    title: 'Mistakes',
+    commands: ['doctor'],
+    text: `
+\`doctor\` tries each seed or the store, queries all nodes, and prints the location, cause and
+remedy of each misconfiguration or fault. If it finds one, it exits with 1. With --json,
+\`mistake\` is:
+
+  port_shut       no answer, or a firewall
+  port_taken      another program answers
+  dns             a host has no address
+  address         an address leads elsewhere
+  secret          the secrets differ
+  cluster         another clusterName
+  clock           clocks differ by over 2 s
+  release         some nodes run another release
+  store           a node cannot use its store
+  store_rewound   the store has lost commits
+  apart           a node of the store is isolated
+  same_name       two nodes have one id
+  tls             different tls options, or bad certificates
+
+\`doctor\` also names lost nodes, and busy nodes that accept no new links at present. Neither
+changes the exit code. A lost node stays listed for \`limits.downRetentionMs\`, even if a node
+with another id has replaced it. Refused nodes and wrong addresses stay listed for two
+minutes after the last attempt.
+`,
+  },
+  {
+    title: 'Problems of kinds',
+    commands: ['doctor', 'ls'],
+    text: `
+\`doctor\` and \`ls\` count the problems of each kind. These change the exit code only with
+--strict, and the last two never do. With --json, \`trouble\` is:
+
+  unserved          no node serves the kind of these entities or messages
+  halted            their machine threw an error; grouped by cause
+  unreadable        their records do not fit the machine; grouped by cause
+  dead_letters      the store keeps messages that were refused
+  failed_attempts   a step has recently failed, and is retried
+  late              a delay is 10 s overdue, or a message has waited for a minute
+  stuck             in a state for longer than its meta.stuckAfterMs
+  feed              the oldest entry of a feed has waited for over a minute
+  long_states       the state value is too long to be counted
+  old_versions      records that are yet to be migrated
+
+The counts are as old and as exact as the gauges of \`telemetry\`. A failed attempt counts
+until two minutes after its last retry was due, or until the node restarts.
+
+\`doctor\` shows up to 20 causes. It groups the 2,000 most frequent errors of the 100,000
+entities that are longest in their state. Errors count as one cause if they differ only in
+keys, ids and numbers other than 400 to 599.
+
+If no kind of a store is served, only --store finds its kinds. To retire a kind without an
+\`unserved\` warning, \`forget\` its entities while a node still serves it.
+`,
+  },
+  {
+    title: 'Copying',
+    commands: ['copy'],
+    text: `
+\`copy\` transfers all clusters of the file, with their entities, idempotency keys, waiting
+messages, feed backlogs, dead letters, histories and indexes. It leaves out the addresses of
+nodes, the permits and rate windows of limit(), and your application's tables. The tables of
+the target must have no rows. The URL may also be in CHARTMESH_STORE.
+
+\`copy\` refuses a file with a running node, but cannot detect a paused one. After a node was
+killed, it waits for that node's \`leaseMs\`.
+
+The command locks the file against writers, writes one transaction, and verifies each table
+before the commit. After an interruption the target has all rows or none, so run it again.
+The file is not changed, and you can return to it until the first event is stored in
+PostgreSQL.
+`,
+  },
+  {
+    title: 'Adopting',
+    commands: ['adopt'],
+    text: `
+Stop the nodes of the store first. Without an ENVIRONMENT, \`adopt\` removes the stored name.
+`,
+  },
+];

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { COMMANDS } from '../../src/cli/commands.ts';
+import { HELP_TOPICS } from '../../src/cli/help-topics.ts';
+import { callProgram } from '../support/call-program.ts';
+
+test('`--help` after a command adds its topics to the summary, and runs nothing', async () => {
+  const { stdout: summary } = await callProgram(['--help']);
+  const { code, stdout } = await callProgram(['drain', 'web', '--help']);
+  expect([code, stdout.startsWith(summary)]).toEqual([0, true]);
+  expect(stdout.match(/^[A-Z ]+$/gm)).toEqual([
+    'CONNECTING',
+    'OUTPUT AND EXIT CODES',
+    'PERMISSION',
+    'DRAINING A NODE',
+  ]);
+  expect((await callProgram(['drian', '--help'])).stdout).toBe(summary);
+});
+
+test('each topic belongs to commands that exist, and fits a terminal', () => {
+  const named = HELP_TOPICS.flatMap(({ commands = [] }) => commands);
+  expect(named.filter((name) => !COMMANDS.has(name))).toEqual([]);
+  const lines = HELP_TOPICS.flatMap(({ text }) => text.split('\n'));
+  expect(lines.filter((line) => line.length > 100)).toEqual([]);
+});

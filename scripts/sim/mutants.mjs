@@ -29,8 +29,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/wire/framing/record.ts',
-        'writeSequence(roomy, this.#sealed)',
-        'writeSequence(roomy, 0)',
+        'writeSequence(padded, this.#sealed)',
+        'writeSequence(padded, 0)',
       ),
       edit(
         'src/wire/framing/record.ts',
@@ -594,7 +594,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/association/association.ts',
-        'if (this.pending.size >= this.#mostAsks(target)) {',
+        'if (this.pending.size >= this.#maxAsks(target)) {',
         'if (this.pending.size < 0) {',
       ),
     ],
@@ -652,8 +652,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/actors/monitoring/outgoing-monitors.ts',
-        'this.#count(payer, -1);\n    this.#reportNodeDown(monitors);',
-        'this.#count(payer, -1);',
+        'this.#count(requester, -1);\n    this.#reportNodeDown(monitors);',
+        'this.#count(requester, -1);',
       ),
     ],
   },

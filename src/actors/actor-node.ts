@@ -56,7 +56,9 @@ export interface ActorNodeOwner extends RefHost {
   readonly inspect: Inspect | null;
 }
 
-/** The parts given to a run of the node. */
+/**
+ * A base class, so that `host` and `owner` are set before the field initializers that read them.
+ */
 class GivenParts {
   readonly host: DataPlaneHost;
   readonly owner: ActorNodeOwner;
@@ -67,7 +69,7 @@ class GivenParts {
   }
 }
 
-/** Each part of the service gets this object, and sees the members that it names. */
+/** Creates the parts of the service. Each part gets this object, and picks the members it uses. */
 export class ActorNode
   extends GivenParts
   implements DataPlane, ActorServices, DirectoryHost, LinkHost, GuestHost
@@ -104,7 +106,7 @@ export class ActorNode
   );
   readonly pressure = new Pressure(this.owner.busyChanges);
   readonly retryQueue = new RetryQueue(this.ports.clock);
-  /** Events of monitors for references. */
+  /** Queues the monitor events that are addressed to a reference, while its outbox is full. */
   readonly eventQueue = new RetryQueue(this.ports.clock, (association, count) =>
     this.deadLetters.lost(association, count),
   );
@@ -130,7 +132,7 @@ export class ActorNode
   readonly exposedActors = new ExposedActors(this);
   readonly endpoints = new Endpoints(this);
   readonly guest = this.isGuest ? new GuestSide(this) : null;
-  /** Why a guest may not do something here. */
+  /** Returns why a request to or from a guest is refused, or null if it is allowed. */
   readonly refusalOf = guestRights(this.host);
   readonly #statePublisher = new StatePublisher(this);
   readonly #resync = createResync(this, (association) =>
@@ -159,7 +161,7 @@ export class ActorNode
     ],
     this.refusalOf,
   );
-  /** With every connected node, and with this node itself. */
+  /** The associations with all connected nodes, and with this node itself. */
   readonly #associations = new Map<NodeId, Association>();
   readonly #inbound = new Map<NodeId, Inbound>();
 
@@ -188,10 +190,10 @@ export class ActorNode
   opened(session: Session): void {
     const { peerId, peerUid, outbox } = session;
     const present = this.#inbound.get(peerId);
-    // A returning peer has ended its earlier run.
-    if (present?.isGone) present.cutFormer();
+    // The peer is back before its replaced links have ended. Cut them to end the old association.
+    if (present?.isGone) present.cutReplaced();
     else if (present?.association.uid === peerUid) return present.move(session);
-    // Only a guest knows nodes without a link.
+    // Only a guest can have an association here, since it knows nodes without being linked.
     const known = this.#associations.get(peerId);
     if (known && known.uid !== peerUid) this.forget(known);
     const isKnown = known?.uid === peerUid;
@@ -224,7 +226,7 @@ export class ActorNode
     this.guest.closed(association);
   }
 
-  /** That run of the node is over. */
+  /** Removes and closes the association, because that run of the node has ended. */
   forget(association: Association): void {
     // A later run of the peer may already have replaced this association.
     if (this.#associations.get(association.nodeId) !== association) return;
@@ -238,7 +240,7 @@ export class ActorNode
   introduced(nodeId: NodeId, uid: string): Association | null {
     const known = this.#associations.get(nodeId);
     if (known?.uid === uid) return known;
-    // This guest has met a later run itself.
+    // This guest is linked to another run of the node, and trusts its own link over the report.
     if (known && this.isLinked(known)) return null;
     if (known) this.forget(known);
     const association = new Association(nodeId, uid, this.#unlinkedOutbox(nodeId), this);
@@ -258,12 +260,12 @@ export class ActorNode
     return this.ports.counters.get('processes') > 0 || this.exposedActors.size > 0;
   }
 
-  /** Keeps messages for a node without a link. The first message asks for a link. */
+  /** An outbox that buffers messages for an unlinked node. Its first message triggers a dial. */
   #unlinkedOutbox(nodeId: NodeId): Outbox {
-    // Not at once: the message is still being written.
+    // Dial at the end of the tick, because the message is still being written.
     const plan = () => this.ports.clock.endOfTurn(() => this.host.links?.open(nodeId));
     const host = { queuedBytes: () => 0, plan, write: () => {}, writePart: () => {} };
-    // All releases that take guests read ill-formed texts.
+    // Strings with lone surrogates are allowed: every release that admits guests decodes them.
     return new Outbox(host, this.limits, new Writer(this.foreign, true));
   }
 
@@ -299,7 +301,7 @@ export class ActorNode
     this.deadlines.stop();
   }
 
-  /** Bytes that wait for other nodes. */
+  /** The number of bytes queued for other nodes. */
   get queuedBytes(): number {
     let bytes = 0;
     for (const { nodeId, outbox } of this.#associations.values()) {
@@ -311,7 +313,7 @@ export class ActorNode
   // ---- for the parts of the service ------------------------------------------------------------
 
   requestResync(association: Association): void {
-    // A guest learns of an unlinked node through another node.
+    // The names and endpoints of an unlinked node reach a guest through its home node.
     if (this.guest && !this.isLinked(association)) this.guest.askAgain();
     else this.#resync.request(association);
   }

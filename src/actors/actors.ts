@@ -36,21 +36,21 @@ export interface SpawnOptions extends AskOptions {
   readonly id?: string | undefined;
 }
 
-/** The node has started nothing, so the next candidate may take the actor. */
+/** Failures after which no actor was started, so the spawn may be tried on the next node. */
 const TRY_ANOTHER: readonly SpawnReason[] = ['unknown_behavior', 'full', 'busy', 'node_down'];
 
-/** Why something that this node serves cannot answer now. */
+/** Why something that this node serves is not ready. */
 export interface Obstacle {
   readonly reason: 'entities' | 'shards' | 'store';
-  /** For people. */
+  /** A human-readable explanation. */
   readonly detail: string;
 }
 
-/** Something that this node serves beside its actors, for `cluster.ready()` and metrics. */
+/** A service of this node besides its actors. It reports to `cluster.ready()` and to metrics. */
 export interface Serving {
-  /** Null when all is well. */
+  /** Null while the service is ready. */
   readonly obstacle: Obstacle | null;
-  /** The number of shards of this node, by the attribute that names them. */
+  /** The number of shards that this node owns, by the metric attribute that identifies them. */
   readonly shards: readonly (readonly [attribute: ShardAttribute, shards: number])[];
   /** The steps that wait for a permit on this node, by the name of their limit or step. */
   readonly queues?: readonly (readonly [name: string, length: number])[];
@@ -59,10 +59,10 @@ export interface Serving {
 /** The name of a kind of entity, or of a mesh transport. */
 export type ShardAttribute = { readonly entity: string } | { readonly service: string };
 
-/** This node among the nodes of its store. */
+/** This node's membership among the nodes that share its store. */
 export interface StoreMembership {
   readonly status: MembershipStatus;
-  /** Why a node is apart, or why a guest has no link, with the remedy. */
+  /** Why this node is isolated, or why a guest has no link, with the fix. */
   readonly problem: Error | null;
   /** True for a guest that has no link because the store lists no running node. */
   readonly isVacant: boolean;
@@ -101,9 +101,9 @@ export class Actors implements ActorNodeOwner {
   readonly runStarts = new Listeners<NodeRun>();
   /** Awaited before the node says goodbye. */
   readonly beforeLeaving = new Set<() => Promise<void>>();
-  /** Awaited as well when the node is drained from outside, so its program has prepared nothing. */
+  /** Also awaited on a remote drain, for which the application has had no chance to prepare. */
   readonly beforeDraining = new Set<() => Promise<void>>();
-  /** The node behind these actors. */
+  /** Diagnoses and drains the node on a remote request. */
   manager: NodeManager | null = null;
   readonly serving = new Set<Serving>();
   /**
@@ -172,7 +172,7 @@ export class Actors implements ActorNodeOwner {
   }
 
   /**
-   * Returns a function to end the monitor.
+   * Monitors an actor, and returns a function that ends the monitor.
    *
    * @throws ActorLimitError, OverloadedError, ClusterNotStartedError
    */
@@ -181,8 +181,8 @@ export class Actors implements ActorNodeOwner {
   }
 
   /**
-   * Sends the event of a monitor to a reference, at once or when there is room. `plain` replaces a
-   * message with values that cannot be sent. Throws when `maxMonitors` events wait already.
+   * Sends a monitor event to a reference, now or when its outbox has room. `plain` is sent instead
+   * if `message` cannot be serialized. Throws if `maxMonitors` events are already queued.
    *
    * @throws OverloadedError
    */
@@ -209,20 +209,21 @@ export class Actors implements ActorNodeOwner {
     const { placements, spawnRequests } = this.running();
     const run = this.#currentRun();
     const { links } = run;
-    // A guest links only to the node that it draws.
+    // For 'any', a guest picks a random node and links only to that one.
     const drawn = links && on === 'any' ? drawNodes(run, links, placements) : null;
-    // Otherwise it chooses by the counts of all nodes, or has an actor that each may write to.
+    // Otherwise a guest links to all nodes: any of them may send to its local actor, and 'least' or
+    // a function needs the figures of each.
     if (links && on === 'local') await linked(links);
     else if (links && !drawn && !isNodeId(on)) await linked(links, links.reachable());
     let refusal = new SpawnError(String(on), name, 'node_down');
-    // A guest that leaves the choice to others means the nodes of the cluster.
+    // A guest is a candidate only for 'local', so remove it from the list.
     const nodes = run.isGuest && on !== 'local' ? run.nodes().slice(1) : run.nodes();
     for (const nodeId of drawn?.ids ?? placements.candidates(on, nodes)) {
-      // Without a link the request would wait until its time limit.
+      // Skip a node without a link, or the request would wait until it times out.
       if (drawn && !(await drawn.reach(nodeId))) continue;
-      // The link to a drawn node is new, and with it the facts of the node.
+      // Read the list again for a drawn node, whose `NodeInfo` has only come with the new link.
       const chosen = (drawn ? run.nodes() : nodes).find((info) => info.id === nodeId);
-      // Counted before the answer: many actors may be started at the same time.
+      // Count the actor before the reply, so that concurrent spawns with 'least' spread out.
       placements.starting(chosen);
       try {
         const association = run.node.association(nodeId);

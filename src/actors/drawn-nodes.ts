@@ -1,9 +1,9 @@
-/** The nodes for an actor of a guest that may run on any node. */
+/** Chooses and links to a node when a guest spawns an actor with the placement 'any'. */
 import type { NodeId } from '../membership/node-id.ts';
 import type { DataPlaneHost, LinkMaker } from '../node/session/data-plane.ts';
 import type { Placements } from './placement.ts';
 
-/** Waits for links to the nodes. Default: as in `LinkMaker`. */
+/** Opens links to the nodes, and waits for them. For the default nodes, see `LinkMaker.openAll`. */
 export function linked(links: LinkMaker, ids?: readonly NodeId[]): Promise<void> {
   return new Promise((resolve) => links.openAll(resolve, ids));
 }
@@ -19,11 +19,11 @@ export function drawNodes(
   const isLinked = (id: NodeId) => host.nodes().some((info) => info.id === id);
   let waits = 0;
   return {
-    /** A random node, then the nodes with a link, then the rest. */
+    /** The candidates in order: a random node, then the linked nodes, then the rest. */
     ids,
     /**
-     * Makes a link. Returns false if there is none in time. The second wait is for all nodes
-     * together, and there is no third: many lost nodes take no longer than two.
+     * Links to a node, and returns false on timeout. The second call that has to wait dials all
+     * candidates, and later calls do not wait, so any number of dead nodes costs two timeouts.
      */
     async reach(id: NodeId): Promise<boolean> {
       if (isLinked(id)) return true;

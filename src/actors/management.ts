@@ -1,18 +1,18 @@
-/** Answers programs that look after a node as a whole, such as the command line. */
+/** Handles remote requests about the node as a whole, such as those of the command line. */
 import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { ReplyTo } from './association/reply-to.ts';
 import type { ServicePart } from './association/service.ts';
 
-/** The node behind its actors. */
+/** The operations of the cluster object that a remote request can trigger. */
 export interface NodeManager {
   diagnose(): Diagnosis;
-  /** Resolves when other nodes have what this node served. */
+  /** Hands what this node serves over to other nodes. */
   handOver(): Promise<void>;
   /** Leaves the cluster without a further hand-over. Never rejects. */
   leave(): Promise<void>;
 }
 
-/** `manager`: null while no node stands behind the actors, as in some tests. */
+/** `manager` is null for actors without a cluster object, as in some tests. */
 export function createManagement(manager: NodeManager | null): ServicePart {
   const drain = async (replyTo: ReplyTo<true>) => {
     replyTo.hold(null);
@@ -21,7 +21,7 @@ export function createManagement(manager: NodeManager | null): ServicePart {
     } catch (error) {
       return replyTo.fail('failed', 'yes', error);
     }
-    // Sent ahead of the goodbye.
+    // Reply first, so that the reply is sent before the goodbye.
     replyTo.send(true);
     await manager?.leave();
   };

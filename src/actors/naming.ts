@@ -27,7 +27,7 @@ export class Naming {
   /** Rejects with NameTakenError, NameError, OverloadedError or ClusterNotStartedError. */
   async register(name: string, ref: Ref, scope: NameScope, options?: AskOptions): Promise<void> {
     this.#actors.running();
-    // The actor's node may not know the holder yet.
+    // Check here too, since the actor's node may not know the holder yet.
     const holder = scope === 'cluster' ? this.holder(name, scope) : undefined;
     if (holder && !holder.equals(ref)) throw new NameTakenError(name, holder);
     const request = ['register', scope, name, ref.number] as const;
@@ -86,7 +86,7 @@ export class Naming {
     const association = this.#actors.associationTo(ref.nodeId, ref.uid);
     const answer = await ask(name, association, request, options);
     const { endpoints, isGuest } = this.#actors.running();
-    // A guest receives the change from its home node.
+    // A guest receives the change from its home node, so wait until that has sent its updates.
     if (isGuest) await endpoints.whenAnnounced();
     return answer;
   }

@@ -18,7 +18,7 @@ export type Placement =
 
 export class Placements implements ServicePart {
   readonly #random: () => number;
-  /** Actors from this node on another node, since the last known count there. */
+  /** The actors spawned on each node since it last reported its count of actors. */
   readonly #added = new Map<NodeId, { readonly reported: number; readonly added: number }>();
 
   /** `random`: uniform in [0, 1). */
@@ -37,18 +37,20 @@ export class Placements implements ServicePart {
     return [...nodes].sort((a, b) => load(a) - load(b)).map(({ id }) => id);
   }
 
-  /** All of them, beginning with a random one. */
+  /** All the ids, rotated to begin at a random one. */
   anyOf(ids: readonly NodeId[]): readonly NodeId[] {
     const first = Math.floor(this.#random() * ids.length);
     return [...ids.slice(first), ...ids.slice(0, first)];
   }
 
-  /** Counts arrive only with heartbeats. Until then, 'least' would always choose the same node. */
+  /**
+   * Counts a spawn. Counts arrive only with heartbeats, so 'least' would keep choosing one node.
+   */
   starting(node: NodeInfo | undefined): void {
     if (node) this.#add(node, 1);
   }
 
-  /** The actor was not started. */
+  /** Takes back the count of a spawn that failed. */
   refused(node: NodeInfo | undefined): void {
     if (node && this.#addedTo(node) > 0) this.#add(node, -1);
   }

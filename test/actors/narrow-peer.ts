@@ -39,8 +39,8 @@ export class NarrowPeer {
         }),
       },
     };
-    const write = (_: number, roomy: Buffer) => {
-      far.receive(roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES));
+    const write = (_: number, padded: Buffer) => {
+      far.receive(padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES));
     };
     const queue = { queuedBytes: () => 0, plan: () => {}, write, writePart: () => {} };
     this.#lane = new NarrowOutbox(queue, LIMITS, new Writer(foreign));

@@ -76,8 +76,8 @@ class Stage {
       {
         queuedBytes: () => this.queuedBytes,
         plan: () => this.clock.endOfTurn(() => outbox.flush(true)),
-        write: (_type, roomy) => {
-          const body = roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES);
+        write: (_type, padded) => {
+          const body = padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES);
           readData(body, new Reader(foreign, () => 0), sink);
         },
         writePart: () => {},

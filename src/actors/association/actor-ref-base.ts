@@ -1,6 +1,6 @@
 /**
- * The members of a `sendTo` target for XState, besides `send`. Methods that show the state throw,
- * since the actor may run on another node. XState calls none of these on a target.
+ * The members that XState requires of a `sendTo` target, besides `send`. The methods that read
+ * state throw, since the actor may run on another node. XState calls none of them on a target.
  */
 import { type AnyActorRef, createEmptyActor, type Snapshot, type Subscription } from 'xstate';
 import { RemoteStateError } from '../../errors/actors.ts';
@@ -39,7 +39,7 @@ export abstract class ActorRefBase {
     return system;
   }
 
-  /** The text for `console.log`. */
+  /** How `console.log` prints the reference. */
   [Symbol.for('nodejs.util.inspect.custom')](): string {
     return `${this.constructor.name.replace(/^_/, '')}(${this.id})`;
   }
@@ -83,7 +83,7 @@ export abstract class ActorRefBase {
 /** Digits of the uid in a log: enough to distinguish two runs of a node. */
 const SHOWN_UID_DIGITS = 8;
 
-/** Names one run of a node in logs. Every node computes the same text. */
+/** Identifies one run of a node in logs. Every node computes the same string. */
 export function runText({
   nodeId,
   uid,

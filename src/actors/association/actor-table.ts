@@ -1,12 +1,12 @@
 import type { DeadLetterReason } from '../../inspect/dead-letter.ts';
 import type { ReplyTo, Sender } from './reply-to.ts';
 
-/** Whether other nodes may use the number for an actor. Number 0 is the service of each node. */
+/** Whether a number from a peer can identify an actor. Number 0 is reserved for the service. */
 export function isActorNumber(number: unknown): number is number {
   return Number.isSafeInteger(number) && typeof number === 'number' && number > 0;
 }
 
-/** The actors of this run of the node. Each number is used once. */
+/** The actors of this run of the node, by number. Numbers are never reused. */
 export class ActorTable extends Map<number, LocalActor> {
   /** Numbers of XState actors. Messages may contain these actors, which arrive as references. */
   readonly numbers = new WeakMap<object, number>();
@@ -33,8 +33,8 @@ export class ActorTable extends Map<number, LocalActor> {
   }
 
   /**
-   * Gives a `replyTo` a number, so that messages may contain the `replyTo`. A message to the number
-   * is the answer. `ended` is called when the ask is settled.
+   * Assigns an actor number to a `replyTo`, so that it can be sent in a message. The first message
+   * to that number is the reply. `ended` is called when the ask is settled.
    */
   numberOfReplyTo(replyTo: ReplyTo, ended: (number: number) => void): number {
     const known = this.numbers.get(replyTo);
@@ -50,14 +50,16 @@ export class ActorTable extends Map<number, LocalActor> {
   }
 }
 
-/** Receives the answer to an ask that was passed on to another node: the first message. */
+/**
+ * A stand-in actor for an ask that was forwarded to another node. Its first message is the reply.
+ */
 function answererOf(replyTo: ReplyTo): LocalActor {
   const text = 'a replyTo takes the answer to an ask, and cannot be asked itself';
   return {
     receive: (answer) => replyTo.send(answer),
     receiveAsk: (_, asking) => asking.fail('failed', 'no', new TypeError(text)),
     snapshot: () => ({ state: undefined }),
-    // Ends with the ask.
+    // Nothing to stop: the stand-in is removed when the ask is settled.
     stop: () => {},
   };
 }
@@ -65,7 +67,7 @@ function answererOf(replyTo: ReplyTo): LocalActor {
 /** `normal`: the actor finished. `stopped`: a call stopped the actor. */
 export type EndReason = 'normal' | 'stopped' | 'error';
 
-/** The state for other nodes, which may be undefined. */
+/** The state that observers see. It is wrapped, because undefined is a valid state. */
 export interface ActorState {
   readonly state: unknown;
 }
@@ -76,17 +78,18 @@ export interface LocalActor {
   /** The current state, or after the end the last state. Null while the actor has none. */
   snapshot(): ActorState | null;
   /**
-   * Calls back when `snapshot` returns a new state, until the returned function is called. Takes
-   * one callback at a time, and costs nothing without a callback. Missing: the state never changes.
+   * Calls `changed` whenever `snapshot` has a new state, until the returned function is called.
+   * Supports one callback at a time, and costs nothing without one. Actors whose state never
+   * changes omit the method.
    */
   observe?(changed: () => void): () => void;
-  /** Ends the actor for good. With an error, the actor counts as failed. Open asks fail. */
+  /** Ends the actor permanently. With an error, the actor counts as failed. Pending asks fail. */
   stop(error?: unknown): void;
-  /** Of an asynchronous actor: resolves after its messages, or once ended after its last work. */
+  /** Resolves once an asynchronous actor is idle or, after its end, has finished its last work. */
   settled?(): Promise<void>;
-  /** True while a planned event or a promise of the actor is pending. */
+  /** True while the actor has a pending delayed event or promise. */
   isWaiting?(): boolean;
-  /** The actor handles one message at a time, and would wait forever for its own answer. */
+  /** True if the actor handles one message at a time, so that asking itself would deadlock. */
   readonly isSerial?: boolean;
   /** Only the parent of this actor may stop it: `stop` does nothing. */
   readonly isChild?: boolean;
@@ -97,6 +100,6 @@ export interface ActorHost {
   ended(reason: EndReason, detail?: unknown): void;
   /** A sent message was not delivered, or the actor threw `error` (reason `threw`). */
   deadLetter(reason: DeadLetterReason, message: unknown, from: Sender, error?: unknown): void;
-  /** A function of the user threw while it handled no message. */
+  /** A user function threw outside the handling of a message, as `terminate` can. */
   threw(error: unknown): void;
 }

@@ -25,7 +25,7 @@ import { Tally } from './tally.ts';
 export interface AssociationHost extends AnswerHost {
   readonly rounds: Rounds;
   readonly table: Pick<ActorTable, 'get'>;
-  /** Messages of the peer were lost on the way. Both nodes repeat their part. */
+  /** Starts a resync in both directions, because messages from the peer were lost. */
   requestResync(association: Association): void;
 }
 
@@ -42,19 +42,19 @@ export interface AskOptions {
 export class Association implements DataSink {
   readonly nodeId: NodeId;
   readonly uid: string;
-  /** That node is a guest of the cluster. */
+  /** Whether the peer is a guest of the cluster. */
   readonly isGuest: boolean;
   /** The outbox of a session, or the loopback of this node. Null once the association is closed. */
   outbox: Outbox | null;
   readonly incomingAsks: IncomingAsks;
   readonly #host: AssociationHost;
   readonly #reader: Reader;
-  /** Asks of this node without an answer. */
+  /** The asks that this node has sent to the peer, and that await a reply. */
   readonly pending: PendingAsks;
   #tally = new Tally();
   /** The number of messages sent at the last call of `isUsed`. */
   #sentBefore = 0;
-  /** An ask with a trace is about to come. */
+  /** The trace context that the peer has announced for its next ask. */
   #traced: { readonly ask: number; readonly trace: string } | null = null;
 
   constructor(
@@ -78,14 +78,14 @@ export class Association implements DataSink {
     return this.outbox === null;
   }
 
-  /** The same run of the node continues over another link. Waiting messages go there. */
+  /** Switches to the outbox of a link that replaces the current one. Queued messages move over. */
   move(to: Outbox): void {
     this.outbox?.handOver(to);
     this.outbox = to;
     this.#tally.move(to);
   }
 
-  /** The first link, or the next one after `unlink`, takes the waiting messages. */
+  /** Switches to the outbox of the first link, or the next after `unlink`. Queued messages move. */
   link(to: Outbox): void {
     const waiting = this.outbox;
     this.outbox = to;
@@ -93,8 +93,8 @@ export class Association implements DataSink {
   }
 
   /**
-   * There is no link any more, and the peer has forgotten this association. Open asks fail. Further
-   * messages go to `waiting`.
+   * Handles the end of a guest's link, after which the peer has forgotten this association. Pending
+   * asks fail, and further messages are buffered in `waiting`.
    */
   unlink(waiting: Outbox, delivered: Delivered): void {
     this.outbox = waiting;
@@ -103,7 +103,7 @@ export class Association implements DataSink {
     this.incomingAsks.cancelAll();
   }
 
-  /** Whether this node has sent anything since the last call, or an ask is open. */
+  /** Whether this node has sent anything since the last call, or an ask is pending. */
   isUsed(): boolean {
     const { sent } = this.#tally;
     const isUsed = sent !== this.#sentBefore;
@@ -114,25 +114,25 @@ export class Association implements DataSink {
   // ---- outgoing ------------------------------------------------------------------------------
 
   /**
-   * Sends a message to an actor of the peer. After `close` the message is a dead letter. `isLetter`
-   * is true when the sender has no other way to learn of a loss.
+   * Sends a message to an actor of the peer. After `close` the message becomes a dead letter.
+   * `isOneWay` means that the sender awaits no reply, so a loss must be reported as a dead letter.
    *
    * @throws NotSerializableError, OverloadedError
    */
-  send(target: number, payload: unknown, isLetter = target !== SERVICE): void {
+  send(target: number, payload: unknown, isOneWay = target !== SERVICE): void {
     const { outbox } = this;
     if (outbox === null) return this.#host.deadLetters.unsent(this, target, payload);
     const writer = openMessage(outbox, this.nodeId);
     writer.number(DATA.send);
     writer.number(target);
-    closeMessage(outbox, writer, payload, this.#host.foreign, target, isLetter);
+    closeMessage(outbox, writer, payload, this.#host.foreign, target, isOneWay);
     this.#tally.sent += 1;
   }
 
   /** Sends as `send` does, but never throws: a message that cannot be sent is a dead letter. */
-  post(target: number, payload: unknown, isLetter?: boolean): void {
+  post(target: number, payload: unknown, isOneWay?: boolean): void {
     try {
-      this.send(target, payload, isLetter);
+      this.send(target, payload, isOneWay);
     } catch (error) {
       const reason = error instanceof OverloadedError ? 'overloaded' : 'not_serializable';
       this.#host.deadLetters.unsent(this, target, payload, reason, error);
@@ -146,7 +146,7 @@ export class Association implements DataSink {
 
   /**
    * Asks an actor of the peer. Always settles. Rejects with AskError, NotSerializableError,
-   * OverloadedError, or InvalidArgumentError for options that cannot be used.
+   * OverloadedError, or InvalidArgumentError for invalid options.
    */
   ask(target: number, payload: unknown, options?: AskOptions): Promise<unknown> {
     const { probe } = this.#host.ports.counters;
@@ -168,7 +168,7 @@ export class Association implements DataSink {
       const timeoutMs = timeLimitMs(options?.timeoutMs);
       const signal = usableSignal(options?.signal);
       if (outbox === null) throw this.failure('node_down', 'no', target);
-      if (this.pending.size >= this.#mostAsks(target)) {
+      if (this.pending.size >= this.#maxAsks(target)) {
         throw new OverloadedError(this.nodeId, 'asks');
       }
       if (signal?.aborted) throw this.failure('cancelled', 'no', target, signal.reason);
@@ -195,7 +195,7 @@ export class Association implements DataSink {
     });
   }
 
-  /** Asks the service of the peer. The answer may be anything: the caller has to check. */
+  /** Asks the service of the peer. The reply is untrusted, so the caller must validate it. */
   askService(message: ServiceAsk, options?: AskOptions): Promise<unknown> {
     return this.ask(SERVICE, message, options);
   }
@@ -203,7 +203,7 @@ export class Association implements DataSink {
   #giveUp(ask: number, reason: AskReason, cause?: unknown): void {
     const pending = this.pending.take(ask);
     if (pending === undefined) return;
-    // Sent behind the ask, even when the outbox is full.
+    // Queue the cancellation behind the ask, even if the outbox is full.
     const writer = this.outbox?.open(true);
     if (writer) {
       writer.number(DATA.cancel);
@@ -213,8 +213,8 @@ export class Association implements DataSink {
     pending.reject(this.failure(reason, 'maybe', pending.target, cause));
   }
 
-  /** The service takes asks beyond the limit, so that silent actors can still be stopped. */
-  #mostAsks(target: number): number {
+  /** Asks to the service have extra capacity, so that unresponsive actors can still be stopped. */
+  #maxAsks(target: number): number {
     return this.#host.limits.maxPendingAsks + (target === SERVICE ? FIXED.maxServiceAsks : 0);
   }
 
@@ -239,7 +239,7 @@ export class Association implements DataSink {
       throw new MalformedError('an ask has the number of one that is open');
     const localActor = this.#host.table.get(target);
     if (localActor === undefined) return incomingAsks.fail(target, ask, 'no_actor', 'no');
-    if (incomingAsks.open.size >= this.#mostAsks(target)) {
+    if (incomingAsks.open.size >= this.#maxAsks(target)) {
       return incomingAsks.fail(target, ask, 'busy', 'no');
     }
     const replyTo = new ReplyTo(incomingAsks, target, ask, timeoutMs);
@@ -253,7 +253,7 @@ export class Association implements DataSink {
     }
   }
 
-  /** The trace of an ask that follows. */
+  /** Stores the trace context for the ask that the peer sends next. */
   expectTrace(ask: unknown, trace: unknown): void {
     const { probe } = this.#host.ports.counters;
     if (!probe || typeof ask !== 'number' || typeof trace !== 'string') return;
@@ -288,21 +288,21 @@ export class Association implements DataSink {
     if (missing > 0 || this.#tally.isNew) this.#host.requestResync(this);
   }
 
-  /** Returns null, or the fault of the record. */
+  /** Dispatches the messages of a record. Returns null, or why the record is malformed. */
   receive(body: Bytes): string | null {
     return readData(body, this.#reader, this);
   }
 
   // ---- the end -------------------------------------------------------------------------------
 
-  /** Settles asks whose time limit has passed. Returns the earliest time limit of the rest. */
+  /** Settles the asks that have timed out, and returns the earliest deadline of the others. */
   expire(now: number): number {
     const { asks, earliest } = this.pending.due(now);
     for (const ask of asks) this.#giveUp(ask, 'timeout');
     return Math.min(earliest, this.incomingAsks.expire(now));
   }
 
-  /** That run of the node is over. Pending asks fail, and no further message passes. */
+  /** Closes the association once that run of the node has ended. Pending asks fail. */
   close(): void {
     if (this.outbox === null) return;
     this.outbox = null;

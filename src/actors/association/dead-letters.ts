@@ -29,7 +29,7 @@ export class DeadLetters {
     this.#emit = emit;
   }
 
-  /** A message from this node to an actor elsewhere. `error` says why it cannot be sent. */
+  /** Reports a message that this node could not send. `error` is the cause. */
   unsent(
     to: PeerRun,
     number: number,
@@ -37,13 +37,13 @@ export class DeadLetters {
     reason: DeadLetterReason = 'node_down',
     error?: unknown,
   ): void {
-    // Messages between services are useless to a node that is gone.
+    // A service message is no dead letter: it is meaningless once its node is gone.
     if (number === SERVICE) return;
     const target = `${runText(to)}/${number}`;
     this.#dead({ target, from: this.#self.nodeId, reason }, message, error);
   }
 
-  /** A message to an actor of this node. For the reason `threw`, `error` is the actor's error. */
+  /** Reports a message that a local actor did not handle. For `threw`, `error` is what it threw. */
   undelivered(
     reason: DeadLetterReason,
     number: number,
@@ -54,23 +54,23 @@ export class DeadLetters {
     this.#dead({ target: `${runText(this.#self)}/${number}`, from, reason }, message, error);
   }
 
-  /** An event for an entity, from this node: no caller waits for the error. */
+  /** Reports a failed event for an entity, which has no caller to receive the error. */
   unanswerable(entity: string, event: unknown, error: unknown): void {
     this.#dead({ target: entity, from: this.#self.nodeId, reason: 'entity' }, event, error);
   }
 
-  /** An answer from this node. */
+  /** Reports a reply that was dropped because the outbox was full. */
   unanswered(to: PeerRun, ask: number, answer: unknown): void {
     const target = `${to.nodeId}/ask/${ask}`;
     this.#dead({ target, from: this.#self.nodeId, reason: 'overloaded' }, answer);
   }
 
-  /** Messages that waited for a node when the node was lost. */
+  /** Reports the messages that were still queued for a node when it was lost. */
   lost(to: PeerRun, count: number): void {
     this.#lost(runText(to), this.#self.nodeId, count);
   }
 
-  /** Messages that were lost with a replaced link. */
+  /** Reports the messages from a peer that were lost when a link was replaced. */
   missing(from: NodeId, count: number): void {
     this.#lost(runText(this.#self), from, count);
   }
@@ -90,8 +90,8 @@ export class DeadLetters {
   }
 
   /**
-   * Reports a dead letter, unless a subscriber has caused it while handling another. Otherwise a
-   * subscriber could send each dead letter to a lost actor, and never come to an end.
+   * Emits a dead letter, unless a subscriber caused it while handling another one. Otherwise a
+   * subscriber that forwards dead letters to a lost actor would loop forever.
    */
   #report(letter: DeadLetter): void {
     if (this.#isEmitting) return;

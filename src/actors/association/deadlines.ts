@@ -1,4 +1,4 @@
-/** A single timer for the time limits of all asks, set to the earliest limit. */
+/** One timer for the timeouts of all asks, set to the earliest deadline. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
@@ -18,26 +18,26 @@ export function checkAskOptions(options: object | null | undefined, ...more: str
   if (typeof options !== 'object' || Array.isArray(options)) {
     throw new InvalidArgumentError(`the options must be an object, got ${preview(options)}`);
   }
-  // A loop without a list: every ask passes here.
+  // `for...in` allocates no array, which matters because every ask passes here.
   for (const name in options) {
     if (name === 'timeoutMs' || name === 'signal' || more.includes(name)) continue;
     throw new InvalidArgumentError(unknownName([name], [...ASK_OPTIONS, ...more]) ?? name, name);
   }
 }
 
-/** The time limit of an ask. Throws InvalidArgumentError for a value that is not positive. */
+/** Validates the timeout of an ask, and caps it. Throws InvalidArgumentError unless positive. */
 export function timeLimitMs(given = DEFAULT_TIMEOUT_MS): number {
   if (typeof given === 'number' && given > 0) return Math.min(given, FIXED.maxTimerMs);
   const text = `timeoutMs must be a positive number, got ${preview(given)}`;
   throw new InvalidArgumentError(text, 'timeoutMs');
 }
 
-/** The class is not checked, as there are other implementations than that of Node.js. */
+/** Uses duck typing, because AbortSignal has implementations other than that of Node.js. */
 export function isSignal(value: AbortSignal): boolean {
   return typeof value.aborted === 'boolean' && typeof value.addEventListener === 'function';
 }
 
-/** The signal of an ask. Throws InvalidArgumentError for another value. */
+/** Validates the signal of an ask. Throws InvalidArgumentError if it is not an AbortSignal. */
 export function usableSignal(given: AbortSignal | null | undefined): AbortSignal | null {
   if (given === undefined || given === null) return null;
   if (isSignal(given)) return given;
@@ -46,7 +46,7 @@ export function usableSignal(given: AbortSignal | null | undefined): AbortSignal
 
 export class Deadlines {
   readonly #clock: Clock;
-  /** Settles the asks that are due, and returns the earliest time limit of the rest. */
+  /** Settles the asks that have timed out, and returns the earliest deadline of the others. */
   readonly #expire: (now: number) => number;
   #timer: Timer = null;
   #sweepAt = Number.POSITIVE_INFINITY;
@@ -67,7 +67,7 @@ export class Deadlines {
     this.#sweepAt = Number.POSITIVE_INFINITY;
   }
 
-  /** Stops the timer for good. */
+  /** Stops the timer permanently. */
   stop(): void {
     this.#clock.clearTimeout(this.#timer);
     this.#sweepAt = Number.NEGATIVE_INFINITY;
@@ -77,7 +77,7 @@ export class Deadlines {
     this.#clock.clearTimeout(this.#timer);
     this.#sweepAt = at;
     const delayMs = at - this.#clock.now();
-    // The sweep waits for a poll: after a pause of the process, answers may still be unread.
+    // Sweep only after an I/O poll: if the process was paused, replies may still be unread.
     this.#timer = this.#clock.setTimeout(() => this.#clock.afterPoll(() => this.#sweep()), delayMs);
   }
 

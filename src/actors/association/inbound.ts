@@ -7,7 +7,7 @@ import type { Bytes } from '../../ports.ts';
 import { runWithoutContext } from '../../system/no-context.ts';
 import type { Association } from './association.ts';
 
-/** Added to the bytes of each waiting record, or tiny records would far exceed the limit. */
+/** The overhead counted for each buffered record, or tiny records would far exceed the limit. */
 const HELD_RECORD_BYTES = 256;
 
 /** The members of a session that `Inbound` uses. */
@@ -15,7 +15,7 @@ type InboundSession = Pick<Session, 'isOver' | 'outbox' | 'receiver' | 'cut' | '
 
 type HeldLimits = Pick<Limits, 'maxDataQueueBytes' | 'maxMessageBytes'>;
 
-/** A session, and its records that wait for the end of all earlier links. */
+/** A session, with the records that are buffered until all earlier links have ended. */
 interface Source {
   readonly session: InboundSession;
   readonly held: Uint8Array[];
@@ -23,18 +23,20 @@ interface Source {
 
 export class Inbound implements DataReceiver {
   readonly association: Association;
-  /** The peer has gone. Its run ends when the previous links have been read to their ends. */
+  /** Whether the peer is gone. `ended` still waits until the replaced links are fully read. */
   isGone = false;
   /** The session whose messages are read at once: the oldest with a link that has not ended. */
   #first: InboundSession;
   /** The sessions that have replaced the first one, in order. The last is the present session. */
   readonly #later: Source[] = [];
   #heldBytes = 0;
-  /** Held records are being read. A handler that ends a session must not disturb their order. */
+  /**
+   * True while buffered records are read, so that a handler that ends a session keeps the order.
+   */
   #isCatchingUp = false;
   /**
-   * Beyond this limit the oldest link is cut. A peer may queue `maxDataQueueBytes` and one message
-   * more, so its whole queue can move to a new link.
+   * The limit of buffered bytes, beyond which the oldest link is cut. It fits the peer's whole
+   * queue, `maxDataQueueBytes` plus one message, since all of it may move to the new link.
    */
   readonly #maxHeldBytes: number;
   #ended: (() => void) | null;
@@ -53,7 +55,7 @@ export class Inbound implements DataReceiver {
     session.receiver = this;
   }
 
-  /** The same run of the peer continues over another link. */
+  /** Adds the session that replaces the current one, for the same run of the peer. */
   move(to: InboundSession): void {
     this.#later.push({ session: to, held: [] });
     to.receiver = this;
@@ -64,7 +66,7 @@ export class Inbound implements DataReceiver {
 
   received(session: InboundSession, body: Bytes): string | null {
     if (this.association.isClosed) return null;
-    // On Node.js 20, a socket keeps a context that a handler has entered.
+    // On Node.js 20, a socket would keep an async context that a handler has entered.
     if (session === this.#first) return runWithoutContext(() => this.association.receive(body));
     const held = new Uint8Array(joined(body));
     this.#later.find((source) => source.session === session)?.held.push(held);
@@ -73,19 +75,19 @@ export class Inbound implements DataReceiver {
     return null;
   }
 
-  /** The peer's run is over. Its goodbye may have overtaken messages on previous links. */
+  /** Marks the peer as gone. Its goodbye may have overtaken messages on replaced links. */
   gone(): void {
     this.isGone = true;
     this.#endIfRead();
   }
 
-  /** Cuts all previous links. Their ends make this class read the waiting records. */
-  cutFormer(): void {
+  /** Cuts all replaced links. As each one ends, `over` reads the records buffered behind it. */
+  cutReplaced(): void {
     const sessions = [this.#first, ...this.#later.map(({ session }) => session)];
     for (const session of sessions.slice(0, -1)) session.cut();
   }
 
-  /** A link has ended. A later link may end before an earlier one, and still waits for its turn. */
+  /** Called when a link has ended. Links may end in any order, but are read in their own order. */
   over(): void {
     if (this.#isCatchingUp || !this.#first.isOver || this.association.isClosed) return;
     const next = this.#later.shift();

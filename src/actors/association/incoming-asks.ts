@@ -1,4 +1,4 @@
-/** Answers the asks of one run of a node, and keeps the open asks. */
+/** Replies to the asks from one run of a node, and tracks those that are pending. */
 
 import type { Foreign } from '../../codec/foreign.ts';
 import { type AskReason, type Delivered, OverloadedError } from '../../errors/actors.ts';
@@ -27,9 +27,9 @@ export class IncomingAsks implements Asker {
   readonly nodeId: NodeId;
   readonly #peer: Peer;
   readonly #host: AnswerHost;
-  /** Asks without an answer. */
+  /** The asks that await a reply from a local actor, by number. */
   readonly open = new Map<number, ReplyTo>();
-  /** Refusals to a full outbox, since the outbox last had room. */
+  /** The number of refusals that were added to a full outbox since it last had room. */
   #refusalsBeyondLimit = 0;
 
   constructor(peer: Peer, host: AnswerHost) {
@@ -39,7 +39,7 @@ export class IncomingAsks implements Asker {
   }
 
   reply(by: number, ask: number, value: unknown): void {
-    // Most asks are answered at once, and a look into the empty map would still hash the number.
+    // Most asks are answered synchronously, and `delete` hashes its key even if the map is empty.
     if (this.open.size > 0) this.open.delete(ask);
     try {
       this.#put(DATA.reply, by, ask, value);
@@ -60,7 +60,7 @@ export class IncomingAsks implements Asker {
     } catch (problem) {
       if (problem instanceof OverloadedError) return this.#refuse(by, ask, reason, delivered);
       if (error instanceof ThrownText) return this.#dropped(ask, failure);
-      // The error holds a value that cannot be sent. Its text can be sent.
+      // The error cannot be serialized, so send only its message.
       this.fail(by, ask, reason, delivered, new ThrownText(error));
     }
   }
@@ -72,7 +72,7 @@ export class IncomingAsks implements Asker {
     this.#host.deadlines.expect(replyTo.heldUntil);
   }
 
-  /** The asking node does not wait for the answer any more. */
+  /** Cancels an ask whose caller no longer waits for the reply. */
   cancel(ask: number): void {
     const replyTo = this.open.get(ask);
     this.open.delete(ask);
@@ -80,8 +80,8 @@ export class IncomingAsks implements Asker {
   }
 
   /**
-   * Cancels asks after their time limit. The asker has given up by then, but its message may be
-   * lost. Returns the earliest time limit of the rest.
+   * Cancels the asks that have timed out, in case the caller's own cancellation was lost. Returns
+   * the earliest deadline of the others.
    */
   expire(now: number): number {
     let earliest = Number.POSITIVE_INFINITY;
@@ -103,9 +103,9 @@ export class IncomingAsks implements Asker {
   }
 
   /**
-   * Sends a short refusal even when the outbox is full, for at most `maxPendingAsks` asks. Further
-   * askers get no answer until their time limit. The service sends no short refusals: for a node,
-   * only a timeout means `maybe done`.
+   * Sends a short refusal even though the outbox is full, for at most `maxPendingAsks` asks.
+   * Further callers time out. The service never refuses like this, because its callers take only a
+   * timeout to mean that the request may have been carried out.
    */
   #refuse(by: number, ask: number, reason: AskReason, delivered: Delivered): void {
     if (by === SERVICE || this.#refusalsBeyondLimit >= this.#host.limits.maxPendingAsks) return;

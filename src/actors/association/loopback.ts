@@ -5,13 +5,13 @@ import { Outbox, type OutboxLimits } from '../../node/session/outbox.ts';
 import type { Bytes, Clock } from '../../ports.ts';
 import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
 
-/** The turns in a row after which sockets and timers get a turn. */
+/** The number of consecutive flushes after which the loopback yields to sockets and timers. */
 const MAX_TURNS = 64;
-/** The bytes of one turn. An actor may answer each message with another message, forever. */
+/** The bytes that one flush delivers. Actors that message each other forever must not block I/O. */
 const MAX_TURN_BYTES = 262_144;
 
 export interface LoopbackOwner {
-  /** Returns null, or the fault of the record. */
+  /** Dispatches the messages of a record. Returns null, or why the record is malformed. */
   receive(body: Bytes): string | null;
   /** This node cannot read its own message: a bug of this package, which loses messages. */
   failed(fault: string): void;
@@ -31,7 +31,7 @@ export function loopback(
   let turns = 0;
   let isPlanned = false;
   const plan = () => {
-    // Only one flush is planned at a time: a second flush would run before the sockets.
+    // Schedule one flush at a time, since a second one would run before sockets are polled.
     if (isPlanned) return;
     isPlanned = true;
     turns = (turns + 1) % MAX_TURNS;
@@ -39,7 +39,7 @@ export function loopback(
     else clock.endOfTurn(flush);
   };
   const flush = () => {
-    // Messages that are sent during the flush wait, until the length of this turn is known.
+    // Schedule nothing during the flush: only afterwards is it known whether to yield to I/O.
     isPlanned = true;
     outbox.flush(false, MAX_TURN_BYTES);
     isPlanned = false;
@@ -57,8 +57,8 @@ export function loopback(
       queuedBytes: () => 0,
       hasLeft: () => true,
       plan,
-      write: (type, roomy) =>
-        deliver(type, roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES)),
+      write: (type, padded) =>
+        deliver(type, padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES)),
       writePart: deliver,
     },
     limits,

@@ -19,7 +19,7 @@ const TOO_LARGE_HINT =
   'Send it in parts, or raise that limit on all nodes. ' +
   'The limit counts the bytes around the data of a message, too.';
 
-/** @throws OverloadedError when too many bytes wait for the node */
+/** Begins a message. @throws OverloadedError if the outbox for the node is full */
 export function openMessage(outbox: Outbox, nodeId: NodeId): Writer {
   const writer = outbox.open();
   if (writer === null) throw new OverloadedError(nodeId);
@@ -37,7 +37,7 @@ export function closeMessage(
   payload: unknown,
   foreign: Foreign,
   target: number | null,
-  isLetter = false,
+  isOneWay = false,
 ): void {
   try {
     writer.payload(payload);
@@ -47,17 +47,17 @@ export function closeMessage(
     const { path, reason } = payloadFault(payload, foreign, writer.takesBrokenText);
     throw new NotSerializableError(path, reason);
   }
-  if (!outbox.close(target, isLetter))
+  if (!outbox.close(target, isOneWay))
     throw new NotSerializableError('', 'is larger than `limits.maxMessageBytes`', TOO_LARGE_HINT);
 }
 
 /** `error` is the error of the actor, if there is one. */
 export type AskFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
 
-/** Reasons that the first release does not know, with the substitutes for its nodes. */
+/** Reasons that the first release does not know, each with the fallback that its nodes read. */
 const LATER: ReadonlyMap<AskReason, AskReason> = new Map([['no_transition', 'busy']]);
 
-/** Replaces an error with unsendable values, and has the error's text. */
+/** Stands in for an error that cannot be serialized, and keeps its message. */
 export class ThrownText extends Error {
   constructor(thrown: unknown) {
     super(textOf(thrown));

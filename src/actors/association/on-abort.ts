@@ -1,14 +1,15 @@
 interface Waiting {
   readonly listener: () => void;
-  /** In the order of registration. */
+  /** The callbacks, in order of registration. */
   readonly runs: Set<() => void>;
 }
 
 const waiting = new WeakMap<AbortSignal, Waiting>();
 
 /**
- * Calls back once the signal is aborted, or at once if it is. The returned function cancels. All
- * callbacks of a signal share one listener: Node.js warns of a leak from eleven on.
+ * Calls `run` when the signal is aborted, or at once if it already is. The returned function
+ * unsubscribes. All callbacks of a signal share one listener, because Node.js warns of a leak when
+ * there are more than ten.
  */
 export function onAbort(signal: AbortSignal, run: () => void): () => void {
   if (signal.aborted) {
@@ -16,7 +17,7 @@ export function onAbort(signal: AbortSignal, run: () => void): () => void {
     return () => {};
   }
   const present = waiting.get(signal) ?? listen(signal);
-  // A function that is given twice is called twice.
+  // Wrap the callback, so that a function that is registered twice is called twice.
   const own = () => run();
   present.runs.add(own);
   return () => {

@@ -1,6 +1,6 @@
 import { FIXED } from '../../limits.ts';
 
-/** A pending request, without the details of its kind. */
+/** What all kinds of pending requests have in common. */
 export interface Waiting {
   readonly deadline: number;
   /** Removes the listener from the signal. Called when the request is settled. */
@@ -13,16 +13,21 @@ export interface PendingAsk extends Waiting {
   readonly reject: (error: Error) => void;
 }
 
-/** More than the asks of an association, service asks included: each pending ask has a slot. */
+/** Each pending ask needs a slot. This exceeds an association's limit, service asks included. */
 const SLOTS = 2 * FIXED.maxPendingAsks;
 const MAX_ROUND = 2 ** 31 - 1;
 
-/** `SLOTS` is a power of two. With numbers beyond 32 bits, `%` takes ten times as long. */
+/**
+ * Masks instead of using `%`, which is ten times slower beyond 32 bits. `SLOTS` is a power of 2.
+ */
 function slotOf(ask: number): number {
   return ask & (SLOTS - 1);
 }
 
-/** Part of the ask numbers. Associations share the rounds, so no answer fits a foreign ask. */
+/**
+ * A counter for the high bits of ask numbers. All associations share it, so that a late reply
+ * cannot match an ask of another association.
+ */
 export class Rounds {
   #last: number;
 
@@ -38,8 +43,8 @@ export class Rounds {
 }
 
 /**
- * Values by the numbers of asks of one node, in slots. A `Map` would halve the rate of asks: V8
- * rebuilds its table as entries come and go, and the old tables keep answered asks alive.
+ * A table of values by ask number, backed by arrays. A `Map` would halve the throughput of asks: V8
+ * rebuilds its table as entries come and go, and the old tables keep settled asks alive.
  */
 export class AskTable<T> {
   readonly #asks: number[] = [];
@@ -82,7 +87,7 @@ export class AskTable<T> {
     }
   }
 
-  /** A copy of all entries. Skips empty slots by the keys: a peer may use only a high slot. */
+  /** Copies all entries. Iterates over the keys, because a peer may use only one very high slot. */
   entries(): readonly (readonly [ask: number, value: T])[] {
     return Object.keys(this.#values).flatMap((key) => {
       const value = this.#values[Number(key)];
@@ -101,9 +106,9 @@ export class PendingAsks<TAsk extends Waiting = PendingAsk> extends AskTable<TAs
     this.#rounds = rounds;
   }
 
-  /** Returns the number of the ask. The slot and a new round make each number unique. */
+  /** Adds an ask, and returns its number, which is made unique by a new round. */
   add(pending: TAsk): number {
-    // Without a free slot, all slots up to the size are in use.
+    // If no slot was freed, the slots below `size` are all in use.
     const slot = this.#free.pop() ?? this.size;
     const ask = this.#rounds.next() * SLOTS + slot;
     this.set(ask, pending);

@@ -1,7 +1,7 @@
-/** Calls planned once, however often they are asked for in the meantime, and time limits. */
+/** Helpers that coalesce repeated requests into one scheduled call, and a timeout for promises. */
 import type { Clock, Timer } from '../../ports.ts';
 
-/** Returns a function that plans a call of `run` for the end of the turn. */
+/** Returns a function that schedules one call of `run` for the end of the current tick. */
 export function oncePerTurn(clock: Clock, run: () => void): () => void {
   let isPlanned = false;
   return () => {
@@ -15,13 +15,13 @@ export function oncePerTurn(clock: Clock, run: () => void): () => void {
 }
 
 export interface Pause {
-  /** Plans a call for the end of the pause. */
+  /** Schedules the call, unless it is already scheduled. */
   plan(): void;
   stop(): void;
 }
 
-/** Calls `run` after a pause that begins with the first `plan`. */
-export function pauseBefore(run: () => void, clock: Clock, pauseMs: number): Pause {
+/** Calls `run` once, `delayMs` after the first `plan`. Further requests do not postpone it. */
+export function pauseBefore(run: () => void, clock: Clock, delayMs: number): Pause {
   let timer: Timer = null;
   const end = () => {
     timer = null;
@@ -29,13 +29,15 @@ export function pauseBefore(run: () => void, clock: Clock, pauseMs: number): Pau
   };
   return {
     plan: () => {
-      timer ??= clock.setTimeout(end, pauseMs);
+      timer ??= clock.setTimeout(end, delayMs);
     },
     stop: () => clock.clearTimeout(timer),
   };
 }
 
-/** Settles like the work, but resolves to false when the time limit ends first. */
+/**
+ * Resolves to true when `work` resolves, or to false on timeout. Rejects if `work` rejects first.
+ */
 export function doneWithin(
   limitMs: number,
   work: Promise<unknown>,

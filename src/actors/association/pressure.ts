@@ -1,4 +1,4 @@
-/** Reports which nodes do not keep up with their messages. */
+/** Reports backpressure: the nodes whose outbox is filling up. */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Outbox } from '../../node/session/outbox.ts';
 import type { Association } from './association.ts';
@@ -19,12 +19,12 @@ export class Pressure {
     this.#changes = changes;
   }
 
-  /** Follows the outbox of a node. An outbox that takes over reports in its place. */
+  /** Subscribes to the outbox of a node. The callback moves along when a link is replaced. */
   watch({ nodeId, outbox }: Association): void {
     if (outbox) outbox.onBusy = (busy) => this.#set(nodeId, busy);
   }
 
-  /** The node gets no more messages. */
+  /** Unsubscribes from a closed outbox, and clears the node's busy flag. */
   end(nodeId: NodeId, outbox: Outbox): void {
     outbox.onBusy = null;
     this.#set(nodeId, false);

@@ -9,12 +9,12 @@ export interface Sender {
   readonly nodeId: NodeId;
 }
 
-/** The node of an asker, which gets the answer. */
+/** The caller's side of an ask, to which the reply is sent. */
 export interface Asker extends Sender {
   /** `by` is the number of the asked actor. */
   reply(by: number, ask: number, value: unknown): void;
   fail(by: number, ask: number, reason: AskReason, delivered: Delivered, error?: unknown): void;
-  /** The answer comes later, or never. */
+  /** Registers an ask that the actor did not answer synchronously. */
   hold(ask: number, replyTo: ReplyTo): void;
 }
 
@@ -121,7 +121,7 @@ export class ReplyTo<TReply = unknown> extends ActorRefBase {
   #giveUp(): void {
     this.#isGivenUp = true;
     const controller = this.#controller;
-    // The listeners must not inherit the context of a call such as `cluster.stop` or `conceal`.
+    // Abort listeners must not inherit the async context of `cluster.stop`, `conceal` and so on.
     if (controller) runWithoutContext(() => controller.abort());
   }
 

@@ -1,25 +1,26 @@
 /**
- * Repeats names, monitors and observed states, which nodes send only once and a replaced link may
- * have lost. The node with the loss asks the peer to repeat, and repeats its own part, too.
+ * A resync resends names, monitors and observed states. Nodes send these only once, so a replaced
+ * link may have lost them. The node that detects a loss resends its own, and asks the peer to do
+ * the same.
  */
 import type { Association } from './association.ts';
 import { pauseBefore } from './planned.ts';
 import type { PartHost, ServicePart } from './service.ts';
 
-/** The shortest pause between two repetitions, however often a peer reports losses. */
+/** The minimum interval between two resyncs, however often a peer reports losses. */
 const PAUSE_MS = 100;
 
 export interface Resync extends ServicePart {
-  /** Messages of the peer were lost. Messages of this node may be lost, too. */
+  /** Schedules a resync in both directions, because messages from the peer were lost. */
   request(association: Association): void;
 }
 
-/** `repeat` makes each part of the service repeat its messages to the node. */
+/** `resend` makes each part of the service resend its state to the node. */
 export function createResync(
   { ports, retryQueue }: Pick<PartHost, 'ports' | 'retryQueue'>,
-  repeat: (association: Association) => void,
+  resend: (association: Association) => void,
 ): Resync {
-  /** The nodes that get a repetition. `isAsked`: the node shall repeat its part, too. */
+  /** The nodes for which a resync is due. `isAsked`: also ask that node to resend its state. */
   const waiting = new Map<Association, { isAsked: boolean }>();
   const plan = (association: Association, isAsked: boolean) => {
     const due = waiting.get(association) ?? { isAsked };
@@ -27,19 +28,19 @@ export function createResync(
     waiting.set(association, due);
     pause.plan();
   };
-  const repeatAll = () => {
+  const resendAll = () => {
     for (const [association, { isAsked }] of [...waiting]) {
-      // Queued messages leave first. Otherwise the queue would grow with each repetition.
+      // Wait for queued messages to leave, or the queue would grow with each resync.
       if (retryQueue.count(association) > 0) {
         pause.plan();
         continue;
       }
       waiting.delete(association);
       if (isAsked) retryQueue.sendToService(association, ['resync']);
-      repeat(association);
+      resend(association);
     }
   };
-  const pause = pauseBefore(repeatAll, ports.clock, PAUSE_MS);
+  const pause = pauseBefore(resendAll, ports.clock, PAUSE_MS);
   return {
     sends: { resync: (_, association) => plan(association, false) },
     request: (association) => plan(association, true),

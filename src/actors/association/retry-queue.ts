@@ -1,4 +1,6 @@
-/** Holds messages that must arrive, such as the end of an actor, in order until there is room. */
+/**
+ * Queues messages that must not be dropped, such as the end of an actor, while an outbox is full.
+ */
 import { OverloadedError } from '../../errors/actors.ts';
 import { ReentryError } from '../../node/session/outbox.ts';
 import type { Clock } from '../../ports.ts';
@@ -7,14 +9,14 @@ import type { Association } from './association.ts';
 import { type Pause, pauseBefore } from './planned.ts';
 import type { ServiceSend } from './service-messages.ts';
 
-/** A full outbox takes longer than this to make room. */
+/** The retry interval. A full outbox usually takes longer than this to drain. */
 const RETRY_MS = 50;
 
 interface QueuedMessage {
   /** The number of an actor on the peer. */
   readonly target: number;
   readonly message: unknown;
-  /** Sent when `message` holds values that cannot be sent. */
+  /** Sent instead if `message` cannot be serialized. */
   readonly fallback: unknown;
 }
 
@@ -31,7 +33,7 @@ export class RetryQueue {
     this.#retry = pauseBefore(() => this.#sendAll(), clock, RETRY_MS);
   }
 
-  /** The number of waiting messages. The callers keep the number within a limit. */
+  /** The number of queued messages. The queue has no limit of its own: callers enforce one. */
   count(association: Association): number {
     return this.#queues.get(association)?.length ?? 0;
   }
@@ -94,13 +96,15 @@ function isDelivered(
   return isSent(association, target, message) ?? isSent(association, target, fallback) ?? true;
 }
 
-/** Sends a message now. False without room in the outbox, null for a message of unfit values. */
+/**
+ * Tries to send a message. Returns false if it can be retried, and null if it is not serializable.
+ */
 export function isSent(association: Association, target: number, message: unknown): boolean | null {
   try {
     association.send(target, message);
     return true;
   } catch (error) {
-    // The outbox is full, or a message of the user is being written.
+    // The outbox is full, or a user's message is being written into it right now.
     const isLater = error instanceof OverloadedError || error instanceof ReentryError;
     return isLater ? false : null;
   }

@@ -1,6 +1,5 @@
 /**
- * Messages to the service of a node, actor 0, with which nodes notify and ask each other about
- * actors.
+ * The messages with which nodes manage each other's actors. They go to actor 0, the service.
  *
  * Each method here is a message, which travels as `[name, ...parameters]`. Names, order and types
  * can never change; new parameters go to the end. To follow a message, search for its name: the
@@ -8,7 +7,8 @@
  * a property in the `sends` or `asks` of a `ServicePart`. A node ignores an unknown message, and
  * fails an unknown ask with the reason `failed`.
  *
- * A `token` is a number from the sender of the first message. Both nodes then use the token.
+ * A `token` identifies a monitor, subscription or spawn on both nodes. The requester chooses it. On
+ * the wire, an endpoint is called `station`.
  */
 import type { ActorLinkReason } from '../../errors/actors.ts';
 import type { Diagnosis } from '../../inspect/diagnosis.ts';
@@ -23,9 +23,9 @@ import type { EndReason } from './actor-table.ts';
 
 /** Messages without an answer. */
 export interface ServiceSends {
-  /** The sender has lost messages of the receiver: the receiver repeats its part. */
+  /** Asks the receiver to resend its state, because the sender has lost some of its messages. */
   resync(): void;
-  /** The ask with this number, which comes next, belongs to a trace: its W3C `traceparent`. */
+  /** The W3C `traceparent` of the ask with this number, which comes next. */
   trace(ask: number, trace: string): void;
 
   // ---- monitors: `OutgoingMonitors` on one node, `IncomingMonitors` on the node of the actor ----
@@ -33,9 +33,9 @@ export interface ServiceSends {
   /** The sender wants to be notified when the actor ends. */
   watch(token: number, actor: number): void;
   unwatch(token: number): void;
-  /** The sender repeats all its monitors up to this token. */
+  /** Begins a resync of the sender's monitors, up to this token. */
   'watches.anew'(lastToken: number): void;
-  /** Ends the repetition, which had `count` monitors. */
+  /** Ends the resync, in which `count` monitors were sent. */
   'watches.end'(count: number): void;
   /** To the watching node: the actor ended and will be started again. */
   restarting(token: number, error?: unknown): void;
@@ -44,18 +44,18 @@ export interface ServiceSends {
 
   // ---- links: `Links` on both nodes -------------------------------------------------------------
 
-  /** Undoes a link that may have been made. Has no answer, unlike the ask of the same name. */
+  /** Undoes a link that may have been made. Unlike the ask of the same name, it gets no reply. */
   unlink(actor: number, other: ActorRefBase): void;
-  /** Has no answer, unlike the ask of the same name. */
+  /** Removes the receiver's half of a link. Unlike the ask of the same name, it gets no reply. */
   unlinked(actor: number, other: ActorRefBase): void;
 
   // ---- names and groups: `DirectorySync` to `Directory` -----------------------------------------
 
   /** Changes to the names and groups of the sender, in the form of `writeChange`. */
   entries(changes: readonly unknown[]): void;
-  /** The sender repeats all its names and groups. */
+  /** Begins a resync of all names and groups of the sender. */
   'entries.anew'(): void;
-  /** Ends the repetition, which had so many messages `entries`. */
+  /** Ends the resync, which consisted of this many `entries` messages. */
   'entries.end'(messages: number): void;
 
   // ---- states: `StatePublisher` on the node of the actor, `StateSubscriptions` on the other -----
@@ -71,29 +71,29 @@ export interface ServiceSends {
 
   // ---- spawned actors: `SpawnRequests` to `SpawnService` ----------------------------------------
 
-  /** The sender has the reference of the actor. */
+  /** Confirms that the spawner has received the reference, so the actor may stay. */
   keep(token: number): void;
-  /** The sender gave up: the actor ends, or is not started. */
+  /** Cancels a spawn: the actor is stopped, or never started. */
   drop(token: number): void;
-  /** The sender knows every actor up to `lastToken`, except for requests without an answer yet. */
+  /** In a resync: `keep` for every token up to `lastToken`, except those that await a reply. */
   keepOthers(lastToken: number, ...openTokens: number[]): void;
   /** To the spawning node: confirms `drop`. */
   dropped(token: number): void;
 
   // ---- endpoints: `Announcements` to `Endpoints` ------------------------------------------------
 
-  /** A piece of a large notice. `station` brings the last piece. */
+  /** A chunk of a large notice. `station` carries the last chunk. */
   'station.piece'(offset: number, piece: Uint8Array): void;
 
   // ---- guests: `GuestSide` on the guest, `GuestNews` on a node ----------------------------------
 
-  /** From a guest: subscribes it to the news about all nodes. */
+  /** From a guest: subscribes it to updates about all nodes. */
   news(): void;
-  /** To a guest: the runs of all nodes. It forgets all others. */
+  /** To a guest: the current runs of all nodes. The guest forgets any others. */
   nodes(...runKeys: string[]): void;
-  /** To a guest: a message as from the node of that run, about its names or endpoints. */
+  /** To a guest: an update of names or endpoints, to be handled as if that run had sent it. */
   about(runKey: string, message: readonly unknown[]): void;
-  /** As the ask of the same name, within `about`. */
+  /** The one-way form of the ask of the same name, for use inside `about`. */
   station(endpoint: number, kind: string, offset: number, lastPiece: Uint8Array): void;
   'station.gone'(endpoint: number): void;
   'station.only'(...endpoints: number[]): void;
@@ -136,7 +136,7 @@ export interface ServiceAsks {
 
   // ---- endpoints: `Endpoints` answers -----------------------------------------------------------
 
-  /** An endpoint is new or has a new notice, of which this is the last piece. */
+  /** Announces a new or changed endpoint, with the last chunk of its notice. */
   station(endpoint: number, kind: string, offset: number, lastPiece: Uint8Array): true;
   'station.gone'(endpoint: number): true;
   /** The sender has exactly these endpoints. */
@@ -146,7 +146,7 @@ export interface ServiceAsks {
 
   // ---- the node as a whole: `createManagement` answers ------------------------------------------
 
-  /** The present troubles of the node. */
+  /** Answers with the node's current problems. */
   diagnose(): Diagnosis;
   /** The node hands over what it serves, answers, and leaves the cluster. */
   drain(): true;
@@ -172,7 +172,7 @@ export interface ServiceAsks {
     machine: string | null,
     key: string,
   ): readonly [now: number, found: readonly (readonly [machine: string, view: InstanceView])[]];
-  /** Answers the node's present time, in milliseconds since 1970, and its last events. */
+  /** Answers the node's current time, in milliseconds since 1970, and its recent events. */
   news(): readonly [now: number, items: readonly NewsItem[]];
 }
 

@@ -40,7 +40,7 @@ export interface PartHost extends AssociationHost {
   readonly ports: Pick<Ports, 'clock' | 'random' | 'counters'>;
   readonly limits: Limits;
   readonly table: ActorTable;
-  /** Messages to the services of other nodes that must arrive. */
+  /** Queues service messages that must not be dropped while an outbox is full. */
   readonly retryQueue: RetryQueue;
 }
 
@@ -51,17 +51,17 @@ export interface PartHost extends AssociationHost {
 export interface ServicePart {
   readonly sends?: SendHandlers;
   readonly asks?: AskHandlers;
-  /** A run of a node can be reached. Also called for this node itself. */
+  /** Called when a run of a node becomes reachable, including this node itself. */
   met?(association: Association): void;
-  /** That run of the node is gone. */
+  /** Called when that run of the node is gone. */
   lost?(association: Association): void;
   /** On a guest: the link to the node is gone, and may come back. Default: `lost`, then `met`. */
   unlinked?(association: Association): void;
   /** On a guest: whether the part needs the link to the node. */
   needs?(association: Association): boolean;
-  /** A replaced link may have lost messages. Repeats all facts, and the ends of former facts. */
+  /** Resends the part's state, including removals, since a replaced link may have lost messages. */
   resync?(association: Association): void;
-  /** This node stops. */
+  /** Called when this node stops. */
   stopped?(): void;
 }
 
@@ -90,7 +90,7 @@ export class Service implements LocalActor {
     this.#asks = new Map(parts.flatMap(({ asks = {} }) => Object.entries<AskHandler>(asks)));
   }
 
-  /** Ignores a message of a later release. */
+  /** Dispatches a message. Unknown names are ignored, since they may come from a later release. */
   receive(message: unknown, from: Association): void {
     const [name, ...fields]: Fields = Array.isArray(message) ? message : [];
     if (this.#refusal(name, from) === null) this.#sends.get(name)?.(fields, from);

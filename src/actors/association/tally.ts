@@ -2,23 +2,23 @@ import type { Outbox } from '../../node/session/outbox.ts';
 import { SERVICE, writeTally } from '../../wire/data.ts';
 
 /**
- * Counts the messages to actors, in both directions. A replaced link may have lost messages without
- * a sign: when the next link takes over, both nodes compare their counts. Answers and cancellations
- * are not counted, since they keep no order and could overtake the count.
+ * Counts the messages to actors in both directions, to detect those that a replaced link has lost
+ * silently: the nodes compare their counts when the next link takes over. Replies and cancellations
+ * are not counted, since they are unordered and could overtake the count.
  */
 export class Tally {
   sent = 0;
   received = 0;
-  /** The association has continued over another link. */
+  /** Whether the association's link has ever been replaced. */
   #hasMoved = false;
   #hasSentCount = false;
 
-  /** The count began with the present link, so no message is missing. */
+  /** Whether counting began with the current link, in which case no message can be missing. */
   get isNew(): boolean {
     return !this.#hasMoved;
   }
 
-  /** Another link takes over. */
+  /** Sends the count over the link that replaces the current one. */
   move(to: Outbox): void {
     this.#hasMoved = true;
     this.#sendCount(to);
@@ -32,8 +32,8 @@ export class Tally {
   }
 
   /**
-   * Answers the count of the peer. With a new count, this node had taken the peer for lost, and the
-   * peer has continued its old count. The peer begins anew when it gets a count.
+   * Answers the peer's count if this tally is new. That happens when this node took the peer for
+   * lost while the peer kept counting. The answer makes the peer reset its count.
    */
   answer(outbox: Outbox): void {
     if (this.isNew && !this.#hasSentCount) this.#sendCount(outbox);

@@ -1,4 +1,4 @@
-/** Announces local endpoints to one run of a peer. A message leaves when the last is confirmed. */
+/** Announces the local endpoints to one run of a peer, with one unconfirmed message at a time. */
 import { AskError } from '../../errors/actors.ts';
 import type { Timer } from '../../ports.ts';
 import { SERVICE } from '../../wire/data.ts';
@@ -8,9 +8,9 @@ import { NodePart, type PartHost } from '../association/service.ts';
 import type { ServiceAsk } from '../association/service-messages.ts';
 import { pieceBytes } from '../names/entry.ts';
 
-/** Time until a message is repeated that had no room or no answer. */
+/** The delay before retrying a message that found the outbox full, or got no reply. */
 const RETRY_MS = 100;
-/** Stands for the list of all endpoints, among the numbers of endpoints. */
+/** A pseudo-number in `#changed` that requests the list of all endpoints. No endpoint has it. */
 const ALL = SERVICE;
 
 /** The public part of an endpoint. */
@@ -38,14 +38,14 @@ export class Announcements extends NodePart<Host> {
     this.#changed = new Set(announced.keys());
   }
 
-  /** An endpoint is new, has changed, or is gone. */
+  /** Schedules the announcement of an endpoint that is new, changed or gone. */
   changed(number: number): void {
     this.#changed.add(number);
     this.flush();
   }
 
-  /** The peer may have missed any message, also about endpoints that are gone. */
-  repeatAll(): void {
+  /** Announces everything again, with the full list, since the peer may have missed a removal. */
+  resendAll(): void {
     this.#changed.add(ALL);
     for (const number of this.#announced.keys()) this.#changed.add(number);
     this.flush();
@@ -62,7 +62,7 @@ export class Announcements extends NodePart<Host> {
     if (!this.#isSending && this.#changed.size > 0) void this.#flush();
   }
 
-  /** The peer is gone, or this node stops. */
+  /** Gives up the announcements, because the peer is gone or this node stops. */
   close(): void {
     this.node.ports.clock.clearTimeout(this.#retry);
     this.#changed.clear();
@@ -100,7 +100,7 @@ export class Announcements extends NodePart<Host> {
     }
   }
 
-  /** Sends all pieces of a notice but the last, which is part of the message. */
+  /** Builds the announcement. A large notice is sent ahead in chunks, except for the last one. */
   #messageAbout(number: number): ServiceAsk {
     if (number === ALL) return ['station.only', ...this.#announced.keys()];
     const announcement = this.#announced.get(number);

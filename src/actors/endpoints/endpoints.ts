@@ -1,7 +1,7 @@
 /**
- * Endpoints: where the layers above actors get their messages on a node. Each endpoint has a
- * notice, which all connected nodes know. An endpoint is no actor. No reference leads to an
- * endpoint, which ends with its handler, or with this run of the node.
+ * Endpoints receive the messages of the layers above the actors. Each endpoint publishes a notice:
+ * opaque bytes that are replicated to all connected nodes. Unlike an actor, an endpoint has no
+ * reference. It ends when its owner closes it, or with this run of the node.
  */
 
 import { kept } from '../../codec/byte-strings.ts';
@@ -24,7 +24,7 @@ import { type Announcement, Announcements } from './announcements.ts';
 const MAX_ENDPOINTS = 1_000;
 /** Enough for the largest table of shard owners, however the shards are distributed. */
 const MAX_NOTICE_BYTES = 1_048_576;
-/** For all endpoints of another node together. */
+/** The limit for the notices of all endpoints of one node together. */
 const MAX_NOTICES_BYTES = 8 * MAX_NOTICE_BYTES;
 /** The longest wait for a confirmation from all nodes. */
 const KNOWN_WITHIN_MS = 2_000;
@@ -43,21 +43,22 @@ export interface EndpointHandler {
   /** An endpoint of any node has a new notice. */
   announced(endpoint: Endpoint): void;
   withdrawn(endpoint: Endpoint): void;
-  /** Messages from and to the node may be lost, with a link that another link has replaced. */
+  /** Called when messages from and to the node may have been lost with a replaced link. */
   resync?(association: Association): void;
-  /** A run of a node is over. `withdrawn` was called for its endpoints before. */
+  /**
+   * Called when a run of a node has ended, after `withdrawn` for its endpoints. A guest also gets
+   * this call when it only loses the link.
+   */
   nodeLost(association: Association): void;
-  /** Whether something waits for an answer of the node. */
+  /** Whether the handler awaits a reply from the node, so that a guest must keep the link. */
   isWaiting?(association: Association): boolean;
-  /** This run of this node is over. */
+  /** Called when this node stops. */
   stopped(): void;
 }
 
 export interface LocalEndpoint {
   readonly number: number;
-  /**
-   * Announces a new notice to all nodes. The handler should join the changes of a turn in one call.
-   */
+  /** Publishes a new notice to all nodes. Callers should batch the changes of one tick. */
   announce(notice: Uint8Array): void;
   /**
    * Withdraws the endpoint. Until all nodes know, the handler still gets messages and refuses them.
@@ -73,15 +74,15 @@ interface EndpointsHost extends Pick<PartHost, 'self' | 'ports' | 'table' | 'lim
 export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   readonly #handlers = new Map<number, EndpointHandler>();
   readonly #announced = new Map<number, Announcement>();
-  /** By node, this node included, and by number. */
+  /** The endpoints of all nodes, this one included, by association and number. */
   readonly #known = new Map<Association, Map<number, Endpoint>>();
   readonly #announcements = new Map<Association, Announcements>();
   readonly #incoming = new Map<Association, Pieces>();
-  /** Timers of endpoints that were closed. */
+  /** The timers that remove closed endpoints from the actor table. */
   readonly #closed = new Set<Timer>();
   #isStopped = false;
   /** Called for each endpoint of any node that is new, has changed or is gone. */
-  onChange: (endpoint: Endpoint, isThere: boolean) => void = () => {};
+  onChange: (endpoint: Endpoint, isPresent: boolean) => void = () => {};
   /** Calls back once all endpoints were sent to a guest. Returns a function to cancel that. */
   whenSynced: (guest: Association, done: () => void) => () => void = (_, done) => {
     done();
@@ -103,7 +104,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   readonly asks = {
     station: (fields, replyTo, from) => {
       if (this.#receiveAnnouncement(fields, from)) replyTo.send(true);
-      // A piece is missing. The sender will repeat the notice.
+      // A chunk is missing. The sender will retry the whole notice.
       else replyTo.fail('busy', 'no');
     },
     'station.gone': (fields, replyTo, from) => {
@@ -118,7 +119,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
       if (from.isGuest) return replyTo.hold(this.whenSynced(from, () => replyTo.send(true)));
       const announcements = this.#announcements.get(from);
       if (announcements === undefined) return replyTo.send(true);
-      // An asker is forgotten when it gives up: it might ask again and again, and never confirm.
+      // Drop the callback if the caller gives up, or a peer that never confirms would pile them up.
       replyTo.hold(announcements.whenDone(() => replyTo.send(true)));
     },
   } satisfies AskHandlers;
@@ -138,7 +139,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
   }
 
   resync(association: Association): void {
-    this.#announcements.get(association)?.repeatAll();
+    this.#announcements.get(association)?.resendAll();
     for (const handler of [...this.#handlers.values()]) handler.resync?.(association);
   }
 
@@ -152,7 +153,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     return [...this.#handlers.values()].some((handler) => handler.isWaiting?.(association));
   }
 
-  /** The endpoints of the node stay: this guest receives them from another one. */
+  /** Keeps the node's endpoints, because a guest receives them from its home node. */
   unlinked(association: Association): void {
     this.#announcements.get(association)?.close();
     this.#announcements.delete(association);
@@ -202,14 +203,14 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     return this.#known.get(association)?.values() ?? [];
   }
 
-  /** Resolves once every connected node knows all endpoints of this node, or after a time limit. */
+  /** Resolves once every connected node knows all endpoints of this node, or on timeout. */
   whenKnown(): Promise<void> {
     return this.#waitForNodes(
       (_, announcements) => new Promise<void>((resolve) => announcements.whenDone(resolve)),
     );
   }
 
-  /** Resolves once this node knows the endpoints of all connected nodes, or after a time limit. */
+  /** Resolves once this node knows the endpoints of all connected nodes, or on timeout. */
   whenAnnounced(): Promise<void> {
     const options = { timeoutMs: KNOWN_WITHIN_MS };
     return this.#waitForNodes((association) =>
@@ -217,7 +218,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     );
   }
 
-  /** Calls `wait` for each connected node. Resolves when all have, or after a time limit. */
+  /** Calls `wait` for each connected node. Resolves when all calls have resolved, or on timeout. */
   async #waitForNodes(
     wait: (association: Association, announcements: Announcements) => Promise<unknown>,
   ): Promise<void> {
@@ -226,7 +227,7 @@ export class Endpoints extends NodePart<EndpointsHost> implements ServicePart {
     await doneWithin(KNOWN_WITHIN_MS, Promise.all(waits), this.node.ports.clock);
   }
 
-  /** Guests learn of a closed endpoint later. The handler stays to refuse their last requests. */
+  /** Removes a closed endpoint. Guests learn of it late, so it stays to refuse their requests. */
   #end(number: number): void {
     const { ports, table } = this.node;
     const hasGuests = [...this.#known.keys()].some(({ isGuest }) => isGuest);
@@ -293,7 +294,7 @@ function hasRoom(endpoints: ReadonlyMap<number, Endpoint>, { number, notice }: E
 
 function actorOf(handler: EndpointHandler): LocalActor {
   return {
-    // Only the handler ends the endpoint.
+    // `isChild` refuses a remote `stop`: only the endpoint's owner may close it.
     isChild: true,
     receive: (message, from: Association) => handler.received(message, from),
     receiveAsk: (_, replyTo) => replyTo.fail('failed', 'no'),

@@ -1,4 +1,7 @@
-/** A guest needs one link: its home node reports the names, groups and endpoints of all nodes. */
+/**
+ * Sends a guest the names, groups and endpoints of all nodes, so that it needs only one link: that
+ * to this node, its home node.
+ */
 import type { NodeId } from '../../membership/node-id.ts';
 import { sendAhead } from '../../wire/framing/pieces.ts';
 import type { Association } from '../association/association.ts';
@@ -14,18 +17,18 @@ import type { Endpoint, Endpoints } from '../endpoints/endpoints.ts';
 import type { Directory } from '../names/directory.ts';
 import { type Change, chunksOf, pieceBytes, writeChange } from '../names/entry.ts';
 
-/** Messages that wait for a guest. A slower guest gets a whole report in their place. */
+/** The most updates queued for a guest. A slower guest later gets a full report instead. */
 const MAX_WAITING = 8;
-/** Until a guest with waiting messages is looked at again. */
-const LOOK_MS = 50;
+/** The delay before checking again whether a guest's queue has drained. */
+const RECHECK_MS = 50;
 
 interface Host extends Pick<PartHost, 'ports' | 'limits' | 'retryQueue'> {
   readonly directory: Directory;
   readonly endpoints: Endpoints;
 }
 
-interface Listening {
-  /** The guest needs a whole report, before any change. */
+interface Subscriber {
+  /** Whether the guest needs a full report before it gets further updates. */
   isDue: boolean;
   /** Called once the guest has been sent all that this node knows. */
   readonly waiting: Set<() => void>;
@@ -43,48 +46,48 @@ export function runKeyOf({
 }
 
 export class GuestNews extends NodePart<Host> implements ServicePart {
-  readonly #guests = new Map<Association, Listening>();
+  readonly #guests = new Map<Association, Subscriber>();
   /** This node and its connected nodes. */
   readonly #nodes = new Map<string, Association>();
   /** The changes of names and groups in this tick, by the key of the run that owns them. */
   readonly #changes = new Map<string, Change[]>();
   readonly #pieceBytes = pieceBytes(this.node.limits.maxMessageBytes);
   readonly #plan = oncePerTurn(this.node.ports.clock, () => this.#broadcastChanges());
-  readonly #pause = pauseBefore(() => this.#look(), this.node.ports.clock, LOOK_MS);
+  readonly #pause = pauseBefore(() => this.#sendDueReports(), this.node.ports.clock, RECHECK_MS);
 
   readonly sends = {
     news: (_, guest) => {
       if (!guest.isGuest) return;
       const known = this.#guests.get(guest);
       this.#guests.set(guest, { isDue: true, waiting: known?.waiting ?? new Set() });
-      // A whole report may be long, so a guest cannot have one after the other.
+      // A full report may be large, so repeated requests are rate-limited.
       if (known) this.#pause.plan();
-      else this.#look();
+      else this.#sendDueReports();
     },
   } satisfies SendHandlers;
 
   constructor(node: Host) {
     super(node);
-    node.directory.onChange = (owner, entry, isThere) => {
+    node.directory.onChange = (owner, entry, isPresent) => {
       if (this.#guests.size === 0 || entry.kind === 'local') return;
       const runKey = runKeyOf(owner);
       const changes = this.#changes.get(runKey) ?? [];
-      changes.push({ entry, isThere });
+      changes.push({ entry, isPresent });
       this.#changes.set(runKey, changes);
       this.#plan();
     };
-    node.endpoints.onChange = (endpoint, isThere) => {
+    node.endpoints.onChange = (endpoint, isPresent) => {
       const runKey = runKeyOf(endpoint.association);
       if (this.#guests.size === 0 || !this.#nodes.has(runKey)) return;
-      if (!isThere) return this.#broadcast(['about', runKey, ['station.gone', endpoint.number]]);
+      if (!isPresent) return this.#broadcast(['about', runKey, ['station.gone', endpoint.number]]);
       for (const message of this.#pieces(endpoint)) this.#broadcast(['about', runKey, message]);
     };
     node.endpoints.whenSynced = (guest, done) => {
-      const listening = this.#guests.get(guest);
-      listening?.waiting.add(done);
-      if (listening) this.#look();
+      const subscriber = this.#guests.get(guest);
+      subscriber?.waiting.add(done);
+      if (subscriber) this.#sendDueReports();
       else done();
-      return () => void listening?.waiting.delete(done);
+      return () => void subscriber?.waiting.delete(done);
     };
   }
 
@@ -102,12 +105,12 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     this.#broadcast(this.#list);
   }
 
-  /** Messages to the guest may be lost, with a link that another link has replaced. */
+  /** Sends a full report, since a replaced link may have lost updates for the guest. */
   resync(association: Association): void {
-    const listening = this.#guests.get(association);
-    if (!listening) return;
-    listening.isDue = true;
-    this.#look();
+    const subscriber = this.#guests.get(association);
+    if (!subscriber) return;
+    subscriber.isDue = true;
+    this.#sendDueReports();
   }
 
   stopped(): void {
@@ -124,7 +127,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     const changes = [...this.#changes];
     this.#changes.clear();
     for (const [runKey, list] of changes) {
-      // The names of a lost node go with it.
+      // Skip a lost node: guests drop its names when it leaves the list of nodes.
       if (!this.#nodes.has(runKey)) continue;
       for (const message of this.#chunks(list)) this.#broadcast(['about', runKey, message]);
     }
@@ -132,20 +135,20 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
 
   #broadcast(message: ServiceSend): void {
     const { retryQueue } = this.node;
-    for (const [guest, listening] of this.#guests) {
-      listening.isDue ||= retryQueue.count(guest) >= MAX_WAITING;
-      if (listening.isDue) this.#pause.plan();
+    for (const [guest, subscriber] of this.#guests) {
+      subscriber.isDue ||= retryQueue.count(guest) >= MAX_WAITING;
+      if (subscriber.isDue) this.#pause.plan();
       else retryQueue.sendToService(guest, message);
     }
   }
 
-  /** Sends due reports to the guests for which nothing waits any more. */
-  #look(): void {
+  /** Sends the full reports that are due, to the guests whose queue has drained. */
+  #sendDueReports(): void {
     const { retryQueue } = this.node;
-    for (const [guest, listening] of this.#guests) {
-      const { waiting } = listening;
-      if (retryQueue.count(guest) === 0 && listening.isDue) {
-        listening.isDue = false;
+    for (const [guest, subscriber] of this.#guests) {
+      const { waiting } = subscriber;
+      if (retryQueue.count(guest) === 0 && subscriber.isDue) {
+        subscriber.isDue = false;
         for (const message of this.#report()) retryQueue.sendToService(guest, message);
       }
       if (retryQueue.count(guest) === 0) {
@@ -153,7 +156,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
         waiting.clear();
         for (const callback of done) callback();
       }
-      if (listening.isDue || waiting.size > 0) this.#pause.plan();
+      if (subscriber.isDue || waiting.size > 0) this.#pause.plan();
     }
   }
 
@@ -162,7 +165,7 @@ export class GuestNews extends NodePart<Host> implements ServicePart {
     yield this.#list;
     for (const [runKey, association] of this.#nodes) {
       const entries = [...directory.entriesOf(association)].filter(({ kind }) => kind !== 'local');
-      const chunks = this.#chunks(entries.map((entry) => ({ entry, isThere: true })));
+      const chunks = this.#chunks(entries.map((entry) => ({ entry, isPresent: true })));
       const known = [...endpoints.of(association)];
       const messages: readonly ServiceSend[] = [
         ['entries.anew'],

@@ -27,7 +27,7 @@ export function guestRights({
   guestsMayManage,
 }: Pick<DataPlaneHost, 'isGuest' | 'guestsMayManage'>): RefusalCheck {
   return (name, from) => {
-    // Neither all nodes nor other guests have a connection to a guest.
+    // A name would be useless, because most nodes and other guests have no link to a guest.
     if (isGuest && NAMING.has(name)) return 'an actor of a guest has no names and no groups';
     if (!from.isGuest) return null;
     if (NAMES.has(name)) return 'a guest cannot announce names';

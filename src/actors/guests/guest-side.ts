@@ -1,4 +1,4 @@
-/** The part of a guest: the news of all nodes, and the links of the guest. */
+/** Runs on a guest: applies the updates from its home node, and decides which links it needs. */
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestPlane } from '../../node/session/data-plane.ts';
 import type { Association } from '../association/association.ts';
@@ -13,7 +13,7 @@ import type { ServiceSend } from '../association/service-messages.ts';
 import type { Endpoints } from '../endpoints/endpoints.ts';
 import { runKeyOf } from './guest-news.ts';
 
-/** The messages that the home may send in the place of another node. */
+/** The messages that the home node may relay on behalf of another node. */
 const NEWS: ReadonlySet<unknown> = new Set<ServiceSend[0]>([
   ...(['entries', 'entries.anew', 'entries.end'] as const),
   ...(['station', 'station.gone', 'station.only', 'station.piece'] as const),
@@ -32,14 +32,14 @@ export interface GuestHost extends Pick<PartHost, 'limits' | 'ports' | 'retryQue
   /** The association with a run of a node; null while there is a link to another run. */
   introduced(nodeId: NodeId, uid: string): Association | null;
   forget(association: Association): void;
-  /** Gives up the messages and asks that wait for the node. */
+  /** Fails the asks and drops the messages that are queued for the node. */
   unlink(association: Association, delivered: 'no'): void;
-  /** Actors of this guest, which any node may send to. */
+  /** Whether this guest has actors of its own, to which any node may send. */
   readonly hasActors: boolean;
 }
 
 export class GuestSide extends NodePart<GuestHost> implements ServicePart, GuestPlane {
-  /** The node with the news for this guest. */
+  /** The home node, which sends this guest the updates about all nodes. */
   #home: Association | null = null;
   /** The nodes that the guest's home node has announced, by the key of their run. */
   readonly #announced = new Map<string, Association>();
@@ -59,9 +59,9 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     },
   } satisfies SendHandlers;
 
-  /** There is a link to the node. */
+  /** Called when a link to the node has opened. */
   opened(association: Association): void {
-    // The layers above actors have news of their own, which not every node has.
+    // Announce the guest's endpoints on each link, since no node relays them.
     this.node.endpoints.announceTo(association);
     if (this.#home === null) this.#choose(association);
   }
@@ -75,10 +75,10 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     if (this.#home) this.node.retryQueue.sendToService(this.#home, ['news']);
   }
 
-  /** There is no link to the node any more. */
+  /** Called when the link to the node has ended. */
   closed(association: Association): void {
     if (this.#announced.get(runKeyOf(association)) !== association) this.node.forget(association);
-    // The link and the home may have delivered changes of the node in another order.
+    // Request a full report: the link and the home node may have delivered updates out of order.
     if (association !== this.#home) return this.askAgain();
     const [next] = this.node.linked();
     this.#choose(next);

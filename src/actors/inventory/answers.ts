@@ -1,4 +1,4 @@
-/** Requests and replies of nodes about machines. Releases may differ, so all is checked. */
+/** Schemas for inventory requests and replies. The sender may run another release. */
 import * as v from 'valibot';
 import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, type InstanceRows, MAX_ROWS } from '../../inventory/instances.ts';
@@ -7,7 +7,7 @@ import type { NewsItem } from '../../inventory/news.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 
-/** An answer, and the time at the node that gives it. */
+/** A reply, with the wall-clock time of the node that sent it. */
 export type Dated<T> = readonly [now: number, value: T];
 
 const texts = v.array(v.string());

@@ -1,4 +1,4 @@
-/** Reports to guests and nodes what this node runs, and its news. */
+/** Reports to guests and nodes which machines this node runs, and its recent events. */
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { isStored } from '../../inventory/machine-id.ts';
@@ -90,7 +90,7 @@ export class InventoryService extends NodePart<InventoryHost> implements Service
     });
     const answers = await Promise.allSettled(found);
     const views = answers.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
-    // Rejects if a store that has not answered may have the only instance.
+    // With no result, rethrow a failure: the store that failed may hold the only match.
     return views.length > 0 ? views : (await Promise.all(found)).flat();
   }
 

@@ -35,7 +35,7 @@ export interface MonitorHandler {
   restarting?(error?: unknown): void;
 }
 
-/** A reason of a later release counts as a failure: code that depends on the actor must act. */
+/** Reads an unknown reason, from a later release, as 'error', so that dependent code reacts. */
 export function readDownReason(wire: unknown): DownReason {
   return wire === 'normal' || wire === 'stopped' || wire === 'no_actor' ? wire : 'error';
 }

@@ -20,22 +20,22 @@ interface IncomingMonitor {
   readonly actor: number;
 }
 
-/** How actors ended, without their output. */
+/** How actors ended, by monitor token. Outputs are not kept. */
 type ReportedEnds = LRUCache<number, readonly [reason: EndReason | 'no_actor', errorText?: string]>;
 
 /** The bytes of a message `down` without an error. */
 const DOWN_BYTES = 16;
 
-/** A node repeats its monitors. */
-interface Repetition {
-  /** The highest token when the repetition began. Higher tokens are new monitors. */
+/** The progress of a resync, in which a node resends all its monitors. */
+interface ResyncProgress {
+  /** The highest token when the resync began. Higher tokens belong to new monitors. */
   readonly last: number;
-  /** Known monitors that the node has not repeated yet. */
-  readonly doubtful: Set<number>;
+  /** The known monitors that the node has not resent yet. */
+  readonly unconfirmed: Set<number>;
   count: number;
 }
 
-/** `limits.maxMonitors` holds for the monitors of each node, and for its waiting messages. */
+/** `limits.maxMonitors` applies per node, both to its monitors and to its queued messages. */
 type Host = Pick<PartHost, 'table' | 'limits' | 'retryQueue' | 'requestResync'>;
 
 /** A message to a monitoring node, without the error or the output of the actor. */
@@ -46,11 +46,9 @@ type MonitorMessage =
 export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   readonly #byAssociation = new Map<Association, Map<number, IncomingMonitor>>();
   readonly #byActor = new Map<number, Set<IncomingMonitor>>();
-  /**
-   * The last ends that were reported to each node. A replaced link may have lost these messages.
-   */
+  /** The ends recently reported to each node, kept in case a replaced link has lost the reports. */
   readonly #reportedEnds = new Map<Association, ReportedEnds>();
-  readonly #repetitions = new Map<Association, Repetition>();
+  readonly #resyncs = new Map<Association, ResyncProgress>();
 
   readonly sends = {
     watch: ([token, actor], association) => {
@@ -63,15 +61,15 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     'watches.anew': ([last], association) => {
       if (typeof last !== 'number') return;
       const tokens = [...(this.#byAssociation.get(association)?.keys() ?? [])];
-      const doubtful = new Set(tokens.filter((token) => token <= last));
-      this.#repetitions.set(association, { last, doubtful, count: 0 });
+      const unconfirmed = new Set(tokens.filter((token) => token <= last));
+      this.#resyncs.set(association, { last, unconfirmed, count: 0 });
     },
     'watches.end': ([count], association) => {
-      const repetition = this.#repetitions.get(association);
-      this.#repetitions.delete(association);
-      // Some monitors were lost on the way. The node will be asked to repeat all.
-      if (!repetition || count !== repetition.count) return;
-      for (const token of repetition.doubtful) this.#remove(association, token);
+      const resync = this.#resyncs.get(association);
+      this.#resyncs.delete(association);
+      // Part of the resync was lost. That loss triggers another resync, so remove nothing now.
+      if (!resync || count !== resync.count) return;
+      for (const token of resync.unconfirmed) this.#remove(association, token);
     },
   } satisfies SendHandlers;
 
@@ -85,7 +83,7 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     );
   }
 
-  /** The actor goes on, so this message may be left out when too many messages wait. */
+  /** Reports a restart. The actor lives on, so the report is dropped if the queue is full. */
   restarting(number: number, error: unknown): void {
     for (const { association, token } of this.#byActor.get(number) ?? []) {
       if (!this.#isFull(association)) this.#send(association, ['restarting', token], error);
@@ -104,7 +102,9 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
     }
   }
 
-  /** Of a detail that cannot be sent, an error arrives as its text, and an output not at all. */
+  /**
+   * If `detail` cannot be serialized, an error is sent as its message, and an output is omitted.
+   */
   #send(association: Association, message: MonitorMessage, detail: unknown): void {
     const { retryQueue } = this.node;
     if (detail === undefined) return retryQueue.sendToService(association, message);
@@ -123,27 +123,27 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
       this.#delete(monitor);
     this.#byAssociation.delete(association);
     this.#reportedEnds.delete(association);
-    this.#repetitions.delete(association);
+    this.#resyncs.delete(association);
   }
 
   stopped(): void {
     this.#byAssociation.clear();
     this.#reportedEnds.clear();
-    this.#repetitions.clear();
+    this.#resyncs.clear();
     this.#byActor.clear();
   }
 
   #add(monitor: IncomingMonitor): void {
     const { association, token, actor } = monitor;
     const ofNode = this.#byAssociation.get(association) ?? new Map<number, IncomingMonitor>();
-    const repetition = this.#repetitions.get(association);
-    if (repetition && token <= repetition.last) {
-      repetition.doubtful.delete(token);
-      repetition.count += 1;
+    const resync = this.#resyncs.get(association);
+    if (resync && token <= resync.last) {
+      resync.unconfirmed.delete(token);
+      resync.count += 1;
     }
     if (ofNode.has(token)) return;
-    // A node within its own limit never gets here. A node that does not read its messages has to
-    // repeat the monitor later.
+    // A peer that keeps its own limit and reads its messages never fills the queue. Any other peer
+    // has to resend the monitor later.
     if (this.#isFull(association)) return this.node.requestResync(association);
     const { table, limits, retryQueue } = this.node;
     if (!table.get(actor)) {
@@ -171,7 +171,7 @@ export class IncomingMonitors extends NodePart<Host> implements ServicePart {
   }
 }
 
-/** The last ends reported to a node, by token: as many as a replaced link can have held back. */
+/** A cache of reported ends, large enough for all reports that one replaced link can lose. */
 function reportedEnds(): ReportedEnds {
   return new LRUCache({
     maxSize: FIXED.maxDataAheadBytes,

@@ -21,7 +21,7 @@ export async function link(host: LinkingHost, a: Ref, b: Ref, options?: AskOptio
   if (a.equals(b)) return;
   const { association, pair } = routeTo(host, a, b);
   const { retryQueue, limits } = host.node;
-  // A failed link is undone with a message through the queue, which must have room.
+  // A failed link is undone through the retry queue, so the queue must have room.
   if (retryQueue.count(association) >= limits.maxMonitors)
     throw new OverloadedError(association.nodeId);
   // The queue may hold the end of an earlier link of the two actors, which would end the new link.
@@ -30,7 +30,7 @@ export async function link(host: LinkingHost, a: Ref, b: Ref, options?: AskOptio
     ? { outcome: 'overloaded' }
     : await askAboutLink(association, ['link', ...pair], options);
   if (outcome === 'done') return;
-  // The link may exist, or may still be made.
+  // Undo the link, since it may exist or still be made despite the failure.
   const back = routeTo(host, a, b);
   retryQueue.sendToService(back.association, ['unlink', ...back.pair]);
   throw new ActorLinkError(a.id, b.id, outcome, { cause });
@@ -45,7 +45,7 @@ export async function unlink(host: RefHost, a: Ref, b: Ref, options?: AskOptions
   if (outcome !== 'done') throw new ActorLinkError(a.id, b.id, outcome, { cause });
 }
 
-/** Checked before the first message, as a wrong option needs no undo. */
+/** Validates the options before the first message, so that invalid ones leave nothing to undo. */
 function checkOptions(options: AskOptions = {}): void {
   checkAskOptions(options);
   const { timeoutMs, signal } = options;

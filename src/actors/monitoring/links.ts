@@ -1,6 +1,6 @@
 /**
- * Links: an actor of this node ends when a linked actor, on any node, fails. Each of the two nodes
- * monitors the actor of the peer. The node that has asked for the link may stop.
+ * Links: a local actor ends when a linked actor, on any node, fails. Each of the two nodes monitors
+ * the other's actor, so the link does not depend on the node that requested it.
  */
 import { ActorLimitError, type ActorLinkReason, LinkedActorError } from '../../errors/actors.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -50,12 +50,12 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     unlinked: aboutPair((number, other) => this.#otherLeft(number, other)),
   } satisfies AskHandlers;
 
-  /** The same without an answer: undoes a link that was not made in time, but may exist. */
+  /** The one-way forms, which undo a link whose request failed but may have taken effect. */
   readonly sends = {
     unlink: ([number, other]) => {
       if (!isActorNumber(number) || !(other instanceof Ref)) return;
-      // Without a link here, the peer may still have its half. Any node may send this message for
-      // any actor, so the message must not make a queue longer.
+      // Even without a link here, the peer may still have its half. But any node can send this for
+      // any actor, so in that case it must not add to a queue that is already backed up.
       if (this.#linkOf(number, other) || !this.#hasQueued(other)) this.#undo(number, other);
     },
     unlinked: ([number, other]) => {
@@ -67,7 +67,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     return [...this.#links.values()].reduce((sum, links) => sum + links.size, 0);
   }
 
-  /** The nodes of the linked actors learn of the end through their monitors. */
+  /** Removes the links of an ended actor. The other nodes learn of the end from their monitors. */
   ended(number: number): void {
     const links = this.#links.get(number);
     this.#links.delete(number);
@@ -78,7 +78,9 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     for (const number of [...this.#links.keys()]) this.ended(number);
   }
 
-  /** The peer answers after its own `watch`. From then on, each node monitors the other actor. */
+  /**
+   * Makes both halves. The peer sends its `watch` before its reply, so both monitors then exist.
+   */
   async #link(number: number, other: Ref, { from, timeoutMs }: ReplyTo): Promise<LinkOutcome> {
     const association = this.node.openAssociation(other);
     if (!association) return 'node_down';
@@ -95,7 +97,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     return outcome;
   }
 
-  /** The peer has made its half, and all its earlier messages were handled. */
+  /** Decides the outcome once the peer has made its half, and its earlier messages are handled. */
   #outcomeOnceJoined(
     association: Association,
     number: number,
@@ -104,7 +106,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
   ): LinkOutcome {
     if (link?.fault) return link.fault;
     if (!link || link !== this.#linkOf(number, other)) return 'done';
-    // One of the two nodes has reached its limit of monitors, and has refused this one.
+    // A missing monitor means that one of the two nodes refused it at `maxMonitors`.
     return this.node.incomingMonitors.isMonitoredBy(association, number) ? 'done' : 'full';
   }
 
@@ -140,8 +142,8 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     return association !== undefined && this.node.retryQueue.count(association) > 0;
   }
 
-  /** Makes the local half of a link. The monitor counts for `payer`, the requesting node. */
-  #join(number: number, other: Ref, payer: NodeId, isConfirmed: boolean): LinkOutcome {
+  /** Makes the local half of a link. Its monitor counts against the limit of `requester`. */
+  #join(number: number, other: Ref, requester: NodeId, isConfirmed: boolean): LinkOutcome {
     const { outgoingMonitors, retryQueue, table } = this.node;
     const association = this.node.openAssociation(other);
     if (!association) return 'node_down';
@@ -162,7 +164,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
       const handler = {
         down: (reason: DownReason, error: unknown) => this.#down(number, other, reason, error),
       };
-      const endMonitor = outgoingMonitors.monitor(association, other.number, handler, payer);
+      const endMonitor = outgoingMonitors.monitor(association, other.number, handler, requester);
       this.#links.set(number, links.set(key, { endMonitor, isConfirmed, fault: null }));
       return 'done';
     } catch (error) {
@@ -170,7 +172,7 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
     }
   }
 
-  /** The peer has removed the link. A call still making this link fails, and may be repeated. */
+  /** Handles the peer's removal of a link. A `link` call in progress fails, and may be retried. */
   #otherLeft(number: number, other: Ref): LinkOutcome {
     const link = this.#take(number, other);
     if (link) link.fault = 'overloaded';
@@ -198,11 +200,10 @@ export class Links extends NodePart<LinkHost> implements ServicePart {
       link.fault = 'node_down';
       return;
     }
-    // The peer refuses the monitor. The actor lives, but this node would not be notified of its
-    // end.
+    // The peer has refused the monitor, so this node would never learn of the actor's end.
     if (error instanceof ActorLimitError) {
       link.fault = 'full';
-      // Half a link would be worse than none.
+      // Remove both halves, since a link in one direction only would mislead.
       return this.#undo(number, other);
     }
     this.node.table.get(number)?.stop(new LinkedActorError(other.id, reason, { cause: error }));

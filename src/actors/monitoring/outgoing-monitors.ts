@@ -13,15 +13,15 @@ import { type MonitorHandler, readDownReason } from './down.ts';
 interface OutgoingMonitor {
   readonly actor: number;
   readonly handler: MonitorHandler;
-  /** The monitor counts for this node. For a link, another node may have asked. */
-  readonly payer: NodeId;
+  /** The node whose `maxMonitors` this monitor counts against. For a link it may be a peer. */
+  readonly requester: NodeId;
 }
 
 type Host = Pick<PartHost, 'self' | 'ports' | 'limits' | 'retryQueue'>;
 
 export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   readonly #monitors = new Map<Association, Map<number, OutgoingMonitor>>();
-  /** By payer: `maxMonitors` holds for each, so that no node uses up the room of another. */
+  /** Monitors by requester. The limit applies to each, so no node can use up another's share. */
   readonly #sizes = new Map<NodeId, number>();
   #lastToken = 0;
 
@@ -36,7 +36,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
       const monitor = monitors?.get(token);
       if (!monitors || !monitor) return;
       monitors.delete(token);
-      this.#count(monitor.payer, -1);
+      this.#count(monitor.requester, -1);
       const { handler } = monitor;
       if (reason === 'full')
         handler.down('error', new ActorLimitError(association.nodeId, 'maxMonitors'));
@@ -49,7 +49,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
   }
 
   /**
-   * Returns a function to end the monitor and its calls. `payer` is the node behind the request.
+   * Monitors an actor on behalf of `requester`. Returns a function that ends the monitor.
    *
    * @throws ActorLimitError, OverloadedError
    */
@@ -57,34 +57,35 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     association: Association,
     actor: number,
     handler: MonitorHandler,
-    payer: NodeId = this.node.self.id,
+    requester: NodeId = this.node.self.id,
   ): () => void {
     const { self, limits, retryQueue } = this.node;
     if (association.isClosed) {
-      const monitors = new Map([[0, { actor, handler, payer }]]);
+      const monitors = new Map([[0, { actor, handler, requester }]]);
       this.#reportNodeDown(monitors);
       return () => monitors.delete(0);
     }
     // The peer still counts monitors whose `unwatch` waits in the queue.
-    const size = this.#sizes.get(payer) ?? 0;
+    const size = this.#sizes.get(requester) ?? 0;
     if (size + retryQueue.count(association) >= limits.maxMonitors)
       throw new ActorLimitError(self.id, 'maxMonitors');
     this.#lastToken += 1;
     const token = this.#lastToken;
     association.sendToService(['watch', token, actor]);
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
-    this.#monitors.set(association, monitors.set(token, { actor, handler, payer }));
-    this.#count(payer, 1);
+    this.#monitors.set(association, monitors.set(token, { actor, handler, requester }));
+    this.#count(requester, 1);
     return () => {
       if (!monitors.delete(token) || association.isClosed) return;
-      this.#count(payer, -1);
+      this.#count(requester, -1);
       retryQueue.sendToService(association, ['unwatch', token]);
     };
   }
 
   /**
-   * The peer ignores known monitors, reports their ends again, and removes monitors not repeated.
-   * New monitors may overtake these messages, and are recognised by their higher tokens.
+   * Resends all monitors. The peer ignores those it knows, reports again those whose actor has
+   * ended, and removes those that were not resent. New monitors may overtake these messages, and
+   * are recognised by their higher tokens.
    */
   resync(association: Association): void {
     const monitors = this.#monitors.get(association) ?? new Map<number, OutgoingMonitor>();
@@ -103,7 +104,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     const monitors = this.#monitors.get(association);
     this.#monitors.delete(association);
     if (!monitors) return;
-    for (const { payer } of monitors.values()) this.#count(payer, -1);
+    for (const { requester } of monitors.values()) this.#count(requester, -1);
     this.#reportNodeDown(monitors);
   }
 
@@ -112,7 +113,7 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     for (const association of [...this.#monitors.keys()]) this.lost(association);
   }
 
-  /** Called at the end of the turn: user code must not run while an association is closing. */
+  /** Reports at the end of the tick, since user code must not run while an association closes. */
   #reportNodeDown(monitors: ReadonlyMap<number, OutgoingMonitor>): void {
     if (monitors.size === 0) return;
     this.node.ports.clock.endOfTurn(() => {
@@ -120,9 +121,9 @@ export class OutgoingMonitors extends NodePart<Host> implements ServicePart {
     });
   }
 
-  #count(payer: NodeId, by: 1 | -1): void {
-    const size = (this.#sizes.get(payer) ?? 0) + by;
-    if (size > 0) this.#sizes.set(payer, size);
-    else this.#sizes.delete(payer);
+  #count(requester: NodeId, by: 1 | -1): void {
+    const size = (this.#sizes.get(requester) ?? 0) + by;
+    if (size > 0) this.#sizes.set(requester, size);
+    else this.#sizes.delete(requester);
   }
 }

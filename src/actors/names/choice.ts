@@ -12,7 +12,7 @@ export function memberFor<T extends { readonly id: string }>(
   return highest(members, ({ id }) => mixed(fnv1a(ofKey, id)));
 }
 
-/** The member with the lowest count. Among several, the next from the index `turn` on. */
+/** The member with the lowest count. Ties go to the first one from the index `turn` on. */
 export function leastOf<T>(
   members: readonly T[],
   turn: number,
@@ -35,7 +35,7 @@ function highest<T>(members: readonly T[], scoreOf: (member: T) => number): T | 
   return best;
 }
 
-/** FNV-1a over UTF-16 units. `hash` is the start value, or the hash of a text before. */
+/** FNV-1a over UTF-16 code units. `hash` is the offset basis, or the hash of a preceding string. */
 function fnv1a(hash: number, text: string): number {
   let value = hash;
   for (let i = 0; i < text.length; i += 1) {
@@ -46,7 +46,7 @@ function fnv1a(hash: number, text: string): number {
   return value;
 }
 
-/** The last step of MurmurHash3. In FNV alone, the end of a text hardly changes the high bits. */
+/** The finalizer of MurmurHash3. In FNV alone, the last characters barely affect the high bits. */
 function mixed(hash: number): number {
   let value = hash ^ (hash >>> 16);
   value = Math.imul(value, 0x85ebca6b);

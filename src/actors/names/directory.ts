@@ -20,29 +20,29 @@ export interface DirectoryHost
   readonly directoryWatch: DirectoryWatch;
 }
 
-/** A node repeats its entries. */
-interface Repetition {
-  /** Known entries that the node has not repeated yet. */
-  readonly doubtful: Set<string>;
-  /** The number of messages with repeated entries. */
+/** The progress of a resync, in which a node resends all its entries. */
+interface ResyncProgress {
+  /** The keys of the known entries that the node has not resent yet. */
+  readonly unconfirmed: Set<string>;
+  /** The number of `entries` messages received in this resync. */
   pieces: number;
 }
 
 interface Peer extends Owner {
-  repetition: Repetition | null;
+  resync: ResyncProgress | null;
 }
 
-/** The pause between two requests to repeat refused entries, as the answer is a large message. */
+/** The interval between requests to resend refused entries. It is long, as each reply is large. */
 const REFUSAL_PAUSE_MS = 5_000;
 
-/** The message `entries` without its single entry: its name, and the heads of lists. */
+/** The bytes that an `entries` message adds around one entry: its name and the array headers. */
 const MESSAGE_OVERHEAD_BYTES = 32;
 
 export class Directory extends Registry implements ServicePart {
   readonly #node: DirectoryHost;
   readonly #ownEntries: OwnEntries;
   readonly #peers = new Map<Association, Peer>();
-  /** Nodes with refused entries: this node knew too many. */
+  /** The nodes whose entries were refused because the directory was full. */
   readonly #refused = new Set<Association>();
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
@@ -66,9 +66,9 @@ export class Directory extends Registry implements ServicePart {
     entries: ([changes], from) => this.#receiveChanges(changes, from),
     'entries.anew': (_, from) => {
       const peer = this.#peers.get(from);
-      if (peer) peer.repetition = { doubtful: new Set(peer.entries.keys()), pieces: 0 };
+      if (peer) peer.resync = { unconfirmed: new Set(peer.entries.keys()), pieces: 0 };
     },
-    'entries.end': ([pieces], from) => this.#endRepetition(from, pieces),
+    'entries.end': ([pieces], from) => this.#endResync(from, pieces),
   } satisfies SendHandlers;
 
   readonly asks = {
@@ -85,7 +85,7 @@ export class Directory extends Registry implements ServicePart {
     const { isGuest, nodeId, uid } = association;
     // A guest has no names, and receives all names from one node: see `GuestNews`.
     if (isGuest || nodeId === this.#ownEntries.nodeId) return;
-    this.#peers.set(association, { nodeId, uid, entries: new Map(), repetition: null });
+    this.#peers.set(association, { nodeId, uid, entries: new Map(), resync: null });
     this.#ownEntries.met(association);
   }
 
@@ -103,7 +103,7 @@ export class Directory extends Registry implements ServicePart {
     this.#announce();
   }
 
-  /** The names stay: this guest receives them from another node. */
+  /** Keeps the node's names, because a guest receives them from its home node. */
   unlinked(): void {}
 
   /** Names and groups of the actors of a node. */
@@ -161,32 +161,32 @@ export class Directory extends Registry implements ServicePart {
   #receiveChanges(changes: unknown, from: Association): void {
     const peer = this.#peers.get(from);
     if (!peer || !Array.isArray(changes)) return this.#countIgnored();
-    if (peer.repetition) peer.repetition.pieces += 1;
+    if (peer.resync) peer.resync.pieces += 1;
     for (const wire of changes) this.#apply(from, peer, wire);
     this.#flush();
   }
 
-  #endRepetition(from: Association, pieces: unknown): void {
+  #endResync(from: Association, pieces: unknown): void {
     const peer = this.#peers.get(from);
-    if (!peer?.repetition) return;
-    const { repetition } = peer;
-    peer.repetition = null;
-    // Some messages were lost on the way. The node will be asked to repeat all entries.
-    if (pieces !== repetition.pieces) return;
-    for (const key of repetition.doubtful) this.remove(peer, key);
+    if (!peer?.resync) return;
+    const { resync } = peer;
+    peer.resync = null;
+    // Part of the resync was lost. That loss triggers another resync, so remove nothing now.
+    if (pieces !== resync.pieces) return;
+    for (const key of resync.unconfirmed) this.remove(peer, key);
     this.#flush();
   }
 
-  /** A wrong entry, or an entry beyond the limit, does not affect the rest. */
+  /** Applies one change. An invalid or excess entry is ignored, and does not affect the others. */
   #apply(from: Association, peer: Peer, wire: unknown): void {
     const change = readChange(wire);
     if (!change) return this.#countIgnored();
-    const { entry, isThere } = change;
+    const { entry, isPresent } = change;
     const key = keyOf(entry);
-    const doubtful = peer.repetition?.doubtful;
-    doubtful?.delete(key);
-    if (!isThere) return void this.remove(peer, key);
-    if (!peer.entries.has(key) && !this.#hasRoomFor(peer, doubtful?.size)) {
+    const unconfirmed = peer.resync?.unconfirmed;
+    unconfirmed?.delete(key);
+    if (!isPresent) return void this.remove(peer, key);
+    if (!peer.entries.has(key) && !this.#hasRoomFor(peer, unconfirmed?.size)) {
       this.#refused.add(from);
       this.#refusalPause.plan();
       return this.#countIgnored();
@@ -194,11 +194,13 @@ export class Directory extends Registry implements ServicePart {
     this.put(peer, entry);
     if (entry.kind !== 'name') return;
     this.#hybridClock.observe(entry.stamp);
-    this.#giveWay(key, entry.name);
+    this.#resolveConflict(key, entry.name);
   }
 
-  /** Two nodes gave the same name. Both choose the same winner; the loser removes its entry. */
-  #giveWay(key: string, name: string): void {
+  /**
+   * Resolves a name conflict. All nodes choose the same winner, and the loser removes its entry.
+   */
+  #resolveConflict(key: string, name: string): void {
     const winner = this.names.holder(name);
     if (!winner || this.#isOwn(winner)) return;
     const entry = this.#ownEntries.remove(key);
@@ -210,16 +212,16 @@ export class Directory extends Registry implements ServicePart {
     return nodeId === this.#ownEntries.nodeId && uid === this.#ownEntries.uid;
   }
 
-  /** `doubtful`: the number of the node's entries that a repetition may remove. */
-  #hasRoomFor({ entries }: Owner, doubtful = 0): boolean {
+  /** `unconfirmed` is the number of the node's entries that the current resync may still remove. */
+  #hasRoomFor({ entries }: Owner, unconfirmed = 0): boolean {
     const { maxNames, maxNamesInAll } = this.#node.limits;
     const ofOthers = this.size - this.#ownEntries.entries.size;
-    // During a repetition a node may have twice as many entries for a moment, but never more.
+    // During a resync, old and new entries coexist, up to twice the limit.
     if (entries.size >= 2 * maxNames || ofOthers >= 2 * maxNamesInAll) return false;
-    return entries.size - doubtful < maxNames && ofOthers - doubtful < maxNamesInAll;
+    return entries.size - unconfirmed < maxNames && ofOthers - unconfirmed < maxNamesInAll;
   }
 
-  /** Makes nodes repeat their refused entries, as far as there is room. */
+  /** Asks nodes to resend their refused entries, if there is room for them now. */
   #askAgain(): void {
     for (const association of [...this.#refused]) {
       const peer = this.#peers.get(association);
@@ -239,7 +241,9 @@ export class Directory extends Registry implements ServicePart {
     this.#announce();
   }
 
-  /** Called after all changes are made: a listener may read names and groups at once. */
+  /**
+   * Notifies listeners. Call it after all changes, since they may read names and groups at once.
+   */
   #announce(): void {
     if (this.groups.changed.size > 0) this.#planGroups();
     for (const lost of this.#lost.splice(0)) this.#node.directoryWatch.nameLost.notify(lost);

@@ -15,13 +15,13 @@ export interface NameEntry {
 /** An entry is new, or is removed. */
 export interface Change {
   readonly entry: NameEntry;
-  readonly isThere: boolean;
+  readonly isPresent: boolean;
 }
 
-/** The bytes of an entry besides its name: numbers, flags and the heads of texts. */
+/** An upper bound for the bytes of an entry besides its name: numbers, flags and string headers. */
 const ENTRY_OVERHEAD_BYTES = 40;
 
-/** A name belongs to one actor of a node. An actor is in a group once. */
+/** The key of an entry within its node: a name has one actor, and an actor joins a group once. */
 export function keyOf({ kind, name, number }: NameEntry): string {
   return kind === 'member' ? `${kind} ${number} ${name}` : `${kind} ${name}`;
 }
@@ -37,16 +37,16 @@ export function isActorName(value: unknown): value is string {
   );
 }
 
-export function writeChange({ entry, isThere }: Change): readonly unknown[] {
-  return [entry.kind, isThere, entry.name, entry.number, entry.stamp];
+export function writeChange({ entry, isPresent }: Change): readonly unknown[] {
+  return [entry.kind, isPresent, entry.name, entry.number, entry.stamp];
 }
 
-/** The largest size of the change. */
+/** An upper bound for the encoded size of a change to the entry. */
 export function changeBytes({ name }: NameEntry): number {
   return Buffer.byteLength(name) + ENTRY_OVERHEAD_BYTES;
 }
 
-/** The largest part of a long list or notice. Other messages get their turn between two parts. */
+/** The chunk size for long lists and notices, so that other messages can pass between chunks. */
 export function pieceBytes(maxMessageBytes: number): number {
   return Math.min(16_384, maxMessageBytes / 2);
 }
@@ -55,14 +55,16 @@ export function chunksOf(changes: Iterable<Change>, maxBytes: number): Iterable<
   return chunked(changes, ({ entry }) => changeBytes(entry), maxBytes);
 }
 
-/** Null when the value is no change, or is about a name of scope 'node'. */
+/** Decodes a change. Returns null if it is malformed, or about a name of scope 'node'. */
 export function readChange(wire: unknown): Change | null {
-  const [kind, isThere, name, number, stamp]: readonly unknown[] = Array.isArray(wire) ? wire : [];
+  const [kind, isPresent, name, number, stamp]: readonly unknown[] = Array.isArray(wire)
+    ? wire
+    : [];
   if (kind !== 'name' && kind !== 'member') return null;
-  if (typeof isThere !== 'boolean' || !isActorName(name)) return null;
+  if (typeof isPresent !== 'boolean' || !isActorName(name)) return null;
   if (!isWhole(number) || !isWhole(stamp)) return null;
   // Actor 0 is the service of the node, and has no names.
-  return number === 0 ? null : { entry: { kind, name, number, stamp }, isThere };
+  return number === 0 ? null : { entry: { kind, name, number, stamp }, isPresent };
 }
 
 function isWhole(value: unknown): value is number {

@@ -159,7 +159,7 @@ export class DirectorySync {
 
   /** Removed entries go first: a node at its limit needs the room for new entries. */
   *#changes(): Iterable<Change> {
-    for (const entry of this.#removed.values()) yield { entry, isThere: false };
-    for (const { entry } of this.#present.values()) yield { entry, isThere: true };
+    for (const entry of this.#removed.values()) yield { entry, isPresent: false };
+    for (const { entry } of this.#present.values()) yield { entry, isPresent: true };
   }
 }

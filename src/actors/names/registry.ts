@@ -1,4 +1,4 @@
-/** The names and groups of all nodes, joined. */
+/** The merged names and groups of all nodes. */
 import type { NodeId } from '../../membership/node-id.ts';
 import { Ref, type RefHost } from '../refs/ref.ts';
 import { keyOf, type NameEntry } from './entry.ts';
@@ -19,7 +19,7 @@ export class Registry {
   /** The number of entries, of all owners. */
   size = 0;
   /** Called for each new or removed entry of any node. */
-  onChange: (owner: Owner, entry: NameEntry, isThere: boolean) => void = () => {};
+  onChange: (owner: Owner, entry: NameEntry, isPresent: boolean) => void = () => {};
 
   /** `random`: uniform in [0, 1). */
   constructor(refHost: RefHost, random: () => number) {
@@ -63,7 +63,7 @@ export class Registry {
   }
 }
 
-/** The names of the cluster, each with all its claims. The first claim has the name. */
+/** The cluster-wide names, each with its claims in order of precedence. The first claim wins. */
 export class NameTable {
   readonly #claims = new Map<string, readonly Claim<Ref>[]>();
 
@@ -85,7 +85,7 @@ export class NameTable {
     else this.#claims.delete(name);
   }
 
-  /** Sorted. */
+  /** The holder of each name, sorted by name. */
   all(): ReadonlyMap<string, Ref> {
     const holders = [...this.#claims].flatMap(([name, [first]]) =>
       first ? [[name, first.ref] as const] : [],
@@ -101,7 +101,7 @@ export class NameTable {
 
 interface Members {
   readonly byId: Map<string, Ref>;
-  /** Null after a change, until the members are read. */
+  /** The cached, sorted list. Null after a change, until the members are read again. */
   sorted: readonly Ref[] | null;
   turn: number;
 }
@@ -125,7 +125,7 @@ export class GroupTable {
   }
 
   add(group: string, ref: Ref): void {
-    const members = this.#groups.get(group) ?? this.#found(group);
+    const members = this.#groups.get(group) ?? this.#create(group);
     members.byId.set(ref.id, ref);
     members.sorted = null;
     this.changed.add(group);
@@ -147,7 +147,7 @@ export class GroupTable {
     return members.sorted;
   }
 
-  /** The index of the member that is next in turn. */
+  /** Advances the group's round-robin position, and returns it. */
   turn(group: string): number {
     const members = this.#groups.get(group);
     if (!members) return 0;
@@ -155,8 +155,10 @@ export class GroupTable {
     return members.turn;
   }
 
-  /** The first turn is random. Otherwise all nodes would begin with the same member. */
-  #found(group: string): Members {
+  /**
+   * Creates a group. Round-robin starts at random, or all nodes would begin with the same member.
+   */
+  #create(group: string): Members {
     const turn = Math.floor(this.#random() * Number.MAX_SAFE_INTEGER);
     const members: Members = { byId: new Map(), sorted: null, turn };
     this.#groups.set(group, members);
@@ -165,30 +167,30 @@ export class GroupTable {
 }
 
 /**
- * Unconnected nodes may give the same name. The oldest registration wins, as users have found its
- * actor already. So a node that is new or was cut off takes no name from an actor in use.
+ * A registration of a name. Nodes that are not connected may register the same name. The oldest
+ * claim wins, because its actor is already in use: a new or reconnected node cannot take its name.
  */
 export interface Claim<TActor extends ActorId = ActorId> {
   readonly ref: TActor;
   readonly stamp: number;
 }
 
-/** Orders two claims alike on every node. With equal stamps, the order of the actors decides. */
+/** Orders two claims in the same way on every node. The actors' ids break a tie. */
 export function precedes(a: Claim, b: Claim): boolean {
   if (a.stamp !== b.stamp) return a.stamp < b.stamp;
   return compareActors(a.ref, b.ref) < 0;
 }
 
 /**
- * The time of registrations: milliseconds since 1970, but later than every stamp from other nodes
- * (a hybrid logical clock). So differing clocks matter only for nodes that had not met.
+ * A hybrid logical clock for registrations: milliseconds since 1970, but later than every stamp
+ * seen from other nodes. Clock skew therefore matters only between nodes that had not met.
  */
 export class HybridClock {
   #last = 0;
 
   next(wallMs: number): number {
     const next = Math.max(this.#last + 1, Math.floor(wallMs));
-    // After the highest possible stamp, all nodes stay there, and the order of actors decides.
+    // Saturate at the largest safe integer. From then on, the actors' ids decide.
     this.#last = Math.min(next, Number.MAX_SAFE_INTEGER);
     return this.#last;
   }
@@ -204,7 +206,7 @@ function compareActors(a: ActorId, b: ActorId): number {
   return compareTexts(a.nodeId, b.nodeId) || compareTexts(a.uid, b.uid) || a.number - b.number;
 }
 
-/** Compares UTF-16 units. The order of a language would depend on the machine. */
+/** Compares UTF-16 code units, because a locale's order would differ between machines. */
 function compareTexts(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;

@@ -35,13 +35,13 @@ interface Handling {
   handle(message: unknown, replyTo: ReplyTo | undefined): unknown;
 }
 
-export type SortedBehavior =
+export type ClassifiedBehavior =
   | { readonly kind: 'logic'; readonly logic: AnyActorLogic }
   | { readonly kind: 'server'; readonly server: Server }
   | { readonly kind: 'handler'; readonly handler: Handler };
 
 /** Classifies a behavior. Returns null if the value is not a behavior. */
-export function sortBehavior(behavior: unknown): SortedBehavior | null {
+export function classifyBehavior(behavior: unknown): ClassifiedBehavior | null {
   if (typeof behavior === 'function') return { kind: 'handler', handler: behavior as Handler };
   if (hasMethods(behavior, 'transition', 'getInitialSnapshot'))
     return { kind: 'logic', logic: behavior as AnyActorLogic };

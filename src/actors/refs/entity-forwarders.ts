@@ -3,16 +3,16 @@ import type { EventObject } from 'xstate';
 import type { ActorTable, LocalActor } from '../association/actor-table.ts';
 import type { EntityRef } from './entity-ref.ts';
 
-/** A few hundred bytes each. References of older nodes to entities beyond it lead to nothing. */
+/** Each forwarder takes a few hundred bytes. Once one is evicted, references to it are dead. */
 const MAX_FORWARDERS = 10_000;
 
 /**
- * Numbers for entities in messages. Nodes of releases without entities take the reference for an
- * actor of the sending node, and the sending node passes their messages on.
+ * Assigns actor numbers to the entity references in messages. A node of a release without entities
+ * takes such a reference for an actor of the sending node, which forwards its messages.
  */
 export class EntityForwarders {
   readonly #table: ActorTable;
-  /** Reserves its whole room at once, so a node without entities has none. */
+  /** Created on first use, because the cache allocates its full capacity at once. */
   #numbers: LRUCache<string, number> | undefined;
 
   constructor(table: ActorTable) {
@@ -33,7 +33,7 @@ export class EntityForwarders {
   }
 }
 
-/** Only this node ends the actor, hence `isChild`. */
+/** `isChild` refuses a remote `stop`: only eviction removes a forwarder. */
 function forwarderTo(ref: EntityRef): LocalActor {
   return {
     isChild: true,

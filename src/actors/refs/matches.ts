@@ -1,4 +1,4 @@
-/** `matches` of XState, for snapshots that have come as plain data. */
+/** Restores XState's `matches` on snapshots that have arrived as plain data. */
 import { matchesState, type StateValue } from 'xstate';
 import { isPlain } from '../../fields.ts';
 
@@ -21,7 +21,7 @@ export function withMatches<TSnapshot>(snapshot: TSnapshot): TSnapshot {
   });
 }
 
-/** The same for the state of an actor, which for a server is any value of the user. */
+/** Like `withMatches`, for an actor's state. That of a server is user data, and is left alone. */
 export function withMatchesIfLogic(state: unknown): unknown {
   const isLogic =
     isPlain(state) &&

@@ -1,6 +1,6 @@
 import { Observable } from 'rxjs';
 
-// The path avoids the index of `rxjs`, which would double the load time of this package.
+// A deep import, because the index of `rxjs` would double the load time of this package.
 
 /** Gets any number of values, then at most an error or a completion. */
 export interface Sink<T> {

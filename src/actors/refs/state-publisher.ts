@@ -1,4 +1,7 @@
-/** Sends observing nodes the state of a local actor, then the latest after each confirmation. */
+/**
+ * Publishes the states of local actors to observers. Each observer has one unconfirmed state at a
+ * time, and gets the latest one when it confirms.
+ */
 import { NotSerializableError, OverloadedError } from '../../errors/actors.ts';
 import { type EndReason, isActorNumber, type LocalActor } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
@@ -12,7 +15,7 @@ import {
   type ServicePart,
 } from '../association/service.ts';
 
-/** The time until a refused message is repeated. An outbox may be full for seconds. */
+/** The delay before retrying a message that found the outbox full, which can last for seconds. */
 export const RETRY_MS = 100;
 
 /** Why no state follows. */
@@ -22,9 +25,9 @@ interface Observer {
   readonly association: Association;
   readonly token: number;
   readonly observed: ObservedActor;
-  /** The observer has confirmed the last state. */
+  /** Whether the observer has confirmed the last state. */
   isReady: boolean;
-  /** The actor has a newer state than the observer. */
+  /** Whether the actor has a newer state than the observer has been sent. */
   isDue: boolean;
 }
 
@@ -44,11 +47,11 @@ interface StatePublisherHost extends Pick<PartHost, 'table' | 'ports' | 'limits'
 export class StatePublisher extends NodePart<StatePublisherHost> implements ServicePart {
   /** Running actors, by number. */
   readonly #observedActors = new Map<number, ObservedActor>();
-  /** By the token that the observer has chosen. */
+  /** The observers by node, and by the token that each has chosen. */
   readonly #observers = new Map<Association, Map<unknown, Observer>>();
-  /** Actors with a state to send at the end of the turn. */
+  /** Actors with a state to send at the end of the tick. */
   readonly #due = new Set<ObservedActor>();
-  /** Sends at the end of the turn: of many changes in one turn, only the last is sent. */
+  /** Sends at the end of the tick, so that only the last of its changes is sent. */
   readonly #planStates = oncePerTurn(this.node.ports.clock, () => this.#sendToAll());
   readonly #retry = pauseBefore(() => this.#sendToAll(), this.node.ports.clock, RETRY_MS);
 
@@ -90,18 +93,18 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     },
   } satisfies SendHandlers;
 
-  /** The observers get the last state before the end. */
+  /** Ends the subscriptions to an actor. The observers get its last state first. */
   ended(number: number, reason: EndReason, error?: unknown): void {
     const observed = this.#observedActors.get(number);
     if (observed === undefined) return;
     this.#observedActors.delete(number);
-    // An exposed actor may live on.
+    // Unsubscribe, since an exposed actor keeps running after it is concealed.
     observed.unobserve();
     observed.end = [reason, error];
     this.#plan(observed);
   }
 
-  /** A state or its confirmation may be lost. Then both nodes would wait for each other. */
+  /** Resends the states. If a state or its confirmation was lost, both nodes would wait forever. */
   resync(association: Association): void {
     for (const observer of this.#observers.get(association)?.values() ?? []) {
       observer.isReady = true;
@@ -150,7 +153,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     this.#release(observed);
   }
 
-  /** An actor without observers costs nothing. */
+  /** Stops observing an actor once its last observer is gone. */
   #release(observed: ObservedActor): void {
     if (observed.observers.size > 0) return;
     this.#due.delete(observed);
@@ -178,7 +181,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
     }
   }
 
-  /** Returns false when too many messages wait for the node. */
+  /** Sends the due state and end. Returns false if the outbox is full. */
   #sendUpdates(observer: Observer): boolean {
     const { end } = observer.observed;
     try {
@@ -194,7 +197,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
 
   #sendState(observer: Observer): void {
     const present = observer.observed.localActor.snapshot();
-    // The actor is being restarted. The restart counts as a change.
+    // The actor is being restarted. The restart will be reported as a change.
     if (present === null) return;
     try {
       const { association, token } = observer;
@@ -223,7 +226,7 @@ export class StatePublisher extends NodePart<StatePublisherHost> implements Serv
   }
 }
 
-/** Makes the path start at the state, not at the message around the state. */
+/** Makes the error's path relative to the state, instead of the message that carries it. */
 function withinState(error: unknown): unknown {
   if (!(error instanceof NotSerializableError)) return error;
   return new NotSerializableError(error.path.replace(/^\[2\]\.?/, ''), error.reason);

@@ -17,7 +17,7 @@ interface StateSubscription {
   readonly association: Association;
   readonly number: number;
   readonly sink: Sink<unknown>;
-  /** The peer has confirmed the subscription, or has sent a state. */
+  /** Whether the peer has confirmed the subscription, or has sent a state. */
   isGranted: boolean;
 }
 
@@ -25,15 +25,15 @@ export class StateSubscriptions implements ServicePart {
   readonly #isLeaving: () => boolean;
   readonly #subscriptions = new Map<unknown, StateSubscription>();
   #lastToken = 0;
-  /** Messages that wait for room in an outbox. Without these, the peer would wait forever. */
+  /** Queues `observe.end` while an outbox is full, or the peer would keep the subscription. */
   readonly #retryQueue: RetryQueue;
-  /** Subscriptions that the peer may not know, since a repetition has failed. */
+  /** Subscriptions that the peer may not know, because resubscribing in a resync has failed. */
   readonly #unconfirmed = new Set<StateSubscription>();
   /** Subscriptions that wait for room in an outbox to request the next state. */
   readonly #unrequested = new Set<StateSubscription>();
   readonly #retry: Pause;
 
-  /** `isLeaving` returns whether this node stops. Then a lost node is no error. */
+  /** `isLeaving` returns whether this node is stopping, in which case a lost node is no error. */
   constructor(clock: Clock, isLeaving: () => boolean) {
     this.#isLeaving = isLeaving;
     this.#retryQueue = new RetryQueue(clock);
@@ -73,7 +73,7 @@ export class StateSubscriptions implements ServicePart {
     },
   } satisfies SendHandlers;
 
-  /** The peer may have lost the subscriptions, or a message about the end of an actor. */
+  /** Resubscribes, since a subscription or the report of an actor's end may have been lost. */
   resync(association: Association): void {
     for (const subscription of this.#at(association)) this.#askAgain(subscription);
   }
@@ -138,14 +138,16 @@ export class StateSubscriptions implements ServicePart {
   }
 
   /**
-   * Ends a subscription that this node does not have: the confirmation came too late, or the state
-   * comes from another node than expected. A refused message is repeated with the next state.
+   * Ends a subscription that this node does not have: it was confirmed too late, or the state comes
+   * from the wrong node. If the outbox is full, the next state triggers another attempt.
    */
   #refuseUnknown(token: number, from: Association): void {
     isSent(from, SERVICE, ['observe.end', token]);
   }
 
-  /** At most one request waits: a hostile peer sends states without waiting for requests. */
+  /**
+   * Requests the next state. Retries are deduplicated, as a hostile peer may send states unasked.
+   */
   #requestNext(subscription: StateSubscription): void {
     const { association, token } = subscription;
     if (!this.#subscriptions.has(token)) return;

@@ -39,19 +39,21 @@ export function droppedEvent(
   // XState repeats the old snapshot when an event changes nothing.
   if (!isMachineSnapshot(before) || actor.getSnapshot() !== before) return null;
   if (takes(before, event) || getNextTransitions(before).some(isActingAlways)) return null;
-  // Such an actor keeps its events until its start.
+  // An actor that has not started queues its events, so a reply may still come.
   if (phaseOf(actor) === 'unstarted') return null;
   const state = JSON.stringify(before.value);
   const verb = hasTransition(before, event) ? 'ignores' : 'has no transition for';
   return new TypeError(`the machine ${verb} "${event.type}" in its state ${state}`);
 }
 
-/** False for a forbidden event, too: a transition without a target and actions never answers. */
+/** Whether the event has an effect. A forbidden transition, without target or actions, has none. */
 export function actsOn(snapshot: AnyMachineSnapshot, event: Event): boolean {
   return snapshot.can(event);
 }
 
-/** An eventless transition without a target gets the event, and changes no state. */
+/**
+ * An eventless transition without a target sees every event, and may reply without changing state.
+ */
 function isActingAlways({ eventType, target, actions }: AnyTransitionDefinition): boolean {
   return eventType === '' && target === undefined && actions.length > 0;
 }
@@ -76,7 +78,7 @@ const known = new WeakMap<AnyActorLogic, boolean>();
 
 function isPromise(actor: AnyActorRef, snapshot: object): boolean {
   const logic = logicOf(actor);
-  // Of the logics of XState, only promises and callbacks have no context.
+  // Of XState's kinds of logic, only promises and callbacks have no context.
   if (logic === undefined || 'context' in snapshot || !('config' in logic)) return false;
   const isKnown = known.get(logic);
   if (isKnown !== undefined) return isKnown;

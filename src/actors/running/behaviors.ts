@@ -2,7 +2,7 @@
 import { BehaviorAlreadyRegisteredError, InvalidBehaviorError } from '../../errors/actors.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
-import { sortBehavior } from '../refs/behavior.ts';
+import { classifyBehavior } from '../refs/behavior.ts';
 import { RESTART_DEFAULTS, type RestartPolicy, restartProblem } from './restart-policy.ts';
 import { isSchema, type StandardSchema } from './standard-schema.ts';
 
@@ -30,7 +30,7 @@ export interface Behaviors {
   getStats(): { readonly count: number; readonly names: readonly string[] };
 }
 
-/** A class throws when it is called with a message. */
+/** Classes are refused as behaviors, because calling one with a message would throw. */
 function isClass(value: unknown): boolean {
   return typeof value === 'function' && /^class\b/.test(Function.prototype.toString.call(value));
 }
@@ -44,7 +44,7 @@ export function createBehaviors(): Behaviors {
         throw new InvalidBehaviorError(name, 'the name must be a non-empty string');
       if (behaviors.has(name)) throw new BehaviorAlreadyRegisteredError(name);
       if (isClass(behavior)) throw new InvalidBehaviorError(name, `${KINDS}; this is a class`);
-      if (!sortBehavior(behavior))
+      if (!classifyBehavior(behavior))
         throw new InvalidBehaviorError(name, `${KINDS}; this is ${preview(behavior)}`);
       behaviors.set(name, { behavior, known: checkOptions(name, options) });
     },
@@ -99,7 +99,7 @@ function checkOptions(behavior: string, options: BehaviorOptions): KnownOptions 
   if (schema !== null && !isSchema(schema)) {
     throw refuse('schema must implement Standard Schema v1 (https://standardschema.dev)');
   }
-  // An undefined field has its default.
+  // Drop undefined fields, so that their defaults apply.
   const set = Object.entries(given).filter(([, value]) => value !== undefined);
   const restart: RestartPolicy = { ...RESTART_DEFAULTS, ...Object.fromEntries(set) };
   const problem = restartProblem(restart);

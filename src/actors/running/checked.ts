@@ -18,7 +18,7 @@ export function checked(
   };
 }
 
-/** An actor behind a schema. The actor gets the results of the schema, and no refused messages. */
+/** Wraps an actor, so that it receives only valid messages, as the schema outputs them. */
 function checkedActor(
   localActor: LocalActor,
   schema: StandardSchema,
@@ -47,7 +47,7 @@ function checkedActor(
   };
 }
 
-/** An ask that was passed on has the field `replyTo`, which few schemas know. */
+/** Validates a forwarded ask. It has a `replyTo` field, which a strict schema would reject. */
 function checkPassedOn(schema: StandardSchema, message: unknown, replyTo: object): Checked {
   const whole = check(schema, message);
   const { replyTo: _, ...others } = fieldsOf(message);

@@ -1,4 +1,4 @@
-/** XState actors of the user, reachable for other nodes. */
+/** Exposes the user's own XState actors, so that other nodes can reach them. */
 import type { AnyActorRef, Subscription } from 'xstate';
 import { ActorLimitError } from '../../errors/actors.ts';
 import { observersOf, parentOf, phaseOf } from '../../xstate/actors.ts';
@@ -32,13 +32,13 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
     if (actor instanceof ActorRefBase) throw new TypeError('a reference can be sent as it is');
     if (!isActor(actor)) throw new TypeError('expose takes an XState actor');
     const { table, limits, self } = this.node;
-    // An actor that was spawned here, or has ended, has a number, too.
+    // Spawned and ended actors already have a number, too.
     const known = table.numbers.get(actor);
     if (known !== undefined) return known;
     if (table.isFull(limits.maxActors)) throw new ActorLimitError(self.id, 'maxActors');
     const number = table.nextNumber();
     table.numbers.set(actor, number);
-    // An actor that has ended gets a number, but is not found under the number.
+    // An ended actor gets a number, but no entry in the table.
     if (actor.getSnapshot().status === 'active') this.#start(actor, number);
     return number;
   }
@@ -58,7 +58,7 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
     const { table, limits } = this.node;
     const known = table.numbers.get(value);
     if (known !== undefined || !this.#isWritingState || !isActor(value)) return known;
-    // Beyond the limit, the reference leads nowhere. The rest of the state still arrives.
+    // Beyond `maxActors`, send a dead reference, so that the rest of the state still arrives.
     return table.isFull(limits.maxActors) ? table.nextNumber() : this.expose(value);
   }
 
@@ -71,7 +71,7 @@ export class ExposedActors extends NodePart<ActorServices> implements ServicePar
     return true;
   }
 
-  /** The actors belong to the user, and continue. */
+  /** Withdraws all exposed actors. They belong to the user, and keep running. */
   stopped(): void {
     this.#unstarted.clear();
     this.#pause.stop();
@@ -113,7 +113,9 @@ function isActor(value: unknown): value is AnyActorRef {
   return hasMethods(value, 'send', 'subscribe', 'getSnapshot');
 }
 
-/** An XState actor of the user. It may have run before, and may run on afterwards. */
+/**
+ * An XState actor that the user owns. It may run before it is exposed, and after it is withdrawn.
+ */
 export class ExposedActor extends LogicActor {
   readonly isChild: boolean;
   readonly #subscription: Subscription;
@@ -148,7 +150,7 @@ export class ExposedActor extends LogicActor {
     if (!this.isChild && !this.#isWithdrawn) super.stop(error);
   }
 
-  /** The actor continues. Other nodes see a stopped actor. */
+  /** Reports the actor to other nodes as stopped, although it keeps running. */
   withdraw(): void {
     this.#isWithdrawn = true;
     this.#subscription.unsubscribe();

@@ -68,7 +68,7 @@ export class HandlerActor implements LocalActor {
     );
   }
 
-  /** Calls `done` or `failed` once, even for a promise-like object with several results. */
+  /** Calls `done` or `failed` exactly once, even if a thenable settles several times. */
   #wait(
     result: PromiseLike<unknown>,
     done: (value: unknown) => void,

@@ -2,7 +2,7 @@
 import { type AnyActor, createActor, type InspectionEvent } from 'xstate';
 import type { ChartClock } from '../../node/charts/chart-clock.ts';
 import type { ActorHost, LocalActor } from '../association/actor-table.ts';
-import type { SortedBehavior } from '../refs/behavior.ts';
+import type { ClassifiedBehavior } from '../refs/behavior.ts';
 import { HandlerActor } from './handler-actor.ts';
 import { LogicActor } from './logic-actor.ts';
 import { ServerActor } from './server-actor.ts';
@@ -25,16 +25,16 @@ export interface LaunchOptions {
   introduce(actor: AnyActor): void;
 }
 
-export function launchOf(sorted: SortedBehavior, options: LaunchOptions): Launch {
+export function launchOf(classified: ClassifiedBehavior, options: LaunchOptions): Launch {
   const { input, id, maxMailbox, inspect } = options;
-  switch (sorted.kind) {
+  switch (classified.kind) {
     case 'handler':
-      return (host, ready) => ready(new HandlerActor(sorted.handler, maxMailbox, host));
+      return (host, ready) => ready(new HandlerActor(classified.handler, maxMailbox, host));
     case 'logic':
       return (host, ready) => {
-        const actor = createActor(sorted.logic, {
+        const actor = createActor(classified.logic, {
           clock: options.chartClock,
-          // XState keeps its options. Each option takes 240 bytes per actor, whatever its value.
+          // Omit unset options. XState retains each, at 240 bytes per actor, whatever its value.
           ...(input === undefined ? {} : { input }),
           ...(id === undefined ? {} : { id }),
           ...(inspect ? { inspect } : {}),
@@ -45,7 +45,7 @@ export function launchOf(sorted: SortedBehavior, options: LaunchOptions): Launch
       };
     case 'server':
       return (host, ready) => {
-        const server = new ServerActor(sorted.server, maxMailbox, host);
+        const server = new ServerActor(classified.server, maxMailbox, host);
         server.start(input).then(
           () => ready(server),
           (error: unknown) => host.ended('error', error),

@@ -9,7 +9,7 @@ import { actsOn, droppedEvent, hasPendingWork, isEvent } from './actor-facts.ts'
 export class LogicActor implements LocalActor {
   protected readonly actor: AnyActorRef;
   readonly #host: ActorHost;
-  /** Open asks. Null until there is one, since most actors answer at once. */
+  /** The pending asks. Created on first use, since most actors reply synchronously. */
   #unanswered: Set<ReplyTo> | null = null;
   /** The error that was passed to `stop`. */
   #fatal: unknown;
@@ -25,7 +25,7 @@ export class LogicActor implements LocalActor {
   /** Returns false when the actor has ended already. */
   start(): boolean {
     try {
-      // A separate observer with two functions would take 17 MB for 100,000 actors.
+      // Be the observer itself: a separate one with two closures takes 17 MB per 100,000 actors.
       this.actor.subscribe(this);
       this.actor.start();
     } catch (error) {
@@ -115,10 +115,10 @@ export class LogicActor implements LocalActor {
   }
 }
 
-/** Every message is a copy, even on the same node. But a schema may have frozen the copy. */
+/** Sets `replyTo` in place, since every message is a copy. Copies an event that a schema froze. */
 function withReplyTo<T extends object>(event: T & { replyTo?: unknown }, replyTo: ReplyTo): T {
   try {
-    // `Object.isExtensible` takes longer than this attempt.
+    // Trying is faster than checking `Object.isExtensible` first.
     event.replyTo = replyTo;
     return event;
   } catch {
@@ -138,7 +138,7 @@ export interface LogicSnapshot<TContext = unknown> {
   matches(state: StateValue): boolean;
 }
 
-/** Leaves out fields without a value. */
+/** The fields of a snapshot that are sent to observers, without the undefined ones. */
 function stateOf(snapshot: object): Readonly<Record<string, unknown>> {
   const state: Record<string, unknown> = {};
   for (const field of SNAPSHOT_FIELDS) {

@@ -38,7 +38,7 @@ export const RESTART_DEFAULTS: RestartPolicy = {
 };
 
 const HOUR_MS = 3_600_000;
-/** The node keeps the time of each restart, for every actor. */
+/** The upper bound of `maxRestarts`, because each actor stores the time of each recent restart. */
 const MAX_RESTARTS = 1_000;
 const RANGES = {
   maxRestarts: MAX_RESTARTS,
@@ -48,7 +48,7 @@ const RANGES = {
 } as const;
 const TIMES = ['never', 'onError', 'always'] as const;
 
-/** Returns null, or the fault of the policy. The text begins with the name of the field. */
+/** Returns why the policy is invalid, beginning with the name of the field, or null. */
 export function restartProblem(policy: RestartPolicy): string | null {
   if (!TIMES.includes(policy.when)) return `when must be one of ${TIMES.join(', ')}`;
   for (const field of ['maxRestarts', 'withinMs', 'minDelayMs', 'maxDelayMs'] as const) {
@@ -74,7 +74,7 @@ export function judgeEnd(
   const counted = past.filter((at) => now - at < withinMs);
   if (counted.length >= maxRestarts) return { does: 'give_up' };
   const longestMs = Math.min(maxDelayMs, minDelayMs * 2 ** (counted.length + 1));
-  // The whole range is random: actors that failed together must not restart together.
+  // Add jitter over the whole range, so that actors that failed together restart apart.
   const delayMs = Math.floor(minDelayMs + random01 * (longestMs - minDelayMs));
   return { does: 'restart', delayMs, restarts: [...counted, now] };
 }

@@ -56,7 +56,7 @@ export class ServerActor implements LocalActor {
     return { state: this.#state };
   }
 
-  /** The actor notices no change when a function modifies the state object in place. */
+  /** Changes are compared by identity, so a state that is modified in place is not reported. */
   observe(changed: () => void): () => void {
     this.#onChange = changed;
     return () => {
@@ -89,7 +89,7 @@ export class ServerActor implements LocalActor {
     while (this.#isReady && this.#current === null && !this.#isOver) {
       const job = this.#mailbox.shift();
       if (job === undefined) return this.#idle?.();
-      // The asker has given up.
+      // Skip an ask whose caller has given up.
       if (job.replyTo?.isDone) continue;
       this.#current = job;
       this.#work(job);
@@ -99,7 +99,7 @@ export class ServerActor implements LocalActor {
   #work(job: Job): void {
     const failed = (error: unknown) => this.#failed(job, error);
     try {
-      // The end of another message may start this message, which must not inherit its context.
+      // This may run as the previous message completes, and must not inherit its async context.
       const handle = () => this.#handle(job);
       const { work } = job.replyTo ?? {};
       const result = work ? work.run(handle) : runWithoutContext(handle);
@@ -114,7 +114,7 @@ export class ServerActor implements LocalActor {
   #handle({ message, replyTo }: Job): unknown {
     const server = this.#server;
     if (replyTo !== null) return server.handleCall(message, this.#state);
-    return server.handleInfo && isNews(message)
+    return server.handleInfo && isMonitorEvent(message)
       ? server.handleInfo(message, this.#state)
       : server.handleCast(message, this.#state);
   }
@@ -171,11 +171,11 @@ export class ServerActor implements LocalActor {
 
 /** Whether the message is an event of a monitor for the function `handleInfo`. */
 export function isInfo(server: Server, message: unknown): boolean {
-  return server.handleInfo !== undefined && isNews(message);
+  return server.handleInfo !== undefined && isMonitorEvent(message);
 }
 
 /** Recognises an event of a monitor by its type and its reference. */
-function isNews(message: unknown): boolean {
+function isMonitorEvent(message: unknown): boolean {
   if (typeof message !== 'object' || message === null) return false;
   const type: unknown = Reflect.get(message, 'type');
   return (type === 'down' || type === 'restarting') && Reflect.get(message, 'ref') instanceof Ref;

@@ -17,7 +17,7 @@ export interface Spawned {
   readonly id: string | undefined;
 }
 
-/** The requests to a run of a node, which may come back after it was taken for lost. */
+/** The spawn requests to one run of a node. They outlive a loss, since that run may reconnect. */
 interface NodeRequests {
   readonly uid: string;
   /** Tokens of requests without an answer. */
@@ -90,7 +90,7 @@ export class SpawnRequests extends NodePart<SpawnRequestsHost> implements Servic
     this.node.retryQueue.sendToService(association, ['keepOthers', this.#lastToken, ...open]);
   }
 
-  /** Keeps given-up requests: the peer may not have noticed a loss, and may still start actors. */
+  /** Keeps the cancelled requests: the peer may not have noticed the loss, and may still spawn. */
   lost(association: Association): void {
     const requests = this.#requestsTo(association);
     if (requests === undefined) return;

@@ -20,7 +20,7 @@ import {
 } from '../association/service.ts';
 import type { SpawnAnswer } from '../association/service-messages.ts';
 import type { IncomingMonitors } from '../monitoring/incoming-monitors.ts';
-import { type SortedBehavior, sortBehavior } from '../refs/behavior.ts';
+import { type ClassifiedBehavior, classifyBehavior } from '../refs/behavior.ts';
 import type { Behaviors } from './behaviors.ts';
 import { checked } from './checked.ts';
 import { type Inspect, type Launch, type LaunchOptions, launchOf } from './launch.ts';
@@ -37,7 +37,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
   readonly #chartClock = chartClock(this.node.ports.clock);
   /** Unconfirmed actors, by association and token. They end if the spawner gives up or is gone. */
   readonly #unconfirmed = new Map<Association, Map<unknown, number>>();
-  /** Tokens of actors that do not run yet, by association, until the spawner gives up. */
+  /** The tokens of actors that are still starting, by association. A `drop` removes its token. */
   readonly #starting = new Map<Association, Set<number>>();
 
   readonly sends = {
@@ -50,7 +50,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
       if (number !== undefined) table.get(number)?.stop();
       if (typeof token !== 'number') return;
       this.#starting.get(from)?.delete(token);
-      // A node that does not read its messages gets no answer, and will repeat its message.
+      // If the spawner's queue is backed up, skip the confirmation. A resync resends the `drop`.
       if (retryQueue.count(from) < limits.maxMonitors)
         retryQueue.sendToService(from, ['dropped', token]);
     },
@@ -77,7 +77,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     },
   } satisfies AskHandlers;
 
-  /** The spawner is gone. No other node knows its unconfirmed actors. */
+  /** Stops the unconfirmed actors of a lost spawner, since no other node knows them. */
   lost(association: Association): void {
     const started = this.#unconfirmed.get(association);
     this.#unconfirmed.delete(association);
@@ -93,11 +93,11 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     from: Association,
   ): void {
     const { behaviors, limits, table } = this.node;
-    const sorted = typeof name === 'string' ? sortBehavior(behaviors.get(name)) : null;
-    if (typeof name !== 'string' || !sorted) return replyTo.send(['unknown_behavior']);
+    const classified = typeof name === 'string' ? classifyBehavior(behaviors.get(name)) : null;
+    if (typeof name !== 'string' || !classified) return replyTo.send(['unknown_behavior']);
     if (table.isFull(limits.maxActors)) return replyTo.send(['full']);
     const number = table.nextNumber();
-    const launch = this.#launch(name, sorted, number, options);
+    const launch = this.#launch(name, classified, number, options);
     const starting = this.#starting.get(from) ?? new Set();
     this.#starting.set(from, starting.add(token));
     const release = table.reserve();
@@ -111,7 +111,7 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
         this.#unconfirmed.set(from, started.set(token, number));
         replyTo.send(['started', number]);
       },
-      // If the error cannot be sent, its text arrives.
+      // If the error cannot be serialized, the spawner gets its message.
       failed: (error) => {
         release();
         starting.delete(token);
@@ -123,7 +123,12 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
   }
 
   /** Adds the options of the behavior to the launch. */
-  #launch(name: string, sorted: SortedBehavior, number: number, { input, id }: Options): Launch {
+  #launch(
+    name: string,
+    classified: ClassifiedBehavior,
+    number: number,
+    { input, id }: Options,
+  ): Launch {
     const { behaviors, foreign, inspect, inventory, limits, ports, reporter, table } = this.node;
     const { schema = null, restart = RESTART_DEFAULTS } = behaviors.getOptions(name) ?? {};
     const introduce = (actor: AnyActor) => {
@@ -135,19 +140,19 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     const options = { id, maxMailbox, introduce, inspect, chartClock: this.#chartClock };
     const inputs = restart.when === 'never' ? () => input : copiesOf(input, foreign);
     const launch: Launch = (host, ready) =>
-      launchOf(sorted, { ...options, input: inputs() })(host, ready);
+      launchOf(classified, { ...options, input: inputs() })(host, ready);
     const restarted = (error: unknown) => {
       counters.add('actors.restarts');
       reporter.actorRestarted(name, number, error);
     };
     const restarting = (error: unknown) => this.node.incomingMonitors.restarting(number, error);
     const lasting = supervised({ launch, policy: restart, clock, random, restarting, restarted });
-    if (sorted.kind !== 'server') return checked(lasting, schema);
-    return checked(lasting, schema, (message) => isInfo(sorted.server, message));
+    if (classified.kind !== 'server') return checked(lasting, schema);
+    return checked(lasting, schema, (message) => isInfo(classified.server, message));
   }
 }
 
-/** Copies the input for each start, as actors may change it. The wire form keeps references. */
+/** Copies the input for each restart, as actors may mutate it. The codec preserves references. */
 function copiesOf(input: unknown, foreign: Foreign): () => unknown {
   if (typeof input !== 'object' || input === null) return () => input;
   const writer = new Writer(foreign, true);
@@ -155,7 +160,7 @@ function copiesOf(input: unknown, foreign: Foreign): () => unknown {
   writer.payload(input);
   const bytes = writer.finishCopy(0);
   return () => {
-    // The node has read this input before, so reading needs no time limit.
+    // This input was decoded before, so a constant clock disables the decoder's time limit.
     const reader = new Reader(foreign, () => 0);
     reader.begin(bytes);
     return reader.value();
@@ -181,7 +186,7 @@ export interface Starting {
   failed(error: unknown): void;
 }
 
-/** Connects an actor with its node. Lives as long as the actor, so keeps nothing of the request. */
+/** Connects an actor to its node. It lives as long as the actor, so it drops the spawn request. */
 class ActorLifecycle implements ActorHost {
   readonly #services: ActorServices;
   readonly #behavior: string;
@@ -205,7 +210,7 @@ class ActorLifecycle implements ActorHost {
   }
 
   ended(reason: EndReason, detail?: unknown): void {
-    // An actor that finishes during its start has run.
+    // An actor that finishes during its start counts as started.
     if (this.#starting && reason === 'normal') return this.#starting.ready();
     if (this.#starting) return this.#starting.failed(detail);
     this.#services.table.delete(this.#number);

@@ -22,13 +22,13 @@ export interface SchemaIssue {
 
 export type Checked =
   | { readonly ok: true; readonly value: unknown }
-  /** `problem` is one text, short enough for an answer. */
+  /** `problem` describes the issues, and is short enough for a reply. */
   | { readonly ok: false; readonly problem: string };
 
-/** A message may have thousands of faults. The text names this many. */
+/** The most issues that a problem lists, since a message may have thousands. */
 const MAX_ISSUES = 5;
 
-/** The schemas of arktype are functions. */
+/** Accepts functions too, because the schemas of arktype are functions. */
 export function isSchema(value: unknown): value is StandardSchema {
   if ((typeof value !== 'object' && typeof value !== 'function') || value === null) return false;
   const standard: unknown = Reflect.get(value, '~standard');
@@ -38,7 +38,7 @@ export function isSchema(value: unknown): value is StandardSchema {
   return version === 1 && typeof validate === 'function';
 }
 
-/** Never throws. */
+/** Validates a message. Never throws. */
 export function check(schema: StandardSchema, message: unknown): Checked {
   try {
     const result = schema['~standard'].validate(message);

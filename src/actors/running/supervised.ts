@@ -4,7 +4,7 @@ import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Launch } from './launch.ts';
 import { judgeEnd, type RestartPolicy } from './restart-policy.ts';
 
-/** The longest wait for the last work of an ended actor. Then the next actor starts anyway. */
+/** How long a restart waits for the ended actor's last work. After that it starts anyway. */
 const MAX_END_MS = 30_000;
 
 export interface Supervision {
@@ -23,7 +23,7 @@ export function supervised(supervision: Supervision): Launch {
   return (host, ready) => new SupervisedActor(supervision, host).start(ready);
 }
 
-/** Runs one actor after another in the same place. The host is notified of the last end only. */
+/** Restarts an actor under the same number. The host is notified only of the final end. */
 class SupervisedActor implements LocalActor {
   readonly #supervision: Supervision;
   readonly #host: ActorHost;
@@ -42,7 +42,7 @@ class SupervisedActor implements LocalActor {
     this.#host = host;
   }
 
-  /** An actor ends for good when its first start fails, since no node knows the actor. */
+  /** A failed first start is not retried, because no node has a reference to the actor yet. */
   start(ready: (localActor: LocalActor) => void): void {
     this.#started = () => {
       this.#started = null;
@@ -100,10 +100,10 @@ class SupervisedActor implements LocalActor {
   #ended(reason: EndReason, detail: unknown): void {
     if (this.#isOver) return;
     const { clock, policy, random, restarting } = this.#supervision;
-    // An actor that finishes during its start has run, and will run again.
+    // An actor that finishes during its start counts as started, and is restarted.
     if (reason === 'normal' && policy.when === 'always') this.#started?.();
     if (this.#started) return this.#end(reason, detail);
-    // The spawner may have given up, and `started` has stopped the actor.
+    // `#started` stops the actor if the spawner has given up meanwhile.
     if (this.#isOver) return;
     const error = reason === 'error' ? detail : undefined;
     const verdict = judgeEnd(policy, this.#restarts, reason, clock.now(), random.float());

@@ -18,9 +18,9 @@ const ENTRY_BYTES = 256;
 
 interface BacklogItem {
   /** The body, with free bytes before it for the head of a record and after it for a tag. */
-  readonly roomy: Buffer;
+  readonly padded: Buffer;
   /** The number of letters: messages whose sender would not learn of their loss. */
-  readonly letters: number;
+  readonly oneWayMessages: number;
   /** The memory that holds the body. Null for memory of its own. */
   readonly slab: Slab | null;
 }
@@ -36,7 +36,7 @@ interface Large extends BacklogItem {
 export interface Piece {
   readonly type: number;
   readonly bytes: Buffer;
-  readonly isRoomy: boolean;
+  readonly isPadded: boolean;
   /** To be released once the piece has left. Null while more pieces of this memory follow. */
   readonly slab: Slab | null;
 }
@@ -72,16 +72,16 @@ export class Backlog {
     return target === SERVICE || this.#targets.has(target) || this.#targets.has(SERVICE);
   }
 
-  putRecord(roomy: Buffer, letters: number, slab: Slab | null): void {
-    this.#records.push({ roomy, letters, slab });
+  putRecord(padded: Buffer, oneWayMessages: number, slab: Slab | null): void {
+    this.#records.push({ padded, oneWayMessages, slab });
     this.#put += 1;
-    this.#bytes += cost(roomy);
+    this.#bytes += cost(padded);
   }
 
   /** Adds a whole message that leaves in parts, or goes to an actor with a message in `#large`. */
-  putLarge(roomy: Buffer, letters: number, slab: Slab | null, target: number | null): void {
-    this.#large.push({ roomy, letters, slab, target, after: this.#put, writtenBytes: 0 });
-    this.#bytes += cost(roomy);
+  putLarge(padded: Buffer, oneWayMessages: number, slab: Slab | null, target: number | null): void {
+    this.#large.push({ padded, oneWayMessages, slab, target, after: this.#put, writtenBytes: 0 });
+    this.#bytes += cost(padded);
     if (target !== null) this.#targets.add(target);
   }
 
@@ -96,16 +96,17 @@ export class Backlog {
     const record = this.#records.shift();
     if (record === undefined) return null;
     this.#taken += 1;
-    this.#bytes -= cost(record.roomy);
-    return { type: FRAME.data, bytes: record.roomy, isRoomy: true, slab: record.slab };
+    this.#bytes -= cost(record.padded);
+    return { type: FRAME.data, bytes: record.padded, isPadded: true, slab: record.slab };
   }
 
   /** Moves everything to another link in the same order. Messages sent in part start again. */
   moveTo(to: Backlog): void {
-    for (const { roomy, letters, slab } of this.#records.take()) to.putRecord(roomy, letters, slab);
-    for (const { roomy, letters, slab, target, writtenBytes } of this.#large.take()) {
+    for (const { padded, oneWayMessages, slab } of this.#records.take())
+      to.putRecord(padded, oneWayMessages, slab);
+    for (const { padded, oneWayMessages, slab, target, writtenBytes } of this.#large.take()) {
       // Written parts may still be in the former link, so their memory must not be released.
-      to.putLarge(roomy, letters, writtenBytes > 0 ? null : slab, target);
+      to.putLarge(padded, oneWayMessages, writtenBytes > 0 ? null : slab, target);
     }
     this.#forget();
   }
@@ -114,7 +115,7 @@ export class Backlog {
   abandon(): number {
     const entries = [...this.#records.take(), ...this.#large.take()];
     this.#forget();
-    return entries.reduce((sum, { letters }) => sum + letters, 0);
+    return entries.reduce((sum, { oneWayMessages }) => sum + oneWayMessages, 0);
   }
 
   #forget(): void {
@@ -124,18 +125,18 @@ export class Backlog {
   }
 
   #pieceOf(large: Large): Piece {
-    const { roomy, writtenBytes } = large;
-    const bodyBytes = roomy.length - ROOM_BYTES;
+    const { padded, writtenBytes } = large;
+    const bodyBytes = padded.length - ROOM_BYTES;
     const pieceBytes = Math.min(FIXED.maxRecordBytes, bodyBytes - writtenBytes);
     large.writtenBytes += pieceBytes;
     this.#bytes -= pieceBytes;
     const isWhole = large.writtenBytes === bodyBytes;
     if (isWhole) this.#left(large);
     const slab = isWhole ? large.slab : null;
-    if (pieceBytes === bodyBytes) return { type: FRAME.data, bytes: roomy, isRoomy: true, slab };
+    if (pieceBytes === bodyBytes) return { type: FRAME.data, bytes: padded, isPadded: true, slab };
     const from = RECORD_HEAD_BYTES + writtenBytes;
-    const bytes = roomy.subarray(from, from + pieceBytes);
-    return { type: isWhole ? FRAME.last : FRAME.part, bytes, isRoomy: false, slab };
+    const bytes = padded.subarray(from, from + pieceBytes);
+    return { type: isWhole ? FRAME.last : FRAME.part, bytes, isPadded: false, slab };
   }
 
   #left({ target }: Large): void {
@@ -145,6 +146,6 @@ export class Backlog {
   }
 }
 
-function cost(roomy: Buffer): number {
-  return roomy.length - ROOM_BYTES + ENTRY_BYTES;
+function cost(padded: Buffer): number {
+  return padded.length - ROOM_BYTES + ENTRY_BYTES;
 }

@@ -22,7 +22,7 @@ export interface OutboxHost {
   /** Calls `flush` at the end of the turn. */
   plan(): void;
   /** Writes a body with free bytes before it for the head of a record and after it for a tag. */
-  write(type: number, roomy: Buffer): void;
+  write(type: number, padded: Buffer): void;
   /** Writes a part of a large message, which has no free bytes around it. */
   writePart(type: number, part: Buffer): void;
   /** The last write of a flush is over. A host may hold writes back until then. */
@@ -53,7 +53,7 @@ export class Outbox {
   /** The length of the last message. */
   #lastBytes = 0;
   /** The letters in the open record: messages whose sender would not learn of their loss. */
-  #letters = 0;
+  #oneWayMessages = 0;
   readonly #waiting = new Backlog();
   readonly #leaving: LeavingSlabs;
   /** Called at the end of a turn if `isBusy` has changed. */
@@ -122,12 +122,12 @@ export class Outbox {
    * Ends a message. Returns false if the message is too large; then it is not sent.
    *
    * `target` is the actor for which the order is kept. 0 is the node itself, whose messages keep
-   * their order with all. Null: the order does not matter. `isLetter`: the sender would not learn
+   * their order with all. Null: the order does not matter. `isOneWay`: the sender would not learn
    * of a loss, so lost letters are counted.
    */
-  close(target: number | null = null, isLetter = false): boolean {
+  close(target: number | null = null, isOneWay = false): boolean {
     this.#isWriting = false;
-    const letters = isLetter ? 1 : 0;
+    const oneWayMessages = isOneWay ? 1 : 0;
     const { length } = this.#writer;
     if (length - this.#mark > this.#limits.maxMessageBytes) {
       this.#writer.truncate(this.#mark);
@@ -135,8 +135,8 @@ export class Outbox {
     }
     this.#lastBytes = length - this.#mark;
     if (length > FULL_BYTES || this.#waiting.isAhead(target))
-      this.#divide(this.#lastBytes, letters, target);
-    else this.#letters += letters;
+      this.#divide(this.#lastBytes, oneWayMessages, target);
+    else this.#oneWayMessages += oneWayMessages;
     return true;
   }
 
@@ -155,7 +155,7 @@ export class Outbox {
       const piece = this.#waiting.next();
       if (piece === null) break;
       bytes += piece.bytes.length;
-      if (piece.isRoomy) this.#host.write(piece.type, piece.bytes);
+      if (piece.isPadded) this.#host.write(piece.type, piece.bytes);
       else this.#host.writePart(piece.type, piece.bytes);
       if (piece.slab !== null) this.#leaving.add(piece.slab);
       // A link may be empty only in the middle of a message.
@@ -200,9 +200,9 @@ export class Outbox {
   /** Drops everything after the end of the link, and returns the number of letters. */
   abandon(): number {
     this.#cut();
-    const letters = this.#waiting.abandon();
+    const oneWayMessages = this.#waiting.abandon();
     this.#notifyIfEmpty();
-    return letters;
+    return oneWayMessages;
   }
 
   #share(share: number): number {
@@ -232,27 +232,27 @@ export class Outbox {
   }
 
   /** Takes the message out of the record with the earlier messages. */
-  #divide(messageBytes: number, letters: number, target: number | null): void {
+  #divide(messageBytes: number, oneWayMessages: number, target: number | null): void {
     const isLarge = messageBytes > FIXED.maxRecordBytes;
     if (isLarge && 2 * messageBytes > this.#writer.slab.bytes.length) {
       // The message takes most of its slab, and stays there without a copy.
       if (this.#mark > RECORD_HEAD_BYTES) {
         const earlier = this.#writer.split(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES);
-        this.#waiting.putRecord(earlier, this.#letters, null);
+        this.#waiting.putRecord(earlier, this.#oneWayMessages, null);
       }
       this.#isBegun = false;
-      this.#letters = 0;
+      this.#oneWayMessages = 0;
       const whole = this.#writer.finish(TAG_BYTES);
-      return this.#waiting.putLarge(whole, letters, this.#writer.slab, target);
+      return this.#waiting.putLarge(whole, oneWayMessages, this.#writer.slab, target);
     }
-    const roomy = this.#writer.cutTail(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES);
+    const padded = this.#writer.cutTail(this.#mark, RECORD_HEAD_BYTES, TAG_BYTES);
     this.#cut();
     if (isLarge || this.#waiting.isAhead(target)) {
-      this.#waiting.putLarge(roomy, letters, null, target);
+      this.#waiting.putLarge(padded, oneWayMessages, null, target);
     } else {
       this.#begin();
-      this.#writer.put(roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES));
-      this.#letters = letters;
+      this.#writer.put(padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES));
+      this.#oneWayMessages = oneWayMessages;
     }
   }
 
@@ -267,7 +267,7 @@ export class Outbox {
     const isEmpty = this.#writer.length === RECORD_HEAD_BYTES;
     if (isEmpty) this.#writer.truncate(0);
     else this.#putRecord();
-    this.#letters = 0;
+    this.#oneWayMessages = 0;
   }
 
   #putRecord(): void {
@@ -276,7 +276,7 @@ export class Outbox {
     if (writer.isWasteful && this.#waiting.hasRecords) {
       const bytes = writer.length + TAG_BYTES;
       const slab = bytes >= LEAST_POOLED_BYTES ? Slab.take(bytes) : null;
-      this.#waiting.putRecord(writer.finishCopy(TAG_BYTES, slab), this.#letters, slab);
-    } else this.#waiting.putRecord(writer.finish(TAG_BYTES), this.#letters, writer.slab);
+      this.#waiting.putRecord(writer.finishCopy(TAG_BYTES, slab), this.#oneWayMessages, slab);
+    } else this.#waiting.putRecord(writer.finish(TAG_BYTES), this.#oneWayMessages, writer.slab);
   }
 }

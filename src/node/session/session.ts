@@ -152,7 +152,7 @@ export class Session {
         queuedBytes: () => this.#data.queuedBytes,
         hasLeft: channel.link.writePieces && (() => this.#data.queuedBytes === 0),
         plan: () => this.#plan(),
-        write: (type, roomy) => this.#writeData(this.#sealer.sealInPlace(type, roomy)),
+        write: (type, padded) => this.#writeData(this.#sealer.sealInPlace(type, padded)),
         writePart: (type, part) => this.#writeData(this.#sealer.sealApart(type, part)),
         written: () => this.#data.flush(),
       },

@@ -1,5 +1,10 @@
 import type { AnyActor, AnyActorLogic } from 'xstate';
-import { type Handler, hasMethods, type Server, sortBehavior } from '../../actors/refs/behavior.ts';
+import {
+  classifyBehavior,
+  type Handler,
+  hasMethods,
+  type Server,
+} from '../../actors/refs/behavior.ts';
 import { checked } from '../../actors/running/checked.ts';
 import { type Launch, launchOf } from '../../actors/running/launch.ts';
 import { LogicActor } from '../../actors/running/logic-actor.ts';
@@ -107,7 +112,7 @@ function copies(toEvent: ToEvent): ToEvent {
 }
 
 function isFunctionOrServer(behavior: unknown): boolean {
-  const kind = sortBehavior(behavior)?.kind;
+  const kind = classifyBehavior(behavior)?.kind;
   return kind === 'handler' || kind === 'server';
 }
 
@@ -123,8 +128,8 @@ function launchFor(behavior: unknown, options: Parameters<typeof launchOf>[1]): 
       if (actor.start()) ready(actor);
     };
   }
-  const sorted = sortBehavior(behavior);
-  if (sorted) return launchOf(sorted, options);
+  const classified = classifyBehavior(behavior);
+  if (classified) return launchOf(classified, options);
   const rule = 'behaviorOf must return logic, an actor, a server or a function';
   throw new InvalidShardingOptionError(rule, behavior);
 }

@@ -51,27 +51,27 @@ export class Sealer {
 
   /** Returns the whole frame, with its tag. */
   seal(type: number, body: Uint8Array): Uint8Array {
-    const roomy = Buffer.allocUnsafe(PREFIX_BYTES + body.length + TAG_BYTES);
-    roomy.set(body, PREFIX_BYTES);
-    return this.sealInPlace(type, roomy);
+    const padded = Buffer.allocUnsafe(PREFIX_BYTES + body.length + TAG_BYTES);
+    padded.set(body, PREFIX_BYTES);
+    return this.sealInPlace(type, padded);
   }
 
   /**
    * Signs a body with `RECORD_HEAD_BYTES` free before it and `TAG_BYTES` after it. Returns the
    * frame. The sequence number stands before the frame, so all signed bytes are one piece.
    */
-  sealInPlace(type: number, roomy: Buffer): Uint8Array {
-    const end = roomy.length - TAG_BYTES;
+  sealInPlace(type: number, padded: Buffer): Uint8Array {
+    const end = padded.length - TAG_BYTES;
     const bodyBytes = end - PREFIX_BYTES;
     if (!this.#chain) {
-      writeHeader(roomy, SEQUENCE_BYTES, bodyBytes, type);
-      return roomy.subarray(SEQUENCE_BYTES, end);
+      writeHeader(padded, SEQUENCE_BYTES, bodyBytes, type);
+      return padded.subarray(SEQUENCE_BYTES, end);
     }
-    writeSequence(roomy, this.#sealed);
-    writeHeader(roomy, SEQUENCE_BYTES, bodyBytes + TAG_BYTES, type);
-    this.#chain.macKey.sign([roomy]);
+    writeSequence(padded, this.#sealed);
+    writeHeader(padded, SEQUENCE_BYTES, bodyBytes + TAG_BYTES, type);
+    this.#chain.macKey.sign([padded]);
     this.#sealed += 1;
-    return roomy.subarray(SEQUENCE_BYTES);
+    return padded.subarray(SEQUENCE_BYTES);
   }
 
   /** Signs a body where it lies, without free bytes around it. Returns the pieces of the frame. */

@@ -30,8 +30,8 @@ class Link {
       {
         queuedBytes: () => 0,
         plan: () => {},
-        write: (type, roomy) =>
-          carry(type, roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES)),
+        write: (type, padded) =>
+          carry(type, padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES)),
         writePart: (type, part) => carry(type, part),
       },
       LIMITS,

@@ -14,8 +14,8 @@ function outbox(write: (body: Buffer) => void = () => {}): Outbox {
   const host = {
     queuedBytes: () => 0,
     plan: () => {},
-    write: (_: number, roomy: Buffer) =>
-      write(roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES)),
+    write: (_: number, padded: Buffer) =>
+      write(padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES)),
     writePart: () => {},
   };
   return new Outbox(host, LIMITS, new Writer(nobody));
@@ -213,7 +213,7 @@ describe('data on the newest of three links', () => {
 
   test('waits for no other link once the peer has returned', () => {
     const { inbound, former, second, third } = startMovedTwice();
-    inbound.cutFormer();
+    inbound.cutReplaced();
     expect([former.cuts, second.cuts, third.cuts]).toEqual([1, 1, 0]);
   });
 });

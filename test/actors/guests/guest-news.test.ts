@@ -38,9 +38,9 @@ function setUp() {
   meet('a@10.0.0.1:1', '0'.repeat(32));
   const b = meet('b@10.0.0.2:1', '1'.repeat(32));
   const guest = meet('guest-00000000@10.0.0.9:1', '2'.repeat(32), true);
-  const name = (text: string, isThere = true) => {
+  const name = (text: string, isPresent = true) => {
     const entry = { kind: 'name', name: text, number: 1, stamp: 1 } as const;
-    directory.sends.entries([[writeChange({ entry, isThere })]], b);
+    directory.sends.entries([[writeChange({ entry, isPresent })]], b);
     time.advance(0);
   };
   /** All messages since the last call. */
@@ -50,7 +50,7 @@ function setUp() {
 
 const entries = (...names: readonly (readonly [string, boolean])[]) => [
   'entries',
-  names.map(([name, isThere]) => ['name', isThere, name, 1, 1]),
+  names.map(([name, isPresent]) => ['name', isPresent, name, 1, 1]),
 ];
 
 test('a guest receives the full state, and then each change', () => {

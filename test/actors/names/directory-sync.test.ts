@@ -16,29 +16,29 @@ class Side {
   messages: unknown[][] = [];
   readonly has = new Map<string, NameEntry>();
   readonly told: string[] = [];
-  #doubtful: readonly string[] = [];
+  #unconfirmed: readonly string[] = [];
   #pieces = 0;
 
   sendToService(message: ServiceSend): void {
     if (this.isFull) throw new Error('full');
     if (this.isLost) return;
     const [verb, told]: readonly unknown[] = message;
-    if (verb === 'entries.anew') this.#doubtful = [...this.has.keys()];
+    if (verb === 'entries.anew') this.#unconfirmed = [...this.has.keys()];
     if (verb === 'entries.anew') this.#pieces = 0;
     if (verb === 'entries') this.#pieces += 1;
     if (verb === 'entries.end') {
-      if (told === this.#pieces) for (const key of this.#doubtful) this.has.delete(key);
-      this.#doubtful = [];
+      if (told === this.#pieces) for (const key of this.#unconfirmed) this.has.delete(key);
+      this.#unconfirmed = [];
     }
     const changes: unknown[] = verb === 'entries' && Array.isArray(told) ? told : [];
     this.messages.push(changes);
     for (const wire of changes) {
       const change = readChange(wire);
       if (!change) throw new Error('what is told can be read');
-      const { entry, isThere } = change;
-      this.#doubtful = this.#doubtful.filter((key) => key !== keyOf(entry));
-      this.told.push(`${isThere ? '+' : '-'}${entry.name}`);
-      if (isThere) this.has.set(keyOf(entry), entry);
+      const { entry, isPresent } = change;
+      this.#unconfirmed = this.#unconfirmed.filter((key) => key !== keyOf(entry));
+      this.told.push(`${isPresent ? '+' : '-'}${entry.name}`);
+      if (isPresent) this.has.set(keyOf(entry), entry);
       else this.has.delete(keyOf(entry));
     }
   }
@@ -82,9 +82,9 @@ test('the peer converges after any sequence of changes, losses and full queues',
       const { side, own, put, remove, flush, tellAnew } = pair(100);
       for (const { deed, name } of list) {
         const entry = entryOf(name, 1);
-        const isThere = own.has(keyOf(entry));
-        if (deed === 'put' && !isThere) put(entry);
-        if (deed === 'remove' && isThere) remove(entry);
+        const isPresent = own.has(keyOf(entry));
+        if (deed === 'put' && !isPresent) put(entry);
+        if (deed === 'remove' && isPresent) remove(entry);
         if (deed === 'flush') flush();
         if (deed === 'full' || deed === 'free') side.isFull = deed === 'full';
         if (deed === 'lose') side.isLost = true;

@@ -43,7 +43,7 @@ test('a peer that resends all its names may replace up to `maxNames` of them', (
   const { directory, association } = setUp({ maxNames: 3 });
   const tell = (names: readonly string[]) =>
     directory.sends.entries(
-      [names.map((name, at) => writeChange({ entry: entryOf(name, at + 1), isThere: true }))],
+      [names.map((name, at) => writeChange({ entry: entryOf(name, at + 1), isPresent: true }))],
       association,
     );
   tell(['a', 'b', 'c', 'd']);
@@ -59,7 +59,7 @@ test('no name is dropped because the part of the list that contains it was lost'
   const { directory, association } = setUp({ maxNames: 3 });
   const tell = (name: string, number: number) =>
     directory.sends.entries(
-      [[writeChange({ entry: entryOf(name, number), isThere: true })]],
+      [[writeChange({ entry: entryOf(name, number), isPresent: true })]],
       association,
     );
   tell('a', 1);
@@ -80,7 +80,7 @@ test('a node whose names were refused is asked for all of them once there is roo
   const later = meet('c');
   const tell = (from: Association, names: readonly string[]) =>
     directory.sends.entries(
-      [names.map((name, at) => writeChange({ entry: entryOf(name, at + 1), isThere: true }))],
+      [names.map((name, at) => writeChange({ entry: entryOf(name, at + 1), isPresent: true }))],
       from,
     );
   tell(association, ['a', 'b']);

@@ -3,10 +3,10 @@ import { isActorName, keyOf, readChange } from '../../../src/actors/names/entry.
 
 test('a change from another node is decoded', () => {
   expect(readChange(['name', true, 'x', 7, 1_000])).toEqual({
-    ...{ entry: { kind: 'name', name: 'x', number: 7, stamp: 1_000 }, isThere: true },
+    ...{ entry: { kind: 'name', name: 'x', number: 7, stamp: 1_000 }, isPresent: true },
   });
   expect(readChange(['member', false, 'x', 7, 0, 'of a later release'])).toEqual({
-    ...{ entry: { kind: 'member', name: 'x', number: 7, stamp: 0 }, isThere: false },
+    ...{ entry: { kind: 'member', name: 'x', number: 7, stamp: 0 }, isPresent: false },
   });
 });
 

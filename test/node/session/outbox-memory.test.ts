@@ -31,8 +31,8 @@ class LateLink {
         queuedBytes,
         hasLeft: () => this.#queue.length === 0,
         plan: () => {},
-        write: (type, roomy) =>
-          write(type, roomy.subarray(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES)),
+        write: (type, padded) =>
+          write(type, padded.subarray(RECORD_HEAD_BYTES, padded.length - TAG_BYTES)),
         writePart: write,
       },
       LIMITS,

@@ -25,8 +25,8 @@ class Host {
         plan: () => {
           this.plans += 1;
         },
-        write: (type, roomy) => {
-          const body = roomy.slice(RECORD_HEAD_BYTES, roomy.length - TAG_BYTES);
+        write: (type, padded) => {
+          const body = padded.slice(RECORD_HEAD_BYTES, padded.length - TAG_BYTES);
           this.frames.push({ type, body });
           this.queued += body.length;
         },
@@ -40,13 +40,13 @@ class Host {
     );
   }
 
-  put(payload: unknown, isLetter = false, target = 1): 'ok' | 'full' | 'too_large' {
+  put(payload: unknown, isOneWay = false, target = 1): 'ok' | 'full' | 'too_large' {
     const writer = this.outbox.open();
     if (writer === null) return 'full';
     writer.number(DATA.send);
     writer.number(target);
     writer.payload(payload);
-    return this.outbox.close(target, isLetter) ? 'ok' : 'too_large';
+    return this.outbox.close(target, isOneWay) ? 'ok' : 'too_large';
   }
 
   /** Bytes as a string, since comparing arrays takes a second. */

@@ -111,11 +111,11 @@ export function sendData(
   data: Uint8Array,
   maxBytes: number,
   write: (ahead: number, last: Uint8Array) => Wire,
-  isLetter: boolean,
+  isOneWay: boolean,
 ): void {
-  if (data.length <= maxBytes) return association.send(number, write(0, data), isLetter);
+  if (data.length <= maxBytes) return association.send(number, write(0, data), isOneWay);
   const { at, last } = sendAhead(data, maxBytes, (from, piece) =>
     association.send(number, [KIND.piece, from, piece], false),
   );
-  association.send(number, write(at, last), isLetter);
+  association.send(number, write(at, last), isOneWay);
 }

@@ -8,7 +8,12 @@ export interface Cause {
   readonly cause?: unknown;
 }
 
-/** The base of every error that this package throws or rejects with. */
+/**
+ * The base of every error that this package throws or rejects with.
+ *
+ * Each has a stable `code`, a `hint` and `retryable`. `ConnectError.is(error)` and the like also
+ * recognise the errors of a second copy of the package.
+ */
 export abstract class ClusterError extends Error {
   /**
    * Identifies the type of error. Codes stay the same in later releases, so compare against them.

@@ -43,7 +43,13 @@ export class LocalCluster {
   readonly nodeUp$: Observable<NodeInfo>;
   /** Emits each node that disconnects, with the reason. */
   readonly nodeDown$: Observable<NodeDown>;
-  /** Emits the node's operational events, such as failures and warnings, for logging. */
+  /**
+   * Emits the node's operational events, such as failures and warnings, for logging.
+   *
+   * Equal events about one address, and dead letters for one node and reason, are emitted once per
+   * `limits.reportIntervalMs`, and `suppressed` counts the rest. Events never include the cluster's
+   * secret, and only the type of a message.
+   */
   readonly events$: Observable<ClusterEvent>;
   /** The actor of the lifecycle chart. Its children are the charts of peers and seeds. */
   readonly actor: Lifecycle;
@@ -233,6 +239,8 @@ export class LocalCluster {
 
   /**
    * Pings all connected nodes at the same time. Default timeout 5,000 ms.
+   *
+   * It also works on a stopped node.
    *
    * @throws InvalidArgumentError, InvalidClusterConfigError (wrong options) and nothing else
    */

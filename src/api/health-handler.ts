@@ -37,6 +37,26 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  *
  * `/livez` fails only if the process needs a restart. `/readyz` fails while `cluster.ready()`
  * reports that the node is not ready.
+ *
+ * Call `entities` before `start`, or the node is ready before its entities are. A node is ready
+ * even if its seeds do not answer, because the first node of a cluster gets no answer. The body of
+ * `/readyz` has `isReady`, `detail` and one of these values of `reason`:
+ *
+ * - `starting`, `stopped`: the node is not running.
+ * - `stopping`: `stop` was called.
+ * - `alone`: the node is refused or isolated, or a guest has no link.
+ * - `store`: the store has not answered for 3 s.
+ * - `entities`, `shards`: these are starting or stopping on this node.
+ * - `broken`: the node has failed, and needs a new process.
+ *
+ * @example
+ * ```ts
+ * import { createServer } from 'node:http';
+ * import { Cluster, healthHandler } from 'chartmesh';
+ *
+ * createServer(healthHandler(Cluster)).listen(8080);
+ * await Cluster.start();
+ * ```
  */
 export function healthHandler(cluster: HealthCluster): HealthHandler {
   if (typeof cluster?.ready !== 'function') {

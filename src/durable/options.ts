@@ -66,6 +66,23 @@ export interface ServeOptions {
   /**
    * The database for the entities of this kind, which must be the same on all nodes that serve it.
    * Default: the store of `Cluster.start`.
+   *
+   * Each database has its own connections, so kinds that share a database should share one store
+   * object. `check`, `migrateAll` and the commands that read a store themselves need the store of
+   * the kind.
+   *
+   * A guest needs this option too, or else only the name of the kind. A guest that has the whole
+   * kind otherwise posts to its own store. If it needs the kind without its database, as for
+   * `expose`, let it join by `seeds` and give it no `store`.
+   *
+   * A deadline does not wait for another database. A message is dated when it arrives in the
+   * receiver's database. After an outage, the receiver's overdue delays therefore run before the
+   * messages that waited in the sender's database.
+   *
+   * Messages between a database and its copy wait until the copy has a new id in `chartmesh_store`,
+   * which `entity.troubled` reports. `chartmesh_relay` gains one small row for a kind after each
+   * start of a sending PostgreSQL server or SQLite node. These rows are never removed, because they
+   * deduplicate a batch that the sender may repeat at any time.
    */
   readonly store?: EntityStore | undefined;
   /**

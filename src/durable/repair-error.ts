@@ -18,7 +18,13 @@ const REPAIR_ADVICE = {
 
 export type RepairErrorReason = keyof typeof REPAIR_ADVICE.hints;
 
-/** A repair was refused, or its outcome is uncertain. */
+/**
+ * A repair was refused, or its outcome is uncertain.
+ *
+ * Nothing has changed after `not_found`, `not_halted`, `unknown_invocation`, `undecided` (an input
+ * may be out of date) and `changed` (the entity or its version has changed since the plan). After
+ * `halted_again` and `unconfirmed` the repair may be stored.
+ */
 export class RepairError extends ReasonError<RepairErrorReason> {
   readonly code = 'NOT_REPAIRED';
   /** The entity, as `kind/key`. */

@@ -21,6 +21,11 @@ import type { Router } from './routing/router.ts';
  */
 export type RepairChanges = Readonly<Record<string, unknown>>;
 
+/**
+ * The options of `repair`. `timeoutMs` and `signal` limit each request to the entity's node.
+ * `chartmesh repair --help` has the rules of a repair, and the names that `inputs` and `newKeys`
+ * take.
+ */
 export interface RepairOptions extends AskOptions {
   /**
    * Fields to merge into the inputs of unfinished invocations, keyed by their names in

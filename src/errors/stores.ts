@@ -43,6 +43,18 @@ const TEXTS: Record<StoreErrorReason, string> = {
   failed: 'reports an error',
 };
 
+/**
+ * The database has failed. `cause` is the error of the driver or the server, on PostgreSQL with the
+ * SQLSTATE as `code`. The usual causes on PostgreSQL are:
+ *
+ * - `unreachable`: the server is down, the password is wrong, or no connection is left.
+ * - `connection_lost`: the server has crashed or restarted.
+ * - `timeout`: a table is locked, or the synchronous standby is unavailable.
+ * - `read_only`: the address leads to a standby.
+ * - `full`: the disk is full. Writes resume when there is space.
+ * - `permission`: a privilege is missing, or row level security has no policy.
+ * - `refused`: the encoding of the database lacks a character of a key or state.
+ */
 export class StoreError extends ReasonError<StoreErrorReason> {
   readonly code = 'STORE_FAILED';
   /** The type of store: `postgres`, `sqlite` or `memory`. */
@@ -94,7 +106,18 @@ export class StoreSetupError extends ClusterError {
   }
 }
 
-/** A kind is served from its own store, while the cluster's store has entities of that kind. */
+/**
+ * A kind is served from its own store, while the cluster's store has entities of that kind.
+ *
+ * A kind that is given another store begins empty. If you move one all the same, delete its rows
+ * from `chartmesh_shard` in the old database. Otherwise a node of that database may post there
+ * until it has a link to a node of the kind. Such posts are forwarded only by a node that serves
+ * some kind from the old database, and later posts may overtake them.
+ *
+ * If a kind moves to the database of its senders, messages in transit stay in the column `cargo` of
+ * `chartmesh_relay`, which `entity.troubled` reports. They are delivered when the kind is served
+ * from the old database again. To drop them, set `cargo` to null.
+ */
 export class EntitiesLeftBehindError extends ClusterError {
   readonly code = 'ENTITIES_LEFT_BEHIND';
   readonly hint =

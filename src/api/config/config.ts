@@ -196,6 +196,10 @@ export interface ClusterConfig {
    * A name such as 'production' or 'staging', which each store of this node keeps at first use. A
    * node with another environment, or with none, then refuses that store and any copy of it, until
    * `chartmesh adopt` changes the name.
+   *
+   * Guests and commands need no name. A running node without an `environment` does not notice that
+   * a copy of another environment is restored under it, so stop the nodes before a restore and
+   * before `adopt`.
    */
   readonly environment?: string | undefined;
   /**
@@ -235,6 +239,10 @@ export interface ClusterConfig {
   /**
    * Additional field names whose values `npx chartmesh show` redacts. Common names such as
    * `password`, `token` and `email` are always redacted.
+   *
+   * The store itself is not redacted. In the stored cause of a halt only the passwords of URLs are
+   * hidden, and a stored dead letter keeps its whole event, for `resend`. Commands and the default
+   * log redact both; plain SQL does not.
    */
   readonly secretNames?: readonly string[] | undefined;
   /**
@@ -259,6 +267,24 @@ export interface ClusterConfig {
    * Gets each event of `events$` as a line of text. By default a node prints to stderr only the
    * failures of entities and their stores, and lost nodes if it has a `store`. `false` turns that
    * off.
+   *
+   * The default log hides secrets in errors, but prints the key of an entity as it is. Within
+   * `limits.reportIntervalMs`, it prints each code once for an entity and at most 8 times for a
+   * kind, and then says how many lines it has suppressed. A simulation prints nothing. `false` does
+   * not turn off the warnings of `process.emitWarning`. The log has the codes of `entity.troubled`,
+   * and these:
+   *
+   * - `ENTITY_HALTED`: a halted or unreadable entity.
+   * - `ENTITY_FAILED_*`: a dead letter of an entity, with its reason.
+   * - `ATTEMPT_FAILED`: a failed attempt of a step that is retried.
+   * - `LAST_ATTEMPT_FAILED`: the attempt with which a step gives up, even if `onError` handles it.
+   * - `STORE_FAILED_*` and `STORE_RECOVERED`: the start and the end of an outage.
+   * - `STORE_REWOUND`: a store that has lost commits.
+   * - `NODE_DOWN`: a lost node.
+   *
+   * A logger replaces the default log, and is called as `(event, text)`, also for every failed
+   * attempt of a step. Its errors are not redacted, except that the error of an HTTP client comes
+   * without its request and response.
    */
   readonly logger?: Logger | false | undefined;
   /**

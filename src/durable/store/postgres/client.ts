@@ -5,6 +5,15 @@ import type { LimitedStatement } from './statement.ts';
 /**
  * A `pg` pool. The store uses its options and its `connect` listeners, but never takes a connection
  * from it.
+ *
+ * The options are read for each new connection, so a changed `pool.options.password` or a password
+ * function takes effect.
+ *
+ * - `connectionTimeoutMillis` is the time to connect. Without it, the store allows 3 s.
+ * - `statement_timeout` applies if it is shorter than the store's own timeout.
+ * - With `maxLifetimeSeconds`, an older connection is replaced before its next statement.
+ * - `onConnect` and the `connect` listeners run for each connection, before the store's statements.
+ * - `max` and `idleTimeoutMillis` have no effect. The connections stay open until the node stops.
  */
 export interface PostgresPool {
   readonly options: object;

@@ -19,6 +19,27 @@ export interface PostgresStoreOptions {
   /**
    * The schema of the tables, spelled exactly as in PostgreSQL. It is created if it is missing.
    * Default: the parameter `schema` of a connection string, or else the `search_path`.
+   *
+   * The store sets the schema for each statement, so it works through PgBouncer and does not affect
+   * other clients. Without a schema, missing tables are created in the first schema of the
+   * `search_path`. The command line needs `?schema=NAME` in its URL.
+   *
+   * Adding this option moves no data. If the tables are already in `public`, stop all nodes, run
+   * this, and start the nodes with the option. A role that does not own the tables also needs
+   * `usage` on the schema.
+   *
+   * ```sql
+   * create schema chartmesh;
+   * do $$ declare moved text; begin
+   *   for moved in
+   *     select 'table ' || oid::regclass from pg_class
+   *     where relnamespace = 'public'::regnamespace and relkind = 'r' and relname ~ '^chartmesh_'
+   *     union all
+   *     select 'function ' || oid::regprocedure from pg_proc
+   *     where pronamespace = 'public'::regnamespace and proname ~ '^chartmesh_'
+   *   loop execute 'alter ' || moved || ' set schema chartmesh'; end loop;
+   * end $$
+   * ```
    */
   readonly schema?: string;
 }
@@ -40,14 +61,92 @@ const storesByPool = new WeakMap<PostgresPool, StoresBySchema>();
 const storesByUrl = new Map<string, StoresBySchema>();
 
 /**
- * Stores entities in PostgreSQL. A node opens its own connections with the pool's configuration,
- * and takes none from the pool. It opens up to five: one for lease renewals, one to poll for
- * messages and due entities, and three for everything else. If the store is in the node's options,
- * a sixth maintains the node's discovery entry. Each feed that the node consumes adds one
- * connection, and one more for retries.
+ * Stores entities in PostgreSQL. It needs the package `pg` 8, and is tested on PostgreSQL 15 and
+ * 18, directly and through PgBouncer. Clusters with different `clusterName` can share the tables,
+ * and do not see each other's entities.
  *
- * `database` is a pool of `pg`, or a connection string. With a string, the store imports `pg` when
- * it is opened. Calls with the same `database` and schema return the same store.
+ * `database` is a connection string, or a pool of `pg` for further connection options. With a
+ * string, the store imports `pg` when it is opened. Calls with the same `database` and schema
+ * return the same store.
+ *
+ * **Connections.** A node opens its own connections, and takes none from the pool. It opens up to
+ * five: one for lease renewals, one to poll for messages and due entities, and three for everything
+ * else. If the store is in the node's options, a sixth maintains the node's discovery entry. Each
+ * feed that the node consumes adds one connection, and one more for retries. They appear in
+ * `pg_stat_activity` as `chartmesh`, unless you set another `application_name`.
+ *
+ * **Poolers.** Run PgBouncer in transaction mode. In session mode its pool needs room for all
+ * connections of all nodes, and in statement mode feeds do not work. The store prepares statements
+ * only on a direct connection, so behind a pooler the server plans each of them anew.
+ *
+ * **Privileges.** If the role may not create tables, `start` rejects with an error that names the
+ * file `sql/postgres.sql` of the package. `limit()` and `links` each create one more table on first
+ * use, or need `sql/postgres-limits.sql` and `sql/postgres-links.sql`. Without its table, the steps
+ * of a limit wait and the node reports it, and a `start` with `links` rejects. With row level
+ * security, the role must own the tables or have a policy for all their rows. A node does not start
+ * on a table that has no policy for its role.
+ *
+ * **Statements** run as `read committed`, regardless of `default_transaction_isolation`. A read or
+ * write has one second, and 250 ms more for each MiB and for each 2,000 messages or answers. A poll
+ * or cleanup has five seconds. The server cancels a statement after nine tenths of its time.
+ *
+ * **Durability.** The store and its feeds wait for the disk even if `synchronous_commit` is `off`.
+ * The store drops a connection that leads to a standby or becomes read-only, without using what it
+ * has read, and resolves the address again. A commit that has timed out counts among the node's
+ * connections for as long as the server runs it. The node checks that in `pg_stat_activity` through
+ * a brief extra connection, so leave `track_activities` on.
+ *
+ * **Lost commits.** After an asynchronous fail-over, a message is lost together with its sender's
+ * transition, even if its receiver had already read it. Nodes that keep running through a restore
+ * continue from the restored tables, and emit `store.rewound`. A dump with `--table` leaves out the
+ * function `chartmesh_skip`, so dump the schema or the database.
+ *
+ * **Logical replication** copies no sequences, and the order of messages depends on one. While it
+ * is behind a waiting message, no node starts, and a running node stores no transition that sends a
+ * message. Stop the nodes and the programs that post, let the new server catch up, and run this
+ * there:
+ *
+ * ```sql
+ * select setval(pg_get_serial_sequence('chartmesh.chartmesh_inbox', 'id'), greatest(
+ *   (select max(id) from chartmesh.chartmesh_inbox),
+ *   (select max(id) from chartmesh.chartmesh_dead), 1))
+ * ```
+ *
+ * **Vacuum.** Each write replaces a row, and each message inserts and deletes one, so autovacuum
+ * must be on. The inbox is vacuumed after 5,000 dead rows, whatever its size. A write that keeps
+ * the entity's state and due time changes no index. A dump or a long transaction keeps dead rows in
+ * place, which slows down the poll for messages, but neither asks nor lease renewals.
+ *
+ * **Indexes.** The frequent statements choose their indexes themselves, and need no statistics. If
+ * about ten million entities or more share one deadline, add this index, so that reading a page of
+ * them needs no sort. Creating it blocks no writes.
+ *
+ * ```sql
+ * create index concurrently chartmesh_entity_due_key
+ *   on chartmesh.chartmesh_entity (cluster, kind, shard, due, key) where due is not null
+ * ```
+ *
+ * **Sizes.** The store holds records, answers and messages of up to 64 MiB each, which is more than
+ * an entity may have. A large record is written in its own statement, so that small ones do not
+ * wait for it. Each write stores the whole record, so a large state that changes often produces
+ * much WAL.
+ *
+ * **Encodings.** In an encoding other than `UTF8`, a write is refused if its key or state name has
+ * a character that the encoding lacks. The context is stored as bytes, and may hold any string.
+ *
+ * CockroachDB, YugabyteDB and Citus are not tested, and would need changes. The store relies on
+ * `ctid`, data-modifying CTEs, an uncached sequence for the order of messages, planner settings, a
+ * trigger and partial indexes. A write also inserts messages for other keys, so most writes would
+ * need a distributed commit.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { postgresStore } from 'chartmesh/durable';
+ *
+ * const store = postgresStore('postgres://shop@localhost/shop', { schema: 'chartmesh' });
+ * await Cluster.start({ store });
+ * ```
  *
  * @throws StoreSetupError
  */

@@ -1,4 +1,4 @@
-/** The promises of connect, disconnect, ping, roundTrip and health. Each promise settles. */
+/** Implements `connect`, `disconnect`, `ping`, `roundTrip` and `health`. Every call settles. */
 import { checkAskOptions, usableSignal } from '../actors/association/deadlines.ts';
 import { onAbort } from '../actors/association/on-abort.ts';
 import {
@@ -39,9 +39,9 @@ export interface ClusterHealth {
 
 const DEFAULT_TIMEOUT_MS = 5_000;
 
-const NOTHING = (): void => {};
+const NOOP = (): void => {};
 
-/** Does the work of a call. Returns a function to run when the call ends or is aborted. */
+/** Starts the work of a call. Returns a cleanup function, run when the call ends or is aborted. */
 type Cancellable<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void;
 
 export class Calls {
@@ -78,19 +78,20 @@ export class Calls {
     );
   }
 
-  /** Waiting messages to the node leave first. */
+  /** Sends the queued messages, then closes the session. See `LocalCluster.disconnect`. */
   async disconnect(target: string): Promise<boolean> {
     const { nodes, peers, sessionLifecycle, sessions } = this.#lifecycle.running();
-    // The view has no guests.
+    // A guest is not in the membership view, so fall back to parsing its id.
     const id = nodes.find(target) ?? NodeId.tryParse(target);
     const session = id && sessions.with(id);
     if (!session) {
-      targetOf(target);
+      parseTarget(target);
       return false;
     }
     return new Promise((resolve) => {
       sessionLifecycle.afterLastWords(session, () => {
-        // Another link may have replaced the session. A node lost meanwhile is dialled no more.
+        // Look the session up again: another link may have replaced it. If the node was lost
+        // meanwhile, tell its chart to stop redialling.
         const present = sessions.with(id);
         present?.send({ type: 'bye' });
         if (present) sessionLifecycle.hangUp(present);
@@ -110,7 +111,7 @@ export class Calls {
     }
   }
 
-  /** By a ping over the session with the node, or else by a whole handshake. */
+  /** Measures a ping if there is a session with the node, and a whole handshake otherwise. */
   async roundTrip(target: string, options: CallOptions = {}): Promise<number> {
     checkCallOptions(options);
     const node = this.#lifecycle.running();
@@ -126,7 +127,7 @@ export class Calls {
           else resolve(roundTripMs);
         });
         if (!isSent) reject(new ConnectError(target, 'busy'));
-        return NOTHING;
+        return NOOP;
       }
       const startedAt = clock.now();
       return reachTarget(node, target, 'probe', (reached) => {
@@ -164,14 +165,14 @@ export class Calls {
       if (this.#pending.size >= config.limits.maxPendingCalls) {
         return reject(new ConnectError(target, 'busy', 'too many calls are pending'));
       }
-      let isOver = false;
-      let abort = NOTHING;
+      let isSettled = false;
+      let abort = NOOP;
       const finish = (end: () => void) => {
-        if (isOver) return;
-        isOver = true;
+        if (isSettled) return;
+        isSettled = true;
         this.#pending.delete(fail);
         clock.clearTimeout(timer);
-        letGo?.();
+        removeAbortListener?.();
         abort();
         end();
       };
@@ -181,16 +182,16 @@ export class Calls {
         timeoutMs,
       );
       this.#pending.add(fail);
-      const letGo = signal && onAbort(signal, () => fail(signal.reason));
+      const removeAbortListener = signal && onAbort(signal, () => fail(signal.reason));
       abort = work((value) => finish(() => resolve(value)), fail);
-      if (isOver) abort();
+      if (isSettled) abort();
     });
   }
 }
 
 /**
- * @throws InvalidArgumentError for an unknown option, or for a signal of another kind;
- *   InvalidClusterConfigError for a time limit that is none
+ * @throws InvalidArgumentError for an unknown option or an invalid signal
+ * @throws InvalidClusterConfigError for a timeout that is not a positive number
  */
 function checkCallOptions(options: CallOptions | null): void {
   checkAskOptions(options);
@@ -202,14 +203,14 @@ function checkCallOptions(options: CallOptions | null): void {
 }
 
 /** @throws InvalidNodeIdError */
-function targetOf(target: string): Seed {
+function parseTarget(target: string): Seed {
   return parseSeed(withPort(target));
 }
 
 /** @throws InvalidNodeIdError */
 function isSelf({ dialling, nodes }: RunningNode, target: string): boolean {
-  const seed = targetOf(target);
-  // Another node may have had the address of this node before, and keeps it in its id.
+  const seed = parseTarget(target);
+  // Prefer the known id to the address: a peer's id may contain an address that this node now has.
   const known = nodes.find(target);
   return known === undefined ? dialling.isOwn(seed) : known === nodes.self.id;
 }
@@ -220,7 +221,7 @@ function reachTarget(
   purpose: 'join' | 'probe',
   done: (reached: Reached) => void,
 ): () => void {
-  const seed = targetOf(target);
+  const seed = parseTarget(target);
   const id = NodeId.tryParse(seed.text);
   const isOwn = (address: SocketAddress) => dialling.isOwn(address);
   const slots = dialling.slots.calls;

@@ -32,11 +32,11 @@ import {
 import type { ClusterPorts } from './config/cluster-ports.ts';
 import { Group } from './group.ts';
 import {
-  callOf,
   type DownHandler,
   downOf,
   type Monitor,
   type RestartingHandler,
+  wrapHandler,
 } from './monitoring.ts';
 
 const ASK_OPTIONS = ['timeoutMs', 'signal'];
@@ -44,7 +44,7 @@ const SPAWN_OPTIONS = ['on', 'input', 'id', ...ASK_OPTIONS];
 const REGISTER_OPTIONS = ['scope', ...ASK_OPTIONS];
 const LOOKUP_OPTIONS = ['on', ...REGISTER_OPTIONS];
 
-/** The messages of a behavior; `unknown` for an unknown behavior. */
+/** The message type of a behavior, or `unknown` without a type argument. */
 type MessagesOf<TBehavior> = unknown extends TBehavior ? unknown : MessageOf<TBehavior>;
 
 export interface RegisterOptions extends AskOptions {
@@ -72,6 +72,32 @@ export interface UnregisterOptions extends RegisterOptions {
   readonly on?: NodeId | undefined;
 }
 
+/**
+ * `cluster.actors`: spawns, names, groups and monitors the actors of a cluster.
+ *
+ * An actor's state is in memory. A running actor never moves to another node, and has no
+ * transactions. These rules hold for all messages to actors:
+ *
+ * - A message arrives at most once, as a copy, also on the sender's own node. Received bytes have
+ *   their own memory, so the actor may keep them. `NotSerializableError` lists the values that a
+ *   message may hold.
+ * - Messages from one node to one actor keep their order, also when a link is replaced. Messages to
+ *   different actors have no order, and a small message may overtake one above 64 KiB.
+ * - A message that fails after `send` has returned becomes a dead letter. `sendTo` in a machine
+ *   never throws.
+ * - The caller's `AsyncLocalStorage` does not travel with a message.
+ * - A reference ends with the process of its actor: after a restart, it fails with `node_down`. It
+ *   does not survive `getPersistedSnapshot` and JSON, so store a name and use `whereis`.
+ * - The state of a machine from `ref.snapshot()` has `matches`; a copy of that state does not.
+ * - Heartbeats overtake queued messages, but not the up to 256 KiB that the network has already
+ *   taken. If a link needs longer than the heartbeat timeout for that much, a flood of messages
+ *   gets the sender reported as down. Keep `ref.queuedBytes` small on such links.
+ *
+ * `limits.maxMessageBytes` must be equal on all nodes, because a node closes the link when it
+ * receives a larger message. Raise it everywhere before you send more. Keep `limits.maxNamesInAll`
+ * above the number of names and group memberships in the cluster, or some stay unknown to this
+ * node.
+ */
 export class ClusterActors extends ActorsOwner {
   /**
    * Emits when an actor on this node loses its name. Two disconnected nodes can register the same
@@ -108,7 +134,7 @@ export class ClusterActors extends ActorsOwner {
     this.deadLetters$ = eventsOf((listener) => actors.deadLetters.add(listener));
     this.busy$ = new Observable((subscriber) => {
       const present = [...actors.busyNodes];
-      // Subscribed first: a subscriber that acts on the first values must see the next change.
+      // Listen before emitting: a subscriber may react to the first values and cause a change.
       const end = actors.busyChanges.add((change) => subscriber.next(change));
       for (const nodeId of present) {
         if (actors.busyNodes.has(nodeId)) subscriber.next({ nodeId, busy: true });
@@ -139,6 +165,23 @@ export class ClusterActors extends ActorsOwner {
    * runs. With `on: 'any'` or `'least'`, a node that does not know the behavior or is full is
    * skipped, and the next node is tried. The default timeout is 5,000 ms per node.
    *
+   * If the call rejects with a `SpawnError`, no actor stays behind.
+   *
+   * `spawn<typeof machine>` returns a reference with typed events; `whereis` and `group` take the
+   * same type argument. A field such as `replyTo?: ReplyTo<number>` in an event types the reply. In
+   * the context of a machine, declare the reference as `Ref<MessageOf<typeof machine>>`.
+   *
+   * @example
+   * ```ts
+   * import { Cluster } from 'chartmesh';
+   *
+   * Cluster.actors.behaviors.register('double', (value: number) => value * 2);
+   * await Cluster.start({ nodeName: 'a', host: '127.0.0.1' });
+   * const ref = await Cluster.actors.spawn('double', { on: 'least' });
+   * console.log(await ref.ask(21));
+   * await Cluster.stop();
+   * ```
+   *
    * @throws SpawnError, NotSerializableError (the input), OverloadedError, ClusterNotStartedError,
    * InvalidArgumentError
    */
@@ -162,15 +205,18 @@ export class ClusterActors extends ActorsOwner {
    * resolve; soon after, the later registration is lost (`nameLost$`). The name becomes free when
    * the actor ends or its node is gone.
    *
+   * Other nodes know the name half a round trip after the call has resolved. A new node knows all
+   * names a round trip after its `nodeUp`.
+   *
    * @throws NameTakenError, NameError, OverloadedError, ClusterNotStartedError,
    * InvalidArgumentError
    */
   async register(name: string, ref: Ref, options: RegisterOptions = {}): Promise<void> {
     checkRef('ref', ref);
     checkOptions('register', options, REGISTER_OPTIONS);
-    const { scope = 'cluster', ...asking } = options;
+    const { scope = 'cluster', ...askOptions } = options;
     checkScope(scope);
-    return this.#naming.register(name, ref, scope, asking);
+    return this.#naming.register(name, ref, scope, askOptions);
   }
 
   /**
@@ -193,10 +239,10 @@ export class ClusterActors extends ActorsOwner {
     options: WhereisOptions | WhereisOnOptions = {},
   ): Ref | undefined | Promise<Ref | undefined> {
     checkOptions('whereis', options, LOOKUP_OPTIONS);
-    const { on, scope = 'cluster', ...asking } = { scope: undefined, ...options };
+    const { on, scope = 'cluster', ...askOptions } = { scope: undefined, ...options };
     checkScope(scope);
     checkNodeId(on, 'on');
-    if (on !== undefined) return this.#naming.holderOn(name, on, asking);
+    if (on !== undefined) return this.#naming.holderOn(name, on, askOptions);
     checkName(name);
     return this.#naming.holder(name, scope);
   }
@@ -209,12 +255,12 @@ export class ClusterActors extends ActorsOwner {
    */
   async unregister(name: string, options: UnregisterOptions = {}): Promise<boolean> {
     checkOptions('unregister', options, LOOKUP_OPTIONS);
-    const { scope = 'cluster', on, ...asking } = options;
+    const { scope = 'cluster', on, ...askOptions } = options;
     checkScope(scope);
     checkNodeId(on, 'on');
     checkName(name);
-    if (scope === 'node') return this.#naming.unregisterOn(name, on, asking);
-    if (on === undefined) return this.#naming.unregister(name, asking);
+    if (scope === 'node') return this.#naming.unregisterOn(name, on, askOptions);
+    if (on === undefined) return this.#naming.unregister(name, askOptions);
     throw new InvalidArgumentError("`on` takes a node's own name: also set scope 'node'");
   }
 
@@ -247,6 +293,8 @@ export class ClusterActors extends ActorsOwner {
    * An entity ends when its machine reaches a final state (`normal`), or when it is forgotten
    * (`stopped`). Its monitor survives sleep, moves and restarts of this node.
    *
+   * A report that is repeated after a lost link has no output, and only the message of the error.
+   *
    * @throws ActorLimitError, OverloadedError, ClusterNotStartedError, InvalidArgumentError
    */
   monitor(ref: Ref, handler: DownHandler, restarting?: RestartingHandler): Monitor;
@@ -257,7 +305,7 @@ export class ClusterActors extends ActorsOwner {
   ): Monitor | Monitor<EntityRef> {
     const actors = this.#actors;
     if (ref instanceof EntityRef) {
-      const ended = callOf<Down<EntityRef>, 'down'>(actors, this.#failed, 'down', handler);
+      const ended = wrapHandler<Down<EntityRef>, 'down'>(actors, this.#failed, 'down', handler);
       if (actors.entities === null) throw new EntityError(ref.id, 'not_used', 'no');
       const stop = actors.entities.monitor(ref.kind, ref.key, {
         down: (reason, detail) => ended(downOf(ref, reason, detail)),
@@ -265,11 +313,11 @@ export class ClusterActors extends ActorsOwner {
       return { ref, stop };
     }
     checkRef('ref', ref);
-    const down = callOf<Down, 'down'>(actors, this.#failed, 'down', handler);
-    const again = restarting && callOf(actors, this.#failed, 'restarting', restarting);
+    const down = wrapHandler<Down, 'down'>(actors, this.#failed, 'down', handler);
+    const onRestarting = restarting && wrapHandler(actors, this.#failed, 'restarting', restarting);
     const stop = actors.monitor(ref, {
       down: (reason, detail) => down(downOf(ref, reason, detail)),
-      restarting: (error) => again?.(error === undefined ? { ref } : { ref, error }),
+      restarting: (error) => onRestarting?.(error === undefined ? { ref } : { ref, error }),
     });
     return { ref, stop };
   }
@@ -337,6 +385,8 @@ export class ClusterActors extends ActorsOwner {
    * The same actor always gives an equal reference, until the node stops; the actor continues after
    * the stop. `ref.stop()` stops a root actor, and fails for a child, which only its parent may
    * stop. Exposed actors count towards `limits.maxActors`, but not towards `processCount`.
+   *
+   * `link` also fails for a child.
    *
    * @throws ActorLimitError, ClusterNotStartedError, TypeError (the value is not an actor)
    */

@@ -31,6 +31,13 @@ import type { NodeDown } from './reports/streams.ts';
 /**
  * A node of a cluster. A stopped node can be started again, and keeps its observables and
  * callbacks.
+ *
+ * You can subscribe and add callbacks before `start`. Every query except `getStatus` throws
+ * `ClusterNotStartedError` before the node is `running`, and after it has `stopped`.
+ *
+ * The first `nodeUp` comes after `start` has resolved. When a callback runs, the queries already
+ * show the change that it reports. If a callback throws, the node emits `observer.failed` and a
+ * warning. If a subscriber of an observable throws, the process ends, as always in RxJS.
  */
 export class LocalCluster {
   /** Emits this node's current status on subscription, then every change. */
@@ -41,7 +48,14 @@ export class LocalCluster {
   readonly connectedNodes$: Observable<readonly NodeInfo[]>;
   /** Emits each node that connects. */
   readonly nodeUp$: Observable<NodeInfo>;
-  /** Emits each node that disconnects, with the reason. */
+  /**
+   * Emits each node that disconnects, with the reason.
+   *
+   * The reason `connection_refused` is reserved, and never reported. A node that was never up
+   * causes no `nodeDown`, but the event `peer.unreachable`. After a pause longer than the heartbeat
+   * timeout, this node reports `connection_closed` for its peers, never `heartbeat_timeout`, and
+   * reconnects.
+   */
   readonly nodeDown$: Observable<NodeDown>;
   /**
    * Emits the node's operational events, such as failures and warnings, for logging.
@@ -51,7 +65,11 @@ export class LocalCluster {
    * secret, and only the type of a message.
    */
   readonly events$: Observable<ClusterEvent>;
-  /** The actor of the lifecycle chart. Its children are the charts of peers and seeds. */
+  /**
+   * The actor of the lifecycle chart. Its children are the charts of peers and seeds.
+   *
+   * You may read these actors and subscribe to them, but must not send them events or stop them.
+   */
   readonly actor: Lifecycle;
   /** Spawns, finds and monitors actors on any node. */
   readonly actors: ClusterActors;
@@ -85,13 +103,30 @@ export class LocalCluster {
    * An unreachable seed is not an error, and is tried again later. With a `store`, it also tries
    * the nodes that the store lists.
    *
+   * A node is refused if its secret or `clusterName` differs, if its id is taken, or if its seed
+   * leads to a node of another name. It still starts, and stays alone. It keeps trying, emits
+   * `peer.refused`, and warns with `CHARTMESH_REFUSED` once for each reason.
+   *
+   * A restarted node replaces its previous run at once, even if its clock was set back. If a live
+   * node has the id, it keeps the id by answering a ping within a second, and the new node is
+   * refused with `name_conflict`.
+   *
    * @throws InvalidClusterConfigError, ClusterAlreadyStartedError, ClusterStartError
    */
   start(config: ClusterConfig | StoreClusterConfig): Promise<void> {
     return this.#lifecycle.start(config);
   }
 
-  /** Leaves the cluster and closes all connections. Resolves when `stopped`; never rejects. */
+  /**
+   * Leaves the cluster and closes all connections. Resolves when `stopped`; never rejects.
+   *
+   * Queued messages are sent first, for up to 3/5 of `leaveTimeoutMs`; the rest are lost. Pending
+   * calls fail with `ClusterNotStartedError`. Afterwards chartmesh no longer keeps the process
+   * alive.
+   *
+   * Other nodes do not dial a stopped node again, unless it is their seed, so it needs its own
+   * seeds or a store to return. They dial a crashed node for `limits.downRetentionMs`.
+   */
   stop(): Promise<void> {
     return this.#lifecycle.stop();
   }
@@ -112,31 +147,37 @@ export class LocalCluster {
 
   // ---- queries: all throw ClusterNotStartedError until `running` and when `stopped` -------------
 
-  /** The id of this node, `name@host:port`. */
+  /**
+   * The id of this node, `name@host:port`.
+   *
+   * IPv6 hosts are in brackets, and host names in lower case. A node sends its id in the handshake,
+   * so the id may differ from the dialled address: the seed `a@localhost:4369` may lead to the node
+   * `a@10.0.0.5:4369`.
+   */
   getLocalNodeId(): NodeId {
-    return this.#lifecycle.answering().nodes.self.id;
+    return this.#lifecycle.forQueries().nodes.self.id;
   }
 
   /** The details of this node, in the form that `getNodes` has for the others. */
   getLocalNodeInfo(): NodeInfo {
-    return this.#lifecycle.answering().nodes.local();
+    return this.#lifecycle.forQueries().nodes.local();
   }
 
   /** Milliseconds since the port was bound. */
   getUptimeMs(): number {
-    return this.#lifecycle.answering().nodes.uptimeMs;
+    return this.#lifecycle.forQueries().nodes.uptimeMs;
   }
 
   /**
    * All other known nodes, in any status. A node that leaves gracefully is dropped from the list.
    */
   getNodes(): readonly NodeInfo[] {
-    return this.#lifecycle.answering().nodes.others();
+    return this.#lifecycle.forQueries().nodes.others();
   }
 
   /** The other nodes that are connected now. */
   getConnectedNodes(): readonly NodeInfo[] {
-    return this.#lifecycle.answering().nodes.connected();
+    return this.#lifecycle.forQueries().nodes.connected();
   }
 
   /**
@@ -145,7 +186,7 @@ export class LocalCluster {
    */
   getNode(nodeId: string): NodeInfo | undefined {
     checkNodeId(nodeId);
-    return this.#lifecycle.answering().nodes.other(nodeId);
+    return this.#lifecycle.forQueries().nodes.other(nodeId);
   }
 
   /** The ids of the nodes of `getNodes`. */
@@ -156,7 +197,7 @@ export class LocalCluster {
   /** Whether the node with this id, or behind this dialled address, is connected now. */
   isNodeConnected(nodeId: string): boolean {
     checkNodeId(nodeId);
-    const { nodes } = this.#lifecycle.answering();
+    const { nodes } = this.#lifecycle.forQueries();
     const id = nodes.find(nodeId);
     return id !== undefined && nodes.isConnected(id);
   }
@@ -168,7 +209,7 @@ export class LocalCluster {
 
   /** The guests (client processes, not nodes) that are connected to this node. */
   getGuests(): readonly GuestInfo[] {
-    return this.#lifecycle.answering().nodes.guests();
+    return this.#lifecycle.forQueries().nodes.guests();
   }
 
   // ---- callbacks, at any time: each method returns a function to remove the callback ---------
@@ -205,6 +246,9 @@ export class LocalCluster {
    * Connects to a node, given by its id or as `host:port`. Resolves to the id of the node after its
    * `nodeUp`, or earlier if flap damping delays the `nodeUp`. Default timeout 5,000 ms.
    *
+   * This node joins the cluster of the target. A target `name@host` means port 4369. `retryPolicy`
+   * computes a backoff for retrying after a `ConnectError` that is `retryable`.
+   *
    * @throws ConnectError, ClusterNotStartedError, InvalidNodeIdError, or the signal's reason
    */
   connect(target: string, options?: CallOptions): Promise<NodeId> {
@@ -214,6 +258,9 @@ export class LocalCluster {
   /**
    * Ends the session with a node, until either node connects again. Queued messages are sent first.
    * Both nodes report nodeDown `connection_closed`. Resolves to whether there was a session.
+   *
+   * Queued messages get up to 3/5 of `leaveTimeoutMs`. Neither node redials the other, but this is
+   * not a ban: `connect` works on both sides, and a restarted process joins as usual.
    */
   disconnect(target: string): Promise<boolean> {
     return this.#calls.disconnect(target);
@@ -230,6 +277,8 @@ export class LocalCluster {
 
   /**
    * Measures a round trip in milliseconds: by a ping if the node is connected, else by a handshake.
+   *
+   * Leaves no connection behind.
    *
    * @throws ConnectError, ClusterNotStartedError, InvalidNodeIdError, or the signal's reason
    */
@@ -252,6 +301,10 @@ export class LocalCluster {
    * Replaces the accepted secrets of the running node. The first secret signs new sessions.
    * Sessions of a removed secret are renewed within `limits.secretGraceMs`, without interruption.
    *
+   * A session that cannot be renewed is closed with the cause `secret_retired`. Keep the default
+   * grace period in a large cluster: a short one renews many sessions at once, which delays
+   * requests.
+   *
    * @throws InvalidClusterConfigError, ClusterNotStartedError
    */
   setSecrets(secrets: Secret | readonly Secret[]): void {
@@ -268,12 +321,16 @@ export class LocalCluster {
    * @throws ClusterNotStartedError
    */
   getSecretUse(): readonly SecretUse[] {
-    return this.#lifecycle.answering().rotation.use();
+    return this.#lifecycle.forQueries().rotation.use();
   }
 
   /**
    * Replaces the certificates of the running node, for new sessions; existing sessions continue.
    * While the CA is being replaced, `ca` holds both the old and the new CA.
+   *
+   * An existing session lasts until a restart or `disconnect`, even if its certificate has expired
+   * or was revoked. If the key does not match the certificate, the call throws, and the old
+   * certificates stay in use.
    *
    * @throws InvalidClusterConfigError, ClusterNotStartedError
    */

@@ -7,7 +7,34 @@ import { systemRandom } from '../system/random.ts';
 import { LocalCluster } from './cluster.ts';
 import { type ClusterPorts, systemPorts } from './config/cluster-ports.ts';
 
-/** The behaviors of the default node, `Cluster`. */
+/**
+ * The behaviors of the default node: the same object as `Cluster.actors.behaviors`.
+ *
+ * A behavior is the code of an actor. Code never travels between nodes, so register it on every
+ * node that may run it. There are three types:
+ *
+ * - XState logic takes events. It replies with the action `reply(...)`, or with `sendTo` to
+ *   `event.replyTo`. Its snapshot has the status, context and output. Long delays work, such as an
+ *   `after` of 30 days, which plain XState would fire at once. To forward an ask to other XState
+ *   logic, use `sendTo(other, ({ event }) => event)`. When an invoked actor throws, its own
+ *   children keep running, so handle `onError`.
+ * - A function (`Handler`) takes any value. To forward an ask, it returns `other.ask(message)`.
+ * - A `Server` takes any value, one at a time. Its snapshot is its state. Return a new object for a
+ *   new state, since `snapshots$` misses changes inside the same object.
+ *
+ * An exception ends XState logic or a server. A function keeps running: its exception fails the
+ * ask, or makes a dead letter of a sent message.
+ *
+ * A restarted actor keeps its reference. A server first gets 30 s for `terminate`. Links, names,
+ * groups and the `down` of monitors see only the final end.
+ *
+ * @example
+ * ```ts
+ * import { BehaviorRegistry } from 'chartmesh';
+ *
+ * BehaviorRegistry.register('double', (value: number) => value * 2);
+ * ```
+ */
 export const BehaviorRegistry = createBehaviors();
 
 const REGISTRY = Symbol.for('chartmesh.copies');
@@ -16,7 +43,7 @@ let hasWarned = false;
 
 class DefaultCluster extends LocalCluster {
   override start(...args: Parameters<LocalCluster['start']>): Promise<void> {
-    // The caller expects the running node, and would get a second one.
+    // If another copy of the package runs the node, 'keep' would start a second one. Refuse.
     const problem = args[0]?.ifRunning === 'keep' ? idleCopyProblem() : null;
     if (problem) return Promise.reject(new InvalidClusterConfigError(`ifRunning: ${problem}`));
     warnOfSecondCopy();
@@ -25,7 +52,22 @@ class DefaultCluster extends LocalCluster {
   }
 }
 
-/** The default node of the process. */
+/**
+ * The default node of the process.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ *
+ * Cluster.nodeUp$.subscribe(({ id }) => console.log(`up: ${id}`));
+ * await Cluster.start({
+ *   nodeName: 'api',
+ *   seeds: ['10.0.0.5:4369'],
+ *   clusterSecret: process.env.CLUSTER_SECRET,
+ *   stopOnSignals: true,
+ * });
+ * ```
+ */
 export const Cluster: LocalCluster = new DefaultCluster(defaultPorts());
 
 function defaultPorts(): ClusterPorts {
@@ -34,7 +76,19 @@ function defaultPorts(): ClusterPorts {
   return ports;
 }
 
-/** Creates an additional node in this process, with its own behavior registry. */
+/**
+ * Creates an additional node in this process, with its own behavior registry.
+ *
+ * @example
+ * ```ts
+ * import { createCluster } from 'chartmesh';
+ *
+ * const [a, b] = [createCluster(), createCluster()];
+ * await a.start({ nodeName: 'a', host: '127.0.0.1', port: 4001 });
+ * await b.start({ nodeName: 'b', host: '127.0.0.1', port: 4002, seeds: [a.getLocalNodeId()] });
+ * await Promise.all([a.stop(), b.stop()]);
+ * ```
+ */
 export function createCluster(): LocalCluster {
   return new LocalCluster(systemPorts());
 }
@@ -42,7 +96,7 @@ export function createCluster(): LocalCluster {
 /** Builds a backoff policy for retries. Each method returns a new policy. */
 export const retryPolicy = createRetryPolicy(() => systemRandom.float());
 
-/** Two copies of the package in one process have two default nodes, which is hardly ever meant. */
+/** Warns if the package is loaded twice: each copy has its own default node, which surprises. */
 function warnOfSecondCopy(): void {
   const known: unknown = Reflect.get(globalThis, REGISTRY);
   const copies = known instanceof Set ? known : new Set<unknown>();

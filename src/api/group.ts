@@ -23,7 +23,7 @@ export interface GroupAskOptions extends AskOptions {
   readonly by?: MemberChoice | undefined;
 }
 
-/** The number of open asks, by member. Each node has references of its own. */
+/** Pending asks per member, for 'leastPending'. Nodes do not share `Ref` objects, or counts. */
 const pending = new WeakMap<Ref, number>();
 
 /**
@@ -87,7 +87,7 @@ export class Group<TMessage = unknown> {
       try {
         member.send(message);
       } catch (error) {
-        // No member can get this message.
+        // Stop here: serialization would fail for every member.
         if (error instanceof NotSerializableError) throw error;
         failures.push(error);
       }

@@ -1,4 +1,4 @@
-/** Guests: programs that use a cluster from outside. Their nodes listen nowhere. */
+/** Guests: client processes that use a cluster without listening on a port. */
 
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import {
@@ -43,6 +43,30 @@ export type AnyGuestConfig = GuestConfig | StoreGuestConfig;
  * names. It also resolves while no node runs, if the cluster has served entities from the `store`:
  * the guest can then post. The returned object has the members of `Cluster`.
  *
+ * The first link goes to a random seed, so name several. Over it the guest learns of all nodes,
+ * names, groups and shards. If that node ends, the guest links to another at once; if it freezes,
+ * the guest first waits for the heartbeat timeout. Additional links close after a minute without
+ * use. `getNodes` lists all nodes, but `nodeUp$` and `getConnectedNodes` show only the linked ones.
+ *
+ * With `store`, the guest reads the addresses of the nodes whenever it has no link. It adds no
+ * entry and creates no table.
+ *
+ * A guest serves no keys or entities. It may run actors without names, and then keeps a link to
+ * every node. To start, stop, name or link actors on a node, or to retry, repair or forget its
+ * entities, that node needs the option `guestsMayManage`.
+ *
+ * @example
+ * ```ts
+ * import { createGuest } from 'chartmesh';
+ *
+ * const guest = await createGuest({
+ *   seeds: ['10.0.0.5:4369', '10.0.0.6:4369'],
+ *   clusterSecret: process.env.CLUSTER_SECRET,
+ * });
+ * console.log(guest.getNodeIds());
+ * await guest.stop();
+ * ```
+ *
  * @throws ConnectError when no seed leads to a node that accepts the guest: `version` for an older
  * release, `busy` at `limits.maxGuests`
  * @throws InvalidClusterConfigError, ClusterStartError (`store`)
@@ -52,28 +76,30 @@ export function createGuest(config: AnyGuestConfig): Promise<LocalCluster> {
 }
 
 /**
- * `cluster` is a new object with the port `isGuest`. Without `mayBeAlone`, the call rejects when
- * the store lists no running node.
+ * Starts `cluster` as a guest. It must be new, and its ports must have `isGuest`. If `mayBeAlone`
+ * is false, the call rejects when the store lists no running node.
  */
 export async function joinAsGuest(
   cluster: LocalCluster,
   config: AnyGuestConfig,
   { mayBeAlone = true } = {},
 ): Promise<LocalCluster> {
-  const needless = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
-  if (needless)
-    throw new InvalidClusterConfigError(`a guest does not listen on a port: leave out ${needless}`);
-  const inside = ActorsOwner.internals(cluster.actors);
-  if (!inside) throw new InvalidClusterConfigError('the cluster has no actors');
+  const listenOption = LISTENING.find((name) => fieldsOf(config)[name] !== undefined);
+  if (listenOption)
+    throw new InvalidClusterConfigError(
+      `a guest does not listen on a port: leave out ${listenOption}`,
+    );
+  const internals = ActorsOwner.internals(cluster.actors);
+  if (!internals) throw new InvalidClusterConfigError('the cluster has no actors');
   const failures = new Map<ConnectReason, string | undefined>();
-  /** Why no node has taken the guest. */
+  /** The most informative reason why no node has accepted the guest. */
   const refusal = () => {
-    const listed = inside.actors.listed?.problem;
+    const listed = internals.actors.listed?.problem;
     if (failures.size === 0 && listed instanceof ConnectError) return listed;
     const reason = mostInformative([...failures.keys()]) ?? 'timeout';
     return new ConnectError(String(config.seeds), reason, failures.get(reason));
   };
-  const watched = cluster.events$.subscribe((event) => {
+  const subscription = cluster.events$.subscribe((event) => {
     if (event.type === 'peer.refused') failures.set(event.reason, event.detail);
     if (event.type === 'seed.unreachable' && !failures.has(event.failure)) {
       failures.set(event.failure, undefined);
@@ -82,43 +108,43 @@ export async function joinAsGuest(
   try {
     await cluster.start({ ...config, nodeName: config?.nodeName ?? 'guest' });
     const { joinTimeoutMs = CLUSTER_DEFAULTS.JOIN_TIMEOUT_MS } = config;
-    const isMet = () => cluster.getConnectedNodeCount() > 0;
-    // Many guests may start at once. A busy node is dialled again.
-    if (!isMet() && refusal().reason === 'busy')
-      await until(isMet, cluster, inside.clock, joinTimeoutMs);
-    // A guest of a store can post without a node, and links to the first node that starts.
-    // With a wrong cluster name or database, it would store posts that no node ever reads.
-    const { listed } = inside.actors;
-    const isVacant = !isMet() && mayBeAlone && failures.size === 0 && listed?.isVacant;
+    const isConnected = () => cluster.getConnectedNodeCount() > 0;
+    // A node may be busy because many guests start at once, so wait for the redial.
+    if (!isConnected() && refusal().reason === 'busy')
+      await until(isConnected, cluster, internals.clock, joinTimeoutMs);
+    // With a store, a guest can post while no node runs, and links to the first that starts.
+    // Require known kinds: with a wrong cluster name or database, nobody would read the posts.
+    const { listed } = internals.actors;
+    const isVacant = !isConnected() && mayBeAlone && failures.size === 0 && listed?.isVacant;
     if (isVacant && (await listed.hasKinds())) return cluster;
-    if (!isMet()) {
+    if (!isConnected()) {
       const error = refusal();
       await cluster.stop();
       throw error;
     }
-    await inside.actors.node.endpoints.whenAnnounced();
-    // Several seeds may have answered.
-    inside.actors.openLife?.links?.closeUnused();
+    await internals.actors.node.endpoints.whenAnnounced();
+    // Several seeds may have answered, but a guest needs only one link.
+    internals.actors.openLife?.links?.closeUnused();
     return cluster;
   } finally {
-    watched.unsubscribe();
+    subscription.unsubscribe();
   }
 }
 
-/** Resolves once the condition holds after an event, or when the time is over. */
+/** Resolves once the condition holds after an event, or after `withinMs`. */
 function until(holds: () => boolean, { events$ }: LocalCluster, clock: Clock, withinMs: number) {
   return new Promise<void>((resolve) => {
     const finish = () => {
-      watched.unsubscribe();
+      subscription.unsubscribe();
       clock.clearTimeout(timer);
       resolve();
     };
-    const look = () => {
-      if (!watched.closed && holds()) finish();
+    const check = () => {
+      if (!subscription.closed && holds()) finish();
     };
     const timer = clock.setTimeout(finish, withinMs);
-    // Queries agree with an event by the end of its turn.
-    const watched = events$.subscribe(() => clock.endOfTurn(look));
-    clock.endOfTurn(look);
+    // Queries reflect an event only at the end of its tick.
+    const subscription = events$.subscribe(() => clock.endOfTurn(check));
+    clock.endOfTurn(check);
   });
 }

@@ -1,4 +1,4 @@
-/** Answers load balancers and orchestrators over HTTP. */
+/** HTTP liveness and readiness probes for load balancers and orchestrators. */
 import type { Readiness } from './readiness.ts';
 
 /** `Cluster`, or a cluster returned by `createCluster()`. */
@@ -18,7 +18,7 @@ interface Response {
 /** Fastify wraps the response of Node.js. */
 interface Reply {
   readonly raw: Response;
-  /** Tells Fastify that the answer is made elsewhere. */
+  /** Tells Fastify that the handler writes the raw response itself. */
   hijack(): unknown;
 }
 

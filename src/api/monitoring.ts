@@ -19,7 +19,7 @@ export interface RestartingEvent extends Restarting {
  * A function, an actor of this process, or a reference. When too many messages wait for the node of
  * a reference, the event is sent later, possibly after newer messages.
  */
-type Handler<TNews, TEvent> = ((news: TNews) => unknown) | { send(event: TEvent): void };
+type Handler<TNotice, TEvent> = ((notice: TNotice) => unknown) | { send(event: TEvent): void };
 
 export type DownHandler<TRef = Ref> = Handler<Down<TRef>, DownEvent<TRef>>;
 export type RestartingHandler = Handler<Restarting, RestartingEvent>;
@@ -36,23 +36,23 @@ export function downOf<TRef>(ref: TRef, reason: DownReason, detail: unknown): Do
 }
 
 /**
- * Makes a function that calls a handler. An actor gets the news as an event of this type. `failed`
- * gets the errors of the handler.
+ * Wraps a monitor's handler in a function. If the handler is an actor, the function sends it the
+ * notification as an event of type `type`. Errors of the handler go to `failed`.
  *
  * @throws TypeError when the handler is neither a function nor an actor
  */
-export function callOf<TNews extends object, TType extends string>(
+export function wrapHandler<TNotice extends object, TType extends string>(
   actors: Pick<Actors, 'notify'>,
   failed: (error: unknown) => void,
   type: TType,
-  handler: Handler<TNews, TNews & { readonly type: TType }>,
-): (news: TNews) => void {
+  handler: Handler<TNotice, TNotice & { readonly type: TType }>,
+): (notice: TNotice) => void {
   if (typeof handler === 'function') return guarded(handler, failed);
   if (typeof handler?.send !== 'function') {
     throw new TypeError('the handler must be a function or an actor');
   }
-  return guarded((news) => {
-    const event = { ...news, type };
+  return guarded((notice) => {
+    const event = { ...notice, type };
     if (!(handler instanceof Ref)) return handler.send(event);
     const plain = Object.entries(event).filter(([key]) => key !== 'error' && key !== 'output');
     actors.notify(handler, event, Object.fromEntries(plain));

@@ -47,7 +47,7 @@ export class NodeLifecycle {
   #listing: Listing | null = null;
   /** The links through the store, from the last start. Null while the option `links` is off. */
   #links: StoreLinks | null = null;
-  /** The store has ended the last start. */
+  /** The store error with which the last start failed, if any. */
   #storeFailure: ClusterStartError | null = null;
   status: ClusterStatus = 'stopped';
   /** True from the call of `stop`, while this node hands over its shards and entities. */
@@ -100,7 +100,7 @@ export class NodeLifecycle {
     return this.#node?.running ?? undefined;
   }
 
-  /** The node can never start again. */
+  /** Whether the lifecycle chart has failed, so that the node can never start again. */
   get isBroken(): boolean {
     return this.#brokenError() !== null;
   }
@@ -113,12 +113,12 @@ export class NodeLifecycle {
   }
 
   /**
-   * The node for queries. They answer until the node is `stopped`: programs report by timers, also
-   * while the node says goodbye.
+   * Returns the node for queries. Unlike `running`, it also works while the node is stopping,
+   * because an application's timers may still query it then.
    *
    * @throws ClusterNotStartedError
    */
-  answering(): RunningNode {
+  forQueries(): RunningNode {
     const { node } = this;
     if (this.status === 'stopping' && node) return node;
     return this.running();
@@ -126,7 +126,7 @@ export class NodeLifecycle {
 
   /** See `LocalCluster.start`. */
   async start(config: ClusterConfig | StoreClusterConfig): Promise<void> {
-    // A callback may start the node a second time before the chart has moved for the first start.
+    // Check `#node` too: a callback may call `start` again before the chart has left `stopped`.
     if (this.status !== 'stopped' || this.#node) {
       const isStopping = this.isLeaving || this.status === 'stopping';
       if (config?.ifRunning === 'keep' && !isStopping) return this.#lastStart;
@@ -160,7 +160,7 @@ export class NodeLifecycle {
     if (resolved.stopOnSignals)
       this.#releaseSignals = this.#ports.stopOnSignals?.(() => this.stop());
     this.chart.send({ type: 'start', options: startOptions(resolved, this.#ports.random) });
-    // A callback may stop the node during a warning, so the node must have begun by then.
+    // Warn last: a subscriber may react by calling `stop`, which needs a started chart.
     this.#reports.warn(warningsFor(resolved, this.#ports.collector !== undefined));
     return started;
   }
@@ -179,7 +179,10 @@ export class NodeLifecycle {
     });
   }
 
-  /** Returns the first step of the start. A node opens its store before it binds its port. */
+  /**
+   * Sets up discovery through the store. Returns the `Advertise` function, which the node calls
+   * before it binds its port; with a store, that function opens the store first.
+   */
   #prepareStore(config: ResolvedConfig): Advertise {
     const { actors, advertise, clock } = this.#ports;
     const { store } = config;
@@ -190,7 +193,7 @@ export class NodeLifecycle {
     if (store === null) return advertise;
     const refused = (cause: unknown) => {
       if (this.#listing !== listing || this.status !== 'starting') return;
-      // The hint of a failed statement points to a cause that its message has already.
+      // Omit the hint of a `StoreError`: it only points to the cause, which the message includes.
       const detail = StoreError.is(cause) ? cause.message : withRemedy(cause);
       this.#storeFailure = new ClusterStartError('store', detail, { cause });
       void this.#leave();
@@ -211,7 +214,7 @@ export class NodeLifecycle {
 
   /** See `LocalCluster.stop`. */
   async stop(): Promise<void> {
-    // A callback may have started the node before the chart has moved for that start.
+    // Check `#node` too: a callback may have called `start` before the chart has left `stopped`.
     if (this.status === 'stopped' && !this.#node) return;
     const { beforeLeaving } = this.#ports.actors;
     if (this.status === 'running' && beforeLeaving.size > 0) await this.#handOver(beforeLeaving);
@@ -224,7 +227,7 @@ export class NodeLifecycle {
     await Promise.all(groups.flatMap((group) => [...group]).map((handOver) => handOver()));
   }
 
-  /** Moves the chart at once, so that a `start` may follow in the same turn. */
+  /** Sends `stop` to the chart synchronously, so that a `start` may follow in the same tick. */
   #leave(): Promise<void> {
     if (this.status === 'stopped' && !this.#node) return Promise.resolve();
     const stopped = new Promise<void>((resolve) => this.#waitingForStop.push(resolve));
@@ -237,7 +240,7 @@ export class NodeLifecycle {
   replaceCertificates(certificates: TlsCertificates): void {
     const node = this.running();
     this.#encryption?.replace(certificates);
-    this.#warnOfCertificate(node);
+    this.#checkOwnCertificate(node);
   }
 
   #effects(): ClusterNode {
@@ -246,7 +249,7 @@ export class NodeLifecycle {
     return this.#node;
   }
 
-  #warnOfCertificate({ nodes }: RunningNode): void {
+  #checkOwnCertificate({ nodes }: RunningNode): void {
     const now = this.#ports.clock.wallNow();
     this.#reports.warn(this.#encryption?.warnings(nodes.self.id, now) ?? []);
   }
@@ -265,7 +268,7 @@ export class NodeLifecycle {
   #started(): void {
     this.#starting?.resolve();
     const node = this.#node;
-    if (node?.running) this.#warnOfCertificate(node.running);
+    if (node?.running) this.#checkOwnCertificate(node.running);
     this.#ports.clock.afterPoll(() => {
       if (this.#node === node && this.status === 'running') this.#reports.release();
     });
@@ -286,7 +289,7 @@ export class NodeLifecycle {
   }
 
   #rejectStart(status: 'stopping' | 'stopped'): void {
-    // The caller may want to start again at once.
+    // Delay the rejection until `stopped`, so that the caller can start again at once.
     if (this.#storeFailure && status === 'stopping') return;
     const failure = status === 'stopped' ? this.chart.getSnapshot().context.failure : null;
     this.#starting?.reject(
@@ -305,7 +308,7 @@ export class NodeLifecycle {
     return new ClusterStartError('internal', 'its lifecycle chart has failed', { cause });
   }
 
-  /** The chart threw an error, or its actor was stopped by hand. The node is cut off at once. */
+  /** The chart has thrown, or the application has stopped its actor. Closes all links at once. */
   #chartFailed(error: unknown): void {
     this.#node?.cutAll();
     const message = `the lifecycle chart failed: ${String(error)}`;

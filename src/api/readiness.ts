@@ -1,12 +1,12 @@
 /** Whether a node can serve now, for load balancers. */
 import type { Actors, Obstacle } from '../actors/actors.ts';
 import type { NodeLifecycle } from './node-lifecycle.ts';
-import { ALARMING } from './reports/log.ts';
+import { PERSISTENT_REFUSALS } from './reports/log.ts';
 
 export type UnreadyReason =
   | 'stopped'
   | 'starting'
-  /** `stop` was called. Until its goodbye the node still answers. */
+  /** `stop` was called. The node still replies until it has sent its goodbye. */
   | 'stopping'
   /** The node can never run again: only a new process helps. */
   | 'broken'
@@ -43,8 +43,8 @@ export function readinessOf(lifecycle: NodeLifecycle, { listed, serving }: Actor
     return unready('alone', 'live nodes of the store have no link to this node');
   if (!node || node.sessions.ofNodes.length === 0) {
     if (node?.config.isGuest) return unready('alone', 'the guest has no connection to a node');
-    // A seed without an answer is no refusal: the first node of a cluster has no peer to meet.
-    const refusal = node?.seeds.failures.find((failure) => ALARMING.has(failure));
+    // An unreachable seed does not count: the first node of a cluster has no peer yet.
+    const refusal = node?.seeds.failures.find((failure) => PERSISTENT_REFUSALS.has(failure));
     if (refusal) return unready('alone', `other nodes refuse this node: ${refusal}`);
   }
   for (const { obstacle } of serving) {

@@ -8,6 +8,7 @@ import {
   reasonIn,
 } from '../errors.ts';
 
+/** `register()` was called with a name that another behavior has. */
 export class BehaviorAlreadyRegisteredError extends ClusterError {
   readonly code = 'BEHAVIOR_ALREADY_REGISTERED';
   readonly hint = 'Unregister the name first, or choose another.';
@@ -57,7 +58,17 @@ export type Delivered = 'no' | 'maybe' | 'yes';
 const SENDABLE_HINT =
   'Send JSON data, undefined, Date, Uint8Array, Map, Set, BigInt, Error, or references to actors.';
 
-/** A message contains a value that cannot be serialized. Nothing was sent. */
+/**
+ * A message contains a value that cannot be serialized. Nothing was sent.
+ *
+ * A message may hold JSON data, `undefined`, Date, Uint8Array, Buffer, Map, Set, BigInt, NaN,
+ * infinities, references, and errors with their name, message, code and up to eight causes. Cycles,
+ * functions, symbols and other classes are refused. A subclass arrives as its base class, though an
+ * error keeps its `name`. -0 arrives as 0, and an object that occurs twice arrives as two objects.
+ *
+ * A message has at most `limits.maxMessageBytes` including its header, so a file of 1 MiB does not
+ * fit the default. It also has at most 65,000 values and a depth of 64: send large tables as bytes.
+ */
 export class NotSerializableError extends ClusterError {
   readonly code = 'NOT_SERIALIZABLE';
   readonly hint: string;
@@ -127,7 +138,21 @@ export type AskReason = keyof typeof ASK_ADVICE.hints;
 
 export const isAskReason = reasonIn(ASK_ADVICE);
 
-/** An ask failed. `delivered` says whether the actor may have seen the message. */
+/**
+ * An ask failed. `delivered` says whether the actor may have seen the message.
+ *
+ * The value of `delivered` depends on the reason:
+ *
+ * - `maybe` for `timeout`.
+ * - `maybe` for `node_down` and `cancelled`, or `no` if the ask had not left yet.
+ * - `yes` for `stopped`, or `no` if the ask still waited in the mailbox.
+ * - `yes` for `failed`, `not_serializable` and `overloaded`.
+ * - `no` for all other reasons.
+ *
+ * After `no` it is safe to ask again. After `maybe`, retry only idempotent messages. After
+ * `node_down`, `no_actor` and `stopped` the actor is gone, so look up or spawn one for each
+ * attempt.
+ */
 export class AskError extends ReasonError<AskReason> {
   readonly code = 'ASK_FAILED';
   readonly delivered: Delivered;

@@ -24,6 +24,9 @@ export class HandlerTimeoutError extends ShardingError {
  * The handler threw. `cause` has the name, the message and any code of the thrown error.
  * `delivered: 'no'` means that the handler could not be created (the next message tries again), or
  * that the key's machine dropped the event.
+ *
+ * If the handler failed because a request of its own failed, that error is the `cause`, and has its
+ * own `delivered`.
  */
 export class HandlerError extends ShardingError {
   readonly code = 'HANDLER_FAILED';
@@ -90,6 +93,9 @@ export class UnknownMessageError extends ShardingError {
 
 /**
  * A payload failed schema validation. With `of: 'output'`, the request has already been handled.
+ *
+ * Payloads are JSON. Values that JSON would silently change are refused too: maps, sets, errors,
+ * references, `NaN` and nested bytes.
  */
 export class InvalidPayloadError extends ShardingError {
   readonly code = 'INVALID_PAYLOAD';
@@ -141,6 +147,8 @@ export class ActorEndedError extends ShardingError {
 /**
  * A handler sent a request to its own key, directly or through other keys. That would deadlock,
  * because a key handles one request at a time.
+ *
+ * This is detected for `serial` keys, if all requests of the chain use the same transport.
  */
 export class SelfRequestError extends ShardingError {
   readonly code = 'SELF_REQUEST';

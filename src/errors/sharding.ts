@@ -4,7 +4,12 @@ import { type Cause, ClusterError, preview } from '../errors.ts';
 import type { Delivered } from './actors.ts';
 import { withGiven } from './short-text.ts';
 
-/** An error of a keyed request. `delivered` says whether a handler may have seen the message. */
+/**
+ * An error of a keyed request. `delivered` says whether a handler may have seen the message.
+ *
+ * The error has the same class on both sides. `retryable` says whether another attempt may succeed.
+ * Unless `delivered` is `no`, retry only idempotent requests.
+ */
 export abstract class ShardingError extends ClusterError {
   abstract readonly delivered: Delivered;
 }
@@ -24,6 +29,7 @@ export class UnhashableTextError extends ShardingError {
   }
 }
 
+/** The number of shards is not an integer within the allowed range. */
 export class InvalidShardCountError extends ShardingError {
   readonly code = 'INVALID_SHARD_COUNT';
   readonly hint = 'Use the same integer number of shards on every node and client.';
@@ -76,7 +82,11 @@ export class ReservedHeaderError extends ShardingError {
   }
 }
 
-/** A field of an envelope breaks a rule or a limit. */
+/**
+ * A field of an envelope breaks a rule or a limit.
+ *
+ * A message has a type of at most 255 bytes, and at most 64 headers with 8 KiB in all.
+ */
 export class InvalidEnvelopeError extends ShardingError {
   readonly code = 'INVALID_ENVELOPE';
   readonly hint = 'Correct the named field.';
@@ -92,7 +102,11 @@ export class InvalidEnvelopeError extends ShardingError {
   }
 }
 
-/** A request or a reply is too large. If it is the reply, the request has been handled. */
+/**
+ * A request or a reply is too large. If it is the reply, the request has been handled.
+ *
+ * The limit is 4 MiB of data.
+ */
 export class PayloadTooLargeError extends ShardingError {
   readonly code = 'PAYLOAD_TOO_LARGE';
   readonly hint = 'Send less at once, or a reference to where the rest can be read.';
@@ -150,7 +164,14 @@ export class NoShardSubscriberError extends ShardingError {
   }
 }
 
-/** Nodes or clients of one transport are configured with different shard counts or hash seeds. */
+/**
+ * Nodes or clients of one transport are configured with different shard counts or hash seeds.
+ *
+ * Calls fail with this error, and so does `run()` of a new node. Running nodes that meet later
+ * continue, but warn with `CHARTMESH_SHARDS_DIFFER`. A node with `shards` and without `numShards`
+ * cannot detect the difference. To change the values, stop all nodes first, or give the new
+ * transports another `name`.
+ */
 export class ShardsDifferError extends ShardingError {
   readonly code = 'SHARDS_DIFFER';
   readonly hint =

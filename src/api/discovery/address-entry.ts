@@ -1,7 +1,7 @@
 /**
- * Publishes a further address of a node: its IPv6 address, because the nodes may share only IPv6,
- * or its mailbox for links through the store. The address is another entry in the store. Its `id`
- * is no node id, so releases that do not know such entries skip it.
+ * Publishes an additional address of a node: its IPv6 address, because the nodes may share only
+ * IPv6, or its mailbox for links through the store. The address is a separate entry in the store.
+ * Its `id` is not a valid node id, so older releases skip it.
  */
 import { LISTING } from '../../limits.ts';
 import { formatAddress, readAddress } from '../../membership/address.ts';
@@ -21,7 +21,7 @@ export class AddressEntry {
     this.#address = address;
   }
 
-  /** Writes the entry only if the last reading lacked it, or showed it as old. */
+  /** Writes the entry only if the last read showed it as missing or stale. */
   async renew(list: NodeList): Promise<void> {
     if (!this.#isDue) return;
     const rank = { since: 0, founded: 0, links: 0, yields: false };
@@ -37,7 +37,7 @@ export class AddressEntry {
   }
 }
 
-/** Returns a lookup of the further addresses in a reading, by the uid of their node. */
+/** Returns a function that looks up the additional addresses in `listed`, by node uid and kind. */
 export function addressesIn(
   listed: readonly ListedNode[],
 ): (nodeUid: string, kind: AddressKind) => SocketAddress | null {

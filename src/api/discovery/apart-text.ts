@@ -1,12 +1,12 @@
-/** What a node says when it has no link to the living nodes of its store. */
+/** The warning of an isolated node, which has no link to the live nodes in its store. */
 import { ConnectError, type ConnectReason } from '../../errors.ts';
 import { isLoopback } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { ClusterStore } from '../../ports.ts';
 import type { DialFailure } from './listed-dials.ts';
 
-/** The address in the entry has not led to its node. */
-const ASTRAY: ReadonlySet<ConnectReason> = new Set([
+/** Dial failures which mean that the listed address did not lead to the listed node. */
+const ADDRESS_FAILURES: ReadonlySet<ConnectReason> = new Set([
   'refused',
   'timeout',
   'unreachable',
@@ -50,7 +50,7 @@ function causeOfSelf({ self, other }: MissingLink): string {
 
 function remedyOf(link: MissingLink, reason: ConnectReason): string {
   if (reason === 'already_connected') return 'disconnect() has ended the link: call connect().';
-  if (!ASTRAY.has(reason)) return new ConnectError(link.other, reason).hint;
+  if (!ADDRESS_FAILURES.has(reason)) return new ConnectError(link.other, reason).hint;
   if (link.hasStoreLinks) {
     return link.other === link.self
       ? 'Give each node its own nodeName.'

@@ -13,25 +13,25 @@ export interface ExchangeOptions {
   readonly failing: (error: Error) => void;
 }
 
-/** One exchange runs at a time. That keeps the order, and makes batches under load. */
+/** Runs one exchange at a time, which keeps packets in order and batches them under load. */
 export class ExchangeLoop {
   readonly network: StoreNetwork;
   readonly #clock: Ports['clock'];
   readonly #options: ExchangeOptions;
-  /** Kept until an exchange has succeeded. Receivers drop repeated packets. */
+  /** Outgoing packets, kept for a retry until an exchange succeeds. Receivers drop duplicates. */
   #parcels: readonly Parcel[] = [];
   #exchanging: Promise<void> | null = null;
   #timer: Timer = null;
   #activeAtMs = Number.NEGATIVE_INFINITY;
   #outage: { readonly sinceMs: number; isReported: boolean } | null = null;
   #isReadDue = false;
-  #isPlanned = false;
+  #isScheduled = false;
   #isClosed = false;
 
   constructor(ports: Pick<Ports, 'clock' | 'random'>, options: ExchangeOptions) {
     this.#clock = ports.clock;
     this.#options = options;
-    this.network = new StoreNetwork(options.uid, ports, () => this.#plan());
+    this.network = new StoreNetwork(options.uid, ports, () => this.#schedule());
     if (!options.isGuest) this.#read();
   }
 
@@ -47,14 +47,14 @@ export class ExchangeLoop {
 
   readonly #read = (): void => {
     this.#isReadDue = true;
-    this.#plan();
+    this.#schedule();
   };
 
-  #plan(): void {
-    if (this.#isPlanned) return;
-    this.#isPlanned = true;
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
     this.#clock.afterPoll(() => {
-      this.#isPlanned = false;
+      this.#isScheduled = false;
       if (this.#exchanging || this.#isClosed) return;
       if (this.#outage && !this.#isReadDue) return;
       if (this.#parcels.length === 0) this.#parcels = this.network.collect();
@@ -78,8 +78,8 @@ export class ExchangeLoop {
     if (this.#options.isGuest && !this.network.hasLinks) {
       this.#parcels = [];
       this.#outage = null;
-    } else this.#timer = this.#clock.setTimeout(this.#read, this.#pauseMs());
-    this.#plan();
+    } else this.#timer = this.#clock.setTimeout(this.#read, this.#pollDelayMs());
+    this.#schedule();
   }
 
   #succeeded(bodies: readonly Uint8Array[]): void {
@@ -99,11 +99,11 @@ export class ExchangeLoop {
     this.#options.failing(error);
   }
 
-  #pauseMs(): number {
+  #pollDelayMs(): number {
     if (this.#outage) return STORE_LINKS.retryMs;
     if (this.#options.mailbox.isNotified) return STORE_LINKS.notifiedPollMs;
     if (!this.network.hasLinks) return STORE_LINKS.unlinkedPollMs;
-    // An answer usually follows soon, so the pause grows with the time since the last packet.
+    // A reply usually follows soon, so poll fast at first and back off while the link is idle.
     return Math.min(STORE_LINKS.idlePollMs, 1 + (this.#clock.now() - this.#activeAtMs) / 2);
   }
 }

@@ -10,7 +10,7 @@ import type { Clock, ListedNode, SocketAddress } from '../../ports.ts';
 /** An entry of the store with a valid id. */
 export interface Listed extends ListedNode {
   readonly id: NodeId;
-  /** A second address of the node. */
+  /** The node's additional IPv6 address, if it has published one. */
   readonly ipv6: SocketAddress | null;
 }
 
@@ -33,7 +33,7 @@ type Dial = (done: (reached: Reached) => void) => () => void;
 export class ListedDials {
   readonly #node: RunningNode;
   readonly #ended: () => void;
-  /** By the uid of the node. */
+  /** The dial state of each wanted node, by uid. */
   readonly #attempts = new Map<string, Attempts>();
 
   /** `ended` is called after each dial. */
@@ -42,27 +42,30 @@ export class ListedDials {
     this.#ended = ended;
   }
 
-  /** Of the last dial. Null before its end. */
+  /** Why the last dial of this node failed. Null if it succeeded, or if none has finished yet. */
   failureOf({ uid }: ListedNode): DialFailure | null {
     return this.#attempts.get(uid)?.failure ?? null;
   }
 
-  /** Dials those whose turn has come, up to `atOnce` at a time, and forgets all other nodes. */
-  want(wanted: readonly Listed[], atOnce = Number.POSITIVE_INFINITY): void {
+  /**
+   * Sets the nodes to dial. Dials those whose backoff has elapsed, up to `maxConcurrent` at a time,
+   * and aborts the dials of all nodes that are not in `wanted`.
+   */
+  setTargets(wanted: readonly Listed[], maxConcurrent = Number.POSITIVE_INFINITY): void {
     const uids = new Set(wanted.map(({ uid }) => uid));
     for (const [uid, { abort }] of [...this.#attempts]) {
       if (uids.has(uid)) continue;
       this.#attempts.delete(uid);
       abort?.();
     }
-    let underWay = [...this.#attempts.values()].filter(({ abort }) => abort !== null).length;
+    let inFlight = [...this.#attempts.values()].filter(({ abort }) => abort !== null).length;
     for (const listed of wanted) {
       const first = { count: 0, nextAtMs: Number.NEGATIVE_INFINITY, failure: null, abort: null };
       const attempts = this.#attempts.get(listed.uid) ?? first;
       this.#attempts.set(listed.uid, attempts);
       const isDue = attempts.abort === null && this.#node.clock.now() >= attempts.nextAtMs;
-      if (!isDue || underWay >= atOnce) continue;
-      underWay += 1;
+      if (!isDue || inFlight >= maxConcurrent) continue;
+      inFlight += 1;
       this.#dial(listed, attempts);
     }
   }
@@ -84,7 +87,7 @@ export class ListedDials {
       expectedPeer: id,
       expectedUid: uid,
       purpose: 'join',
-      // A guest hangs up on nodes that it does not need, and may need them again.
+      // A guest closes unused links on purpose, and only an explicit call may dial those again.
       isCall: config.isGuest,
       slots: dialling.slots.again,
       isOwn: (address: SocketAddress) => dialling.isOwn(address),

@@ -1,9 +1,9 @@
 /**
- * Finds the other nodes through a store, during one run of this node.
+ * Discovers the other nodes through a store, during one run of this node.
  *
- * Each second a node renews its entry, and then reads all entries: of two nodes that start at the
- * same moment, at least one sees the other. A guest only reads, and only while it has no link. An
- * entry proves nothing. It only leads to a dial, and no link ends for anything in the store.
+ * Each second a node renews its entry, and then reads all entries. In this order, of two nodes that
+ * start at the same moment, at least one sees the other. A guest only reads, and only while it has
+ * no link. An entry authenticates nothing: it only leads to a dial, and never closes a link.
  */
 import type { StoreMembership } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
@@ -26,19 +26,24 @@ import { apartText } from './apart-text.ts';
 import { type Listed, ListedDials } from './listed-dials.ts';
 import type { StoreLinks } from './store-links.ts';
 
-/** Failures of a dial that may be over in a moment. */
-const PASSING: ReadonlySet<ConnectReason> = new Set(['busy', 'leaving', 'stale', 'timeout']);
+/** Dial failures that are probably transient, and so do not count as a refusal. */
+const TRANSIENT_FAILURES: ReadonlySet<ConnectReason> = new Set([
+  'busy',
+  'leaving',
+  'stale',
+  'timeout',
+]);
 
 type Seniority = Pick<ListedNode, 'founded' | 'since'>;
 
 export interface ListingOwner {
-  /** Null without links through the store. They use the connection of the list. */
+  /** The links through the store, which share the list's connection. Null if they are off. */
   readonly links: StoreLinks | null;
   /** All listed nodes were tried, so `start` need not wait any longer. */
   settled(): void;
-  /** The node has another membership status. */
+  /** The membership status of this node has changed. */
   changed(): void;
-  /** The store will never take the entry of this node. */
+  /** The store has failed with a permanent error before the first read, so `start` must fail. */
   refused(error: unknown): void;
   warn(warnings: readonly Warning[]): void;
   servesKinds(): boolean;
@@ -51,21 +56,23 @@ export class Listing implements StoreMembership {
   readonly #config: ResolvedConfig;
   readonly #clock: Clock;
   readonly #owner: ListingOwner;
-  readonly #judge: SplitBrainResolver;
+  readonly #splitBrain: SplitBrainResolver;
   #list: NodeList | null = null;
   #running: { readonly node: RunningNode; readonly dials: ListedDials } | null = null;
-  /** The other entries at the last reading, the latest first. Null before the first reading. */
+  /** The entries of other nodes at the last read, newest first. Null before the first read. */
   #others: readonly Listed[] | null = null;
-  /** Kept here, too, since the store may lose the entry. */
+  /** When this node and its cluster started. Kept in memory, since the store may lose the entry. */
   #seniority: Seniority | null = null;
   readonly #addressEntries: AddressEntry[] = [];
-  /** The `seen` of each entry at the first reading. */
+  /**
+   * Each entry's `seen` at the first read. A different value later shows that its node is alive.
+   */
   #firstSeen: ReadonlyMap<string, number> | null = null;
   #hasSettled = false;
-  #whyApart: Error | null = null;
-  /** Null while the store answers. */
+  #isolationError: Error | null = null;
+  /** The current store outage, or null. */
   #outage: { readonly sinceMs: number; isReported: boolean } | null = null;
-  /** The opening or the round under way. Never rejects. */
+  /** The running `open` or poll, which `close` waits for. Never rejects. */
   #work: Promise<unknown> = Promise.resolve();
   #timer: Timer = null;
   #closing: Promise<void> | null = null;
@@ -75,11 +82,11 @@ export class Listing implements StoreMembership {
     this.#config = config;
     this.#clock = clock;
     this.#owner = owner;
-    // The two ends of a silent link notice its loss up to a heartbeat apart.
-    this.#judge = new SplitBrainResolver(config.heartbeatIntervalMs + LISTING.graceMs);
+    // The grace period includes a heartbeat: the ends of a link notice its loss that far apart.
+    this.#splitBrain = new SplitBrainResolver(config.heartbeatIntervalMs + LISTING.graceMs);
   }
 
-  /** Opens the store, and tries a reading. Rejects with the error of the store. */
+  /** Opens the store, and reads the list once as a check. Rejects with the error of the store. */
   open(): Promise<void> {
     const { clusterName, isGuest } = this.#config;
     const open = async () => {
@@ -95,10 +102,10 @@ export class Listing implements StoreMembership {
     return opened;
   }
 
-  /** The node listens. Only the first call has an effect. */
+  /** Starts polling, once the node has bound its port. Only the first call has an effect. */
   begin(node: RunningNode): void {
     if (this.#running || this.#closing || !this.#list) return;
-    this.#running = { node, dials: new ListedDials(node, () => this.#consider()) };
+    this.#running = { node, dials: new ListedDials(node, () => this.#evaluate()) };
     const { uid } = node.nodes.self;
     const { links } = this.#owner;
     const ipv6 = this.#ipv6EntryOf(node);
@@ -107,10 +114,10 @@ export class Listing implements StoreMembership {
       this.#addressEntries.push(new AddressEntry(uid, 'store', storeAddressOf(uid)));
     }
     links?.begin(uid);
-    this.#work = this.#round(node, this.#list);
+    this.#work = this.#poll(node, this.#list);
   }
 
-  /** Null unless the node listens on an IPv6 address that its id does not show. */
+  /** An entry for the node's IPv6 address, if it listens on one that is not in its id. */
   #ipv6EntryOf({ nodes }: RunningNode): AddressEntry | null {
     const { host, advertiseHost, advertisePort, isGuest } = this.#config;
     if (isGuest || host !== '::' || (advertiseHost ?? advertisePort) !== undefined) return null;
@@ -139,18 +146,18 @@ export class Listing implements StoreMembership {
   }
 
   get status(): MembershipStatus {
-    return this.#config.isGuest ? 'member' : this.#judge.status;
+    return this.#config.isGuest ? 'member' : this.#splitBrain.status;
   }
 
   get problem(): Error | null {
-    return this.#config.isGuest ? this.#whyAlone() : this.#whyApart;
+    return this.#config.isGuest ? this.#guestConnectError() : this.#isolationError;
   }
 
   /** Removes the entry, and closes the store. Waits for `leaveTimeoutMs` at most; never rejects. */
   close(): Promise<void> {
     this.#closing ??= new Promise((resolve) => {
       this.#clock.clearTimeout(this.#timer);
-      this.#running?.dials.want([]);
+      this.#running?.dials.setTargets([]);
       const timer = this.#clock.setTimeout(resolve, this.#config.leaveTimeoutMs);
       void this.#leave().then(() => {
         this.#clock.clearTimeout(timer);
@@ -163,7 +170,7 @@ export class Listing implements StoreMembership {
   async #leave(): Promise<void> {
     await this.#work;
     const uid = this.#config.isGuest ? undefined : this.#running?.node.nodes.self.uid;
-    // An entry that stays behind counts for a few seconds, like that of a killed node.
+    // Ignore a failure: a leftover entry expires in a few seconds, like that of a killed node.
     if (uid !== undefined) await this.#list?.delist(uid).catch(() => {});
     for (const entry of this.#addressEntries) {
       if (this.#list) await entry.remove(this.#list).catch(() => {});
@@ -172,40 +179,42 @@ export class Listing implements StoreMembership {
     await this.#list?.close().catch(() => {});
   }
 
-  async #round(node: RunningNode, list: NodeList): Promise<void> {
+  async #poll(node: RunningNode, list: NodeList): Promise<void> {
     const { isGuest } = this.#config;
     const beganAtMs = this.#clock.now();
     try {
       for (const entry of this.#addressEntries) await entry.renew(list);
       if (!isGuest) await list.enlist(this.#entryOf(node));
-      if (!isGuest || node.sessions.ofNodes.length === 0) this.#take(node, await list.nodes());
+      if (!isGuest || node.sessions.ofNodes.length === 0) this.#applyRead(node, await list.nodes());
       if (this.#outage && this.#owner.links) this.#retryLinks();
       this.#outage = null;
     } catch (error) {
       if (!this.#closing) this.#failed(error);
     }
-    this.#consider();
+    this.#evaluate();
     if (this.#closing) return;
-    const isHurried = !this.#hasSettled && this.#outage === null;
-    const everyMs = isHurried ? LISTING.joiningMs : LISTING.renewMs;
+    const isJoining = !this.#hasSettled && this.#outage === null;
+    const everyMs = isJoining ? LISTING.joiningMs : LISTING.renewMs;
     this.#timer = this.#clock.setTimeout(
       () => {
-        this.#work = this.#round(node, list);
+        this.#work = this.#poll(node, list);
       },
       Math.max(LISTING.joiningMs, beganAtMs + everyMs - this.#clock.now()),
     );
   }
 
-  /** Dials through the store have failed with the store, which says nothing about the peers. */
+  /**
+   * Resets dials and grace period after an outage: dials failed because of the store, not peers.
+   */
   #retryLinks(): void {
-    this.#running?.dials.want([]);
-    this.#judge.restartGrace();
+    this.#running?.dials.setTargets([]);
+    this.#splitBrain.restartGrace();
   }
 
   #entryOf({ nodes, sessions }: RunningNode) {
     const { id, uid } = nodes.self;
     const { since = null, founded = null } = this.#seniority ? this.#ranked(this.#seniority) : {};
-    const { yields } = this.#judge;
+    const { yields } = this.#splitBrain;
     return { id, uid, since, founded, links: sessions.ofNodes.length, yields };
   }
 
@@ -213,7 +222,7 @@ export class Listing implements StoreMembership {
     return { since, founded: rankedFounding(founded, this.#owner.servesKinds()) };
   }
 
-  #take({ nodes }: RunningNode, listed: readonly ListedNode[]): void {
+  #applyRead({ nodes }: RunningNode, listed: readonly ListedNode[]): void {
     const { uid } = nodes.self;
     this.#seniority ??= listed.find((each) => each.uid === uid) ?? null;
     this.#firstSeen ??= new Map(listed.map((each) => [each.uid, each.seen]));
@@ -226,12 +235,12 @@ export class Listing implements StoreMembership {
     this.#owner.links?.listed(
       new Map(this.#others.map((each) => [each.uid, addressOf(each.uid, 'store') !== null])),
     );
-    this.#judge.read(this.#clock.now());
+    this.#splitBrain.read(this.#clock.now());
   }
 
   #failed(error: unknown): void {
-    const isPassing = ClusterError.is(error) && error.retryable;
-    if (this.#others === null && !isPassing) this.#owner.refused(error);
+    const isTransient = ClusterError.is(error) && error.retryable;
+    if (this.#others === null && !isTransient) this.#owner.refused(error);
     const nowMs = this.#clock.now();
     this.#outage ??= { sinceMs: nowMs, isReported: false };
     if (this.#outage.isReported || nowMs - this.#outage.sinceMs < LISTING.outageMs) return;
@@ -242,41 +251,44 @@ export class Listing implements StoreMembership {
     this.#owner.warn([{ code: 'CHARTMESH_NOT_LISTED', message }]);
   }
 
-  /** Also runs while the store is away: a link that comes back counts without the store. */
-  #consider(): void {
+  /** Updates dials and status. Also runs in a store outage, since a restored link still counts. */
+  #evaluate(): void {
     if (this.#closing || !this.#running || !this.#others) return;
     const { node, dials } = this.#running;
     const isSettled = this.#config.isGuest
-      ? this.#considerAsGuest(node, dials)
-      : this.#considerAsNode(node, dials, this.#others);
+      ? this.#evaluateAsGuest(node, dials)
+      : this.#evaluateAsNode(node, dials, this.#others);
     if (!isSettled || this.#hasSettled || this.#closing) return;
     this.#hasSettled = true;
     this.#owner.settled();
   }
 
-  #considerAsGuest({ sessions }: RunningNode, dials: ListedDials): boolean {
+  #evaluateAsGuest({ sessions }: RunningNode, dials: ListedDials): boolean {
     if (sessions.ofNodes.some(({ hasGreeted }) => hasGreeted)) {
-      dials.want([]);
+      dials.setTargets([]);
       return true;
     }
     const targets = this.#guestTargets();
-    dials.want(targets, LISTING.guestDials);
+    dials.setTargets(targets, LISTING.guestDials);
     // The entry of a killed node is fresh for a few seconds. Only a renewal shows that a node runs.
     const isKnown = (other: Listed) => this.#hasRenewed(other) || this.#seemsDead(other);
     return targets.every((target) => dials.failureOf(target) !== null && isKnown(target));
   }
 
-  /** A guest should not land on a node that is apart. A frozen node has only an old entry. */
+  /**
+   * The nodes that a guest dials: members that are not isolated or, if all of those are gone, any
+   * node with a recent entry. That includes a frozen node, whose entry is no longer renewed.
+   */
   #guestTargets(): readonly Listed[] {
     const recent = (this.#others ?? []).filter(({ ageMs }) => ageMs < LISTING.guestsMs);
     const members = recent.filter(({ ageMs, yields }) => ageMs < LISTING.deadMs && !yields);
-    // The replacement of a crashed node yields to its entry for a moment, and must not be left out.
+    // Fall back to `recent`: a crashed node's replacement briefly yields to the old entry.
     const isGone = (other: Listed) =>
       this.#seemsDead(other) && this.#running?.dials.failureOf(other);
     return members.every(isGone) ? recent : members;
   }
 
-  #whyAlone(): ConnectError {
+  #guestConnectError(): ConnectError {
     const targets = this.isVacant ? [] : this.#guestTargets();
     const failures = targets.map((target) => this.#running?.dials.failureOf(target));
     const reason =
@@ -291,7 +303,7 @@ export class Listing implements StoreMembership {
     return new ConnectError(`the nodes of the ${this.#store.name} store`, 'refused', detail);
   }
 
-  #considerAsNode(node: RunningNode, dials: ListedDials, others: readonly Listed[]): boolean {
+  #evaluateAsNode(node: RunningNode, dials: ListedDials, others: readonly Listed[]): boolean {
     if (!this.#seniority) return false;
     const { nodes, sessions } = node;
     const hasLink = ({ id, uid }: Listed) => {
@@ -299,7 +311,7 @@ export class Listing implements StoreMembership {
       return session?.peerUid === uid && session.hasGreeted;
     };
     const unlinked = others.filter((other) => !hasLink(other));
-    dials.want(unlinked.filter(({ ageMs }) => ageMs < LISTING.deadMs));
+    dials.setTargets(unlinked.filter(({ ageMs }) => ageMs < LISTING.deadMs));
     // A cluster keeps its age while its nodes are replaced one by one.
     const ages = [this.#seniority, ...others.filter(hasLink)].map(foundingOf);
     this.#seniority = { since: this.#seniority.since, founded: Math.min(...ages) };
@@ -308,12 +320,13 @@ export class Listing implements StoreMembership {
       uid: nodes.self.uid,
       links: sessions.ofNodes.length,
     };
-    const refuses = (other: ListedNode) => !PASSING.has(dials.failureOf(other)?.reason ?? 'busy');
-    const before = this.#judge.status;
-    this.#judge.judge({ self, unlinked, refuses }, this.#clock.now());
-    const { status, outrankingNodes } = this.#judge;
+    const refuses = (other: ListedNode) =>
+      !TRANSIENT_FAILURES.has(dials.failureOf(other)?.reason ?? 'busy');
+    const before = this.#splitBrain.status;
+    this.#splitBrain.judge({ self, unlinked, refuses }, this.#clock.now());
+    const { status, outrankingNodes } = this.#splitBrain;
     const outranking = unlinked.find((other) => outrankingNodes.includes(other));
-    this.#whyApart = null;
+    this.#isolationError = null;
     if (status === 'apart' && outranking) {
       const link = {
         store: this.#store,
@@ -323,11 +336,13 @@ export class Listing implements StoreMembership {
         other: outranking.id,
       };
       const failure = dials.failureOf(outranking);
-      this.#whyApart = new Error(apartText({ ...link, more: outrankingNodes.length - 1, failure }));
+      this.#isolationError = new Error(
+        apartText({ ...link, more: outrankingNodes.length - 1, failure }),
+      );
     }
     if (status !== before) this.#owner.changed();
-    if (status !== before && this.#whyApart) {
-      this.#owner.warn([{ code: 'CHARTMESH_APART', message: this.#whyApart.message }]);
+    if (status !== before && this.#isolationError) {
+      this.#owner.warn([{ code: 'CHARTMESH_APART', message: this.#isolationError.message }]);
     }
     const isTried = (other: Listed) => other.ageMs >= LISTING.freshMs || dials.failureOf(other);
     return status === 'apart' || (status === 'member' && unlinked.every(isTried));

@@ -1,4 +1,4 @@
-/** The network of one run with the option `links`: TCP, and beside it links through the store. */
+/** The network of a node with the option `links`: TCP, plus links through the store. */
 import { isStoreAddress, storeAddressOf, uidAt } from '../../membership/address.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type {
@@ -22,7 +22,7 @@ export interface StoreLinksOptions {
 }
 
 export class StoreLinks implements Network {
-  /** Returns a store address as it is, so that no name server sees it. */
+  /** A resolver that passes store addresses through, so that they never reach a name server. */
   readonly resolver: Resolver;
   readonly #ports: Ports;
   readonly #options: StoreLinksOptions;
@@ -58,7 +58,9 @@ export class StoreLinks implements Network {
     await this.#mailbox.prepare();
   }
 
-  /** The run has its uid. */
+  /**
+   * Starts exchanging packets. Called once the uid of this run, which names its mailbox, is known.
+   */
   begin(uid: string): void {
     if (!this.#mailbox) return;
     const { isGuest, secure, warn } = this.#options;
@@ -77,7 +79,7 @@ export class StoreLinks implements Network {
     });
   }
 
-  /** Takes the uids of the listed nodes, and whether each accepts links through the store. */
+  /** Records, by uid, whether each listed node accepts links through the store. */
   listed(accepts: ReadonlyMap<string, boolean>): void {
     this.#accepts = accepts;
   }
@@ -113,7 +115,7 @@ export class StoreLinks implements Network {
     return () => clock.clearTimeout(timer);
   }
 
-  /** The node has said goodbye, and has closed its links. */
+  /** Called when the node has stopped and closed its links. */
   stopped(): void {
     this.#resolveStopped();
   }

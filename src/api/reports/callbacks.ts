@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { Listeners } from '../../actors/association/listeners.ts';
 
-/** Makes a function that calls code of the user. `failed` gets its errors and rejections. */
+/** Wraps a function of the application, so that its errors and rejections go to `failed`. */
 export function guarded<Args extends readonly unknown[]>(
   run: (...args: Args) => unknown,
   failed: (error: unknown) => void,
@@ -16,7 +16,7 @@ export function guarded<Args extends readonly unknown[]>(
   };
 }
 
-/** Callbacks of the user. `failed` gets their errors and rejections. */
+/** A list of the application's callbacks. Their errors and rejections go to `failed`. */
 export class Callbacks<Args extends readonly unknown[]> {
   readonly #failed: (error: unknown) => void;
   readonly #listeners = new Listeners<Args>();

@@ -22,11 +22,11 @@ export interface DefaultLogHost {
 
 interface Topic {
   readonly code: string;
-  /** The kind or the store. Each code has a limit for each scope, so no flood hides another. */
+  /** The kind or the store. Rate limits are per code and scope, so one flood hides no other. */
   readonly scope: string;
-  /** A subject gets one line in an interval. */
+  /** What the line is about. Each subject is printed at most once per interval. */
   readonly subject: string;
-  /** Follows the text of an event that has no remedy of its own. */
+  /** Appended to the message of an event that has no remedy of its own. */
   readonly remedy?: string;
 }
 
@@ -49,7 +49,7 @@ export class DefaultLog {
     if (topic !== null) this.#report(topic, event);
   }
 
-  /** Takes each letter, since `letter.dead` is limited by kind and would hide a second cause. */
+  /** Receives every dead letter: `letter.dead` is rate-limited, and could hide a second cause. */
   deadLetter(letter: DeadLetter): void {
     if (letter.reason !== 'entity') return;
     const topic = ofEntity(troubleCodeOf(letter.error), letter.target, letter.message);
@@ -63,7 +63,7 @@ export class DefaultLog {
     this.#summarize();
   }
 
-  /** `refused` is the event of a dead letter, whose secrets the error may quote. */
+  /** Prints one report. `refused` is a dead letter's event, whose secrets the error may quote. */
   #report({ code, scope, subject, remedy }: Topic, event: ClusterEvent, refused?: unknown): void {
     const { clock, intervalMs, print, isSecret } = this.#host;
     const key = `${code} ${scope}`;
@@ -111,7 +111,7 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
     }
     case 'entity.troubled': {
       const topic = ofEntity(event.code, event.entity);
-      // This error is about a place in the machine, whichever entity has run into it.
+      // This error is about the machine's code, so print it once for all entities of the kind.
       return NotDurableError.is(event.error) ? { ...topic, subject: event.error.message } : topic;
     }
     case 'store.failed':

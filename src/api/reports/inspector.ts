@@ -12,7 +12,7 @@ export class InspectorBridge {
   readonly #prefix: string;
   readonly #failed: (error: unknown) => void;
   readonly #renamed = new WeakMap<ActorRefLike, ActorRefLike>();
-  /** Null without an inspector: with any observer, XState makes an event of every step. */
+  /** The inspection subscription. Null without an inspector, to save XState creating the events. */
   #watch: Subscription | null = null;
   #inspect: Inspect | null = null;
   #hasFailed = false;
@@ -36,22 +36,24 @@ export class InspectorBridge {
     this.#watch = root.system.inspect((event) => this.#deliver(event));
   }
 
-  /** Shows further root actors, which get this function when they are created. */
+  /**
+   * The `inspect` option for other root actors, such as spawned ones. Null without an inspector.
+   */
   get inspect(): Inspect | null {
     return this.#inspect && ((event) => this.#deliver(event));
   }
 
   #deliver(event: InspectionEvent): void {
     try {
-      this.#inspect?.(this.#unique(event));
+      this.#inspect?.(this.#withPrefixedIds(event));
     } catch (error) {
-      // Reported once: an inspector with an error would throw at every transition.
+      // Report only once: a faulty inspector would throw at every transition.
       if (!this.#hasFailed) this.#failed(error);
       this.#hasFailed = true;
     }
   }
 
-  #unique(event: InspectionEvent): InspectionEvent {
+  #withPrefixedIds(event: InspectionEvent): InspectionEvent {
     const shared = { rootId: this.#prefix + event.rootId, actorRef: this.#rename(event.actorRef) };
     if ('sourceRef' in event && event.sourceRef) {
       return { ...event, ...shared, sourceRef: this.#rename(event.sourceRef) };
@@ -60,12 +62,12 @@ export class InspectorBridge {
   }
 
   #rename(actorRef: ActorRefLike): ActorRefLike {
-    // The id of a reference is the same on every node.
+    // A reference needs no prefix: its id is already unique, and the same on every node.
     if (actorRef instanceof ActorRefBase) return actorRef;
     const known = this.#renamed.get(actorRef);
     if (known) return known;
     const sessionId = { value: this.#prefix + actorRef.sessionId, enumerable: true };
-    // An actor without a name has its session id as name. Inspectors compare the two.
+    // An unnamed actor's id is its session id. Inspectors compare the two, so prefix both.
     const isNameless = 'id' in actorRef && actorRef.id === actorRef.sessionId;
     const renamed: ActorRefLike = Object.create(
       actorRef,

@@ -32,11 +32,11 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
 };
 
 export function levelOf(event: ClusterEvent): Level {
-  const isGoodbye = event.type === 'node.down' && event.reason === 'graceful_shutdown';
-  return isGoodbye ? 'info' : (LEVELS[event.type] ?? 'warn');
+  const isGracefulShutdown = event.type === 'node.down' && event.reason === 'graceful_shutdown';
+  return isGracefulShutdown ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
 
-/** Logs an event: the event as fields, and a text. An error of the logger cannot be logged. */
+/** Logs an event as structured fields plus a message. Errors of the logger itself are ignored. */
 export const logEvent = guarded(
   (logger: Logger | undefined, given: ClusterEvent) => {
     if (!logger) return undefined;
@@ -46,7 +46,7 @@ export const logEvent = guarded(
   () => {},
 );
 
-/** Loggers print all fields of an error, and so the request in the error of an HTTP client. */
+/** Removes the request from an HTTP client's error: loggers would print it, with its secrets. */
 function withoutRequest(event: ClusterEvent): ClusterEvent {
   if (!('error' in event)) return event;
   const error = withoutRequests(event.error, isSecretName);
@@ -62,7 +62,7 @@ type Texts = { readonly [T in ClusterEvent['type']]?: Text<Extract<ClusterEvent,
 const HALT_REMEDY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
 const UNEXPECTED_REMEDY = 'chartmesh retries. If this repeats, please report it as a bug.';
 
-/** Fields of the structured log are left out where the text is clear. */
+/** The message for each event type. It may omit fields, which the structured log still has. */
 const TEXTS: Texts = {
   'node.up': ({ nodeId }) => `node up: ${nodeId}`,
   'node.down': ({ nodeId, reason }) => `node down: ${nodeId} (${reason})`,
@@ -82,7 +82,7 @@ const TEXTS: Texts = {
   'name.conflict': ({ nodeId, address }) =>
     `another running node has the id ${nodeId} (${address})`,
   'address.unreachable': ({ nodeId, advertised, failure, observed }) =>
-    `${nodeId} advertises ${advertised}, where ${answerThere(failure)}; it connects from ${observed}`,
+    `${nodeId} advertises ${advertised}, where ${describeDialBack(failure)}; it connects from ${observed}`,
   'actor.restarted': ({ behavior, number, error }, redact) =>
     `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
@@ -103,13 +103,13 @@ const TEXTS: Texts = {
   warning: ({ message }) => message,
 };
 
-/** The event as one line for people. */
+/** Formats an event as one human-readable line. */
 export function describe(event: ClusterEvent, redact: Redact = (text) => text): string {
   const text = TEXTS[event.type] as Text<ClusterEvent> | undefined;
   return singleLine(text?.(event, redact) ?? event.type);
 }
 
-/** Escapes control characters: keys and errors come from users, and must forge no line. */
+/** Escapes control characters, so that users' keys and errors cannot forge log lines. */
 export function singleLine(text: string): string {
   return text.replace(CONTROLS, escaped);
 }
@@ -120,7 +120,7 @@ function escaped(sign: string): string {
   return sign === '\n' ? '\\n' : `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`;
 }
 
-function answerThere(failure: string): string {
+function describeDialBack(failure: string): string {
   if (failure === 'certificate') return 'the certificate is refused';
   return `it does not answer (${failure})`;
 }
@@ -137,7 +137,7 @@ function describeAttempt(
   return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;
 }
 
-/** `toISOString` throws for a date that a very long pause has put out of range. */
+/** Formats a time. `toISOString` would throw if a very long backoff has put it out of range. */
 function dateText(at: number): string {
   return new Date(at).toJSON() ?? String(at);
 }
@@ -149,7 +149,7 @@ function describeLetter(event: DeadLetterEvent, redact: Redact): string {
     const cause = explained(error, redact, hintOf(error) ?? 'Fix the cause, and send it again.');
     return `entity ${target}: dead letter ${preview(message)} from ${from}: ${cause}`;
   }
-  // The text of a schema names the refused value, and logs must not show the content of messages.
+  // A schema's error quotes the rejected value, and logs must not show the content of messages.
   const cause = error === undefined || reason === 'invalid' ? '' : `: ${redact(textOf(error))}`;
   return `a message (${preview(message)}) from ${from} to ${target} failed (${reason})${cause}`;
 }
@@ -167,14 +167,14 @@ function hintOf(error: unknown): string | undefined {
   return ClusterError.is(error) ? error.hint : undefined;
 }
 
-/** Whatever its error advises, a halted entity waits for `retry`. An unreadable one does not. */
+/** The remedy for a halt. It mentions `retry`, unless the error's own hint is the whole remedy. */
 function haltRemedy(error: unknown): string {
   if (UnreadableRecordError.is(error) || PoisonError.is(error)) return error.hint;
   return [hintOf(error), HALT_REMEDY].join(' ').trim();
 }
 
-/** Lasting refusals, with a remedy where the detail of the event has none. */
-export const ALARMING: ReadonlyMap<ConnectReason, string> = new Map([
+/** Refusals that a retry will not fix, each with a remedy if the event's detail has none. */
+export const PERSISTENT_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
   ['auth', ''],
   ['certificate', ''],
   ['plaintext', ''],
@@ -183,14 +183,17 @@ export const ALARMING: ReadonlyMap<ConnectReason, string> = new Map([
   ['name_conflict', '; a live node has this id: give this node another nodeName or port'],
 ]);
 
-/** Lasting reasons at a seed. The address of a lost node may well lead to another program. */
-const ALARMING_AT_SEED: ReadonlyMap<ConnectReason, string> = new Map([
+/**
+ * Refusals that are a mistake only at a seed. The address of a lost node may well have been taken
+ * over by another program.
+ */
+const PERSISTENT_SEED_REFUSALS: ReadonlyMap<ConnectReason, string> = new Map([
   ['wrong_peer', '; correct or remove the name in the seed'],
-  // A proxy without a node behind it closes each link, too.
+  // This may be temporary: a proxy with no node behind it also closes each link.
   ['protocol', '; if this lasts, correct the port of the seed'],
 ]);
 
-/** Warns of a lasting refusal by a peer, once per reason and start. `events$` has every refusal. */
+/** Warns of a persistent refusal, once per reason and run. `events$` reports every refusal. */
 export class Alarms {
   readonly #warn: (message: string, code: string) => void;
   readonly #reported = new Set<ConnectReason>();
@@ -202,15 +205,15 @@ export class Alarms {
   check(event: ClusterEvent): void {
     if (event.type !== 'peer.refused' || event.direction !== 'outbound') return;
     const { reason, seed } = event;
-    const atSeed = seed === undefined ? undefined : ALARMING_AT_SEED.get(reason);
-    const remedy = atSeed === undefined ? ALARMING.get(reason) : `${atSeed} ${seed}`;
+    const atSeed = seed === undefined ? undefined : PERSISTENT_SEED_REFUSALS.get(reason);
+    const remedy = atSeed === undefined ? PERSISTENT_REFUSALS.get(reason) : `${atSeed} ${seed}`;
     if (remedy === undefined || this.#reported.has(reason)) return;
     this.#reported.add(reason);
     this.#warn(`this node may stay alone: ${describe(event)}${remedy}`, 'CHARTMESH_REFUSED');
   }
 }
 
-/** Nobody catches these errors, so their hints are read in the log or not at all. */
+/** The error's message followed by its hint, for errors that users only see in the log. */
 export function withRemedy(error: unknown): string {
   const text = textOf(error);
   if (!ClusterError.is(error) || text.includes(error.hint)) return text;

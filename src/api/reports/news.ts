@@ -1,4 +1,4 @@
-/** The last events of this node, for people who look at the cluster afterwards. */
+/** The recent events of this node, which the command line and its page show. */
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NewsItem } from '../../inventory/news.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
@@ -6,36 +6,36 @@ import { isSecretName } from '../../inventory/redaction.ts';
 import type { Clock } from '../../ports.ts';
 import { describe, levelOf } from './log.ts';
 
-interface Kept {
+interface RecentEvent {
   readonly at: number;
   readonly event: ClusterEvent;
   readonly times: number;
 }
 
-const MAX_KEPT = 24;
+const MAX_EVENTS = 24;
 
 export class News {
   readonly #clock: Clock;
-  /** The newest first. */
-  #kept: readonly Kept[] = [];
+  /** The recent events, newest first. */
+  #recent: readonly RecentEvent[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
   add(event: ClusterEvent): void {
-    // Each guest asks only to look, and would find itself.
+    // Skip guest events: the command line is a guest, and would mostly see its own connections.
     if (levelOf(event) === 'debug' || event.type.startsWith('guest.')) return;
-    const [last] = this.#kept;
-    const isSame = last?.event.type === event.type && matterOf(last.event) === matterOf(event);
+    const [last] = this.#recent;
+    const isSame = last?.event.type === event.type && mergeKeyOf(last.event) === mergeKeyOf(event);
     const suppressed = 'suppressed' in event ? event.suppressed : 0;
     const times = (isSame ? last.times : 0) + 1 + suppressed;
-    const earlier = isSame ? this.#kept.slice(1) : this.#kept.slice(0, MAX_KEPT - 1);
-    this.#kept = [{ at: this.#clock.wallNow(), event, times }, ...earlier];
+    const earlier = isSame ? this.#recent.slice(1) : this.#recent.slice(0, MAX_EVENTS - 1);
+    this.#recent = [{ at: this.#clock.wallNow(), event, times }, ...earlier];
   }
 
   latest(isSecret: (name: string) => boolean = isSecretName): readonly NewsItem[] {
-    return this.#kept.map(({ at, event, times }) => ({
+    return this.#recent.map(({ at, event, times }) => ({
       at,
       type: event.type,
       about: subjectOf(event),
@@ -45,13 +45,13 @@ export class News {
   }
 }
 
-/** Events of a type with an equal result are reported together. */
-function matterOf(event: ClusterEvent): string {
-  // During an outage the attempts of many entities would push out all other news.
+/** The key by which consecutive events of one type are merged into one item. */
+function mergeKeyOf(event: ClusterEvent): string {
+  // Merge by kind and step: in an outage, the attempts of many entities would evict all else.
   if (event.type === 'step.failed') return `${event.entity.split('/', 1)[0]} ${event.step}`;
   const subject = subjectOf(event);
   if (subject === null) return describe(event);
-  // Each attempt of a stranger comes from another port.
+  // Ignore the port, which differs for each connection from the same host.
   return 'address' in event && event.address === subject ? subject.replace(/:\d+$/, '') : subject;
 }
 

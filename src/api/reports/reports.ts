@@ -39,14 +39,14 @@ export class Reports implements CoreOwner {
   readonly inspector: InspectorBridge;
   readonly troubles: Troubles;
   readonly news: News;
-  /** Refreshes once at the end of the turn, for all changes of the turn. */
+  /** Schedules one `refresh` at the end of the tick, however often it is called. */
   readonly changed: () => void;
   readonly #ports: ReportPorts;
   #alarms: Alarms;
   #logger: Logger | undefined;
-  /** Null with the option `logger`, and in a simulation. */
+  /** The default log. Null if the option `logger` is set, and in a simulation. */
   #defaultLog: DefaultLog | null = null;
-  /** Waiting announcements, in order. */
+  /** The queued announcements (nodeUp, nodeDown and results of `connect`), in order. */
   #queue: (() => void)[] = [];
   #isHeld = false;
   #isAnnouncing = false;
@@ -81,7 +81,7 @@ export class Reports implements CoreOwner {
     this.#queue = [];
   }
 
-  /** Makes the waiting announcements, in order. */
+  /** Delivers the announcements that were held during `start`, and all later ones. */
   release(): void {
     this.#isHeld = false;
     this.#drain();
@@ -141,7 +141,7 @@ export class Reports implements CoreOwner {
     }
   }
 
-  /** Makes the function that reports when this callback of the user throws or rejects. */
+  /** Returns a function that reports an error or rejection of the named application callback. */
   failureOf(observer: string): (error: unknown) => void {
     return (error) => {
       this.event({ type: 'observer.failed', observer, error });
@@ -149,14 +149,14 @@ export class Reports implements CoreOwner {
     };
   }
 
-  /** Makes the observables of state emit the lists of the queries, if these have changed. */
+  /** Makes `nodes$` and `connectedNodes$` emit, if their lists have changed. */
   refresh(): void {
     if (this.#isMuted) return;
     this.streams.nodesChanged.notify();
     this.streams.connectedChanged.notify();
   }
 
-  /** Calls back after all announcements of earlier changes. */
+  /** Runs `announce` after the announcements of all earlier changes. */
   announce(announce: () => void): void {
     this.#queue.push(announce);
     this.#drain();

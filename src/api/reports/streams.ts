@@ -13,7 +13,7 @@ export interface NodeDown {
   readonly reason: NodeDownReason;
 }
 
-/** The lists that the queries return now. Undefined while the node does not run. */
+/** Returns the node lists behind the queries, or undefined while the node is not running. */
 export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others'> | undefined;
 
 export class Streams {
@@ -41,7 +41,7 @@ export class Streams {
   }
 }
 
-/** A list as an observable: the current list, then each different list. */
+/** An observable that emits the current list, and then the list after each real change. */
 function listOf(
   read: () => readonly NodeInfo[] | undefined,
   changes: Listeners<void>,

@@ -1,4 +1,4 @@
-/** Remembers events caused by mistakes, for programs like `chartmesh doctor`. */
+/** Remembers the events that indicate a misconfiguration, for `chartmesh doctor`. */
 import type { Trouble } from '../../inspect/diagnosis.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { NodeId } from '../../membership/node-id.ts';
@@ -6,18 +6,18 @@ import { isGuestId } from '../../membership/node-name.ts';
 import type { Clock } from '../../ports.ts';
 import { describe } from './log.ts';
 
-/** A refused node tries again within `reconnectMaxDelayMs`, and is noted again. */
-const LASTS_MS = 120_000;
+/** How long a trouble is kept. A refused node retries sooner by default, which renews the entry. */
+const RETENTION_MS = 120_000;
 const MAX_TROUBLES = 64;
 
 interface Noted extends Trouble {
-  /** By `clock.now`. */
+  /** The expiry time, on the monotonic clock. */
   readonly until: number;
 }
 
 export class Troubles {
   readonly #clock: Pick<Clock, 'now'>;
-  /** By trouble, the latest last. */
+  /** The troubles by event type and subject, oldest first. */
   readonly #noted = new Map<string, Noted>();
 
   constructor(clock: Pick<Clock, 'now'>) {
@@ -32,13 +32,13 @@ export class Troubles {
     this.#noted.delete(key);
     const [oldest] = this.#noted.keys();
     if (this.#noted.size >= MAX_TROUBLES && oldest !== undefined) this.#noted.delete(oldest);
-    // A failed store is reported once, until its next answer.
-    const lastsMs = event.type === 'store.failed' ? Number.POSITIVE_INFINITY : LASTS_MS;
+    // A store failure is emitted once per outage, so keep it until `store.recovered`.
+    const retentionMs = event.type === 'store.failed' ? Number.POSITIVE_INFINITY : RETENTION_MS;
     this.#noted.set(key, {
       type: event.type,
       reason: event.type === 'peer.refused' ? event.reason : null,
       text: describe(event),
-      until: this.#clock.now() + lastsMs,
+      until: this.#clock.now() + retentionMs,
     });
   }
 
@@ -53,7 +53,7 @@ export class Troubles {
   }
 }
 
-/** The node, address or store in trouble. Null for an event without a mistake. */
+/** The node or store that the event is about. Null if the event indicates no trouble. */
 function subjectOf(event: ClusterEvent): string | null {
   switch (event.type) {
     case 'store.failed':
@@ -64,7 +64,7 @@ function subjectOf(event: ClusterEvent): string | null {
       return event.nodeId;
     case 'peer.refused': {
       const { nodeId, reason } = event;
-      // A guest learns why it was refused, and was perhaps a command with a misspelt option.
+      // Skip guests: they get the error themselves, and may be a command with a misspelt option.
       const id = nodeId === null ? undefined : NodeId.tryParse(nodeId);
       if (id === undefined || isGuestId(id)) return null;
       // The event `name.conflict` reports the same.

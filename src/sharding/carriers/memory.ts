@@ -13,8 +13,8 @@ import {
   type ShardSubscriber,
 } from '../transport/carrier.ts';
 
-/** Consecutive turns before sockets and timers get their turn. */
-const MAX_TURNS = 64;
+/** After this many flushes in a row, the carrier yields to the event loop for I/O and timers. */
+const MAX_FLUSHES = 64;
 
 export type MemoryTransportOptions = TransportOptions;
 
@@ -43,7 +43,7 @@ class MemoryCarrier implements Carrier {
   /** Requests that were cancelled in the queue, or during the call of their handler. */
   readonly #cancelled = new Set<number>();
   #queue: QueuedFrame[] = [];
-  #turns = 0;
+  #flushes = 0;
   #answered: OnAnswer = () => {};
 
   constructor(clock: Clock) {
@@ -59,13 +59,13 @@ class MemoryCarrier implements Carrier {
       return new ShardOverloadedError(frame.shard, 'carrier');
     }
     if (this.#queue.length === 0) {
-      this.#turns = (this.#turns + 1) % MAX_TURNS;
-      if (this.#turns === 0) this.#clock.afterPoll(this.#flush);
+      this.#flushes = (this.#flushes + 1) % MAX_FLUSHES;
+      if (this.#flushes === 0) this.#clock.afterPoll(this.#flush);
       else this.#clock.endOfTurn(this.#flush);
     }
     const { exchange, shard, type, headers, ttlMs, timeoutMs, extras } = frame;
     const since = this.#clock.now();
-    // Neither side sees later changes of the data.
+    // Copy the data, as a network would, so that neither side sees later changes.
     const data = new Uint8Array(frame.data);
     this.#queue.push({ exchange, shard, type, data, headers, ttlMs, timeoutMs, extras, since });
     return null;
@@ -113,7 +113,7 @@ class MemoryCarrier implements Carrier {
     if (subscriber === undefined) {
       return this.#answered(exchange, failed(frame, new NoShardSubscriberError(shard)));
     }
-    // Earlier requests of this turn may have blocked the process.
+    // Subtract the time in the queue: earlier handlers of this tick may have blocked the process.
     const waitedMs = this.#clock.now() - frame.since;
     frame.ttlMs = remainingAfter(frame.ttlMs, waitedMs);
     frame.timeoutMs = remainingAfter(frame.timeoutMs, waitedMs);

@@ -51,20 +51,37 @@ export interface MeshTransportOptions extends TransportOptions {
  * running cluster. When the cluster stops, all subscriptions end. After a restart, shards can be
  * subscribed again.
  *
+ * Requests from one transport to one node keep their order, so a large message delays the next.
+ * Requests to a crashed node fail at once, and those to a frozen node after the heartbeat timeout.
+ * A reply that finds its send queue full is dropped, and the request times out. A new process may
+ * get `NoShardSubscriberError` until it has connected to all nodes.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { Client, meshTransport } from 'chartmesh/sharding';
+ *
+ * await Cluster.start({ nodeName: 'api', host: '127.0.0.1', seeds: ['127.0.0.1:4001'] });
+ * const transport = meshTransport(Cluster, { name: 'quotas' });
+ * const client = new Client({ transport, numShards: 256 });
+ * console.log(await client.key('tenant-1').getNodeInfo());
+ * ```
+ *
  * @throws InvalidShardingOptionError
  */
 export function meshTransport(
   cluster: MeshCluster,
   options: MeshTransportOptions = {},
 ): MeshTransport {
-  const inside = ActorsOwner.internals(cluster?.actors);
-  if (inside === undefined) throw new InvalidShardingOptionError('a cluster is required', cluster);
+  const internals = ActorsOwner.internals(cluster?.actors);
+  if (internals === undefined)
+    throw new InvalidShardingOptionError('a cluster is required', cluster);
   checkOptionNames(options, ['name', ...TRANSPORT_OPTIONS]);
   const { name = 'default', ...others } = options;
   if (!isActorName(name)) {
     throw new InvalidShardingOptionError('name must be a string of 1 to 255 bytes', name);
   }
-  return new MeshTransport(inside, name, { clock: inside.clock, ...others });
+  return new MeshTransport(internals, name, { clock: internals.clock, ...others });
 }
 
 /** A transport that tracks the connected nodes, which a `Node` needs to compute its own shards. */
@@ -76,11 +93,11 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
     return this.giveBack();
   };
 
-  constructor(inside: ActorInternals, name: string, options: TransportOptions) {
-    const carrier = new MeshCarrier(inside, name);
+  constructor(internals: ActorInternals, name: string, options: TransportOptions) {
+    const carrier = new MeshCarrier(internals, name);
     super(carrier, options);
     this.#carrier = carrier;
-    this.#actors = inside.actors;
+    this.#actors = internals.actors;
     this.#actors.beforeDraining.add(this.#handOver);
   }
 
@@ -124,24 +141,24 @@ export class MeshTransport extends CarriedTransport implements LiveTransport {
 
 class MeshCarrier implements Carrier {
   readonly name: string;
-  readonly #inside: ActorInternals;
+  readonly #internals: ActorInternals;
   #answered: OnAnswer = () => {};
   #lost: OnLost = () => {};
   /** The endpoint in the current run of the node; null until the first use. */
   #endpoint: MeshEndpoint | null = null;
   #isClosed = false;
 
-  constructor(inside: ActorInternals, name: string) {
-    this.#inside = inside;
+  constructor(internals: ActorInternals, name: string) {
+    this.#internals = internals;
     this.name = name;
   }
 
   get inspect(): Inspect | null {
-    return this.#inside.actors.inspect;
+    return this.#internals.actors.inspect;
   }
 
   get probe(): Probe | null {
-    return this.#inside.counters.probe ?? null;
+    return this.#internals.counters.probe ?? null;
   }
 
   /** @throws TransportDownError, TransportClosedError */
@@ -153,7 +170,7 @@ class MeshCarrier implements Carrier {
 
   /** @throws InvalidShardingOptionError on a guest, and all errors of `endpoint` */
   serving(): MeshEndpoint {
-    if (this.#inside.actors.openLife?.isGuest) {
+    if (this.#internals.actors.openLife?.isGuest) {
       throw new InvalidShardingOptionError('a guest of a cluster takes no requests: start a node');
     }
     return this.endpoint();
@@ -193,12 +210,12 @@ class MeshCarrier implements Carrier {
   #currentEndpoint(): MeshEndpoint | ShardingError {
     if (this.#endpoint !== null) return this.#endpoint;
     if (this.#isClosed) return new TransportClosedError();
-    const { actors, clock } = this.#inside;
+    const { actors, clock } = this.#internals;
     const { node } = actors.openLife ?? {};
     if (node === undefined) return clusterDown('no');
     this.#endpoint = new MeshEndpoint(this.name, node, this.#answered, () => {
       this.#endpoint = null;
-      // By then, each pending request has its own error.
+      // Wait a tick, so that each pending request first fails with its own, more exact error.
       clock.endOfTurn(() => this.#lost(writeFailure(clusterDown('maybe'))));
     });
     return this.#endpoint;

@@ -38,11 +38,35 @@ export interface ClientOptions {
   readonly clock?: Clock | undefined;
 }
 
-/** Sends messages to shards, and to the shards of keys. */
+/**
+ * Sends messages to shards, and to the shards of keys.
+ *
+ * A request arrives at most once, as a copy, and ends with one reply or a `ShardingError`.
+ *
+ * @example
+ * ```ts
+ * import { Client, memoryTransport, message, messageHandler, Node, on } from 'chartmesh/sharding';
+ *
+ * const greet = message<{ name: string }, string>('greet');
+ * const transport = memoryTransport();
+ * const handler = messageHandler(on(greet, ({ name }) => `Hello, ${name}`));
+ * const node = new Node({ transport, shards: [0], handler });
+ * node.run().catch(console.error);
+ * await node.started;
+ *
+ * const client = new Client({ transport, numShards: 1 });
+ * console.log(await client.key('tenant-1').request(greet, { name: 'Ada' }));
+ * await transport.close();
+ * ```
+ */
 export class Client {
   readonly numShards: number;
   readonly seed: string;
-  /** Emits each notify on this transport, by any client, that fails after the call has returned. */
+  /**
+   * Emits each notify on this transport, by any client, that fails after the call has returned.
+   *
+   * Without a subscriber, the first failure is a process warning.
+   */
   readonly failures$: Observable<NotifyFailure>;
   readonly #transport: ClientTransport;
   readonly #options: readonly ClientOption[];

@@ -80,6 +80,8 @@ export class Message<Sent = unknown, Received = Sent, Given = unknown, Answer = 
  * that implement Standard Schema, as in `message('GetUser', { input, output })`. Both sides check
  * the values against the schemas.
  *
+ * Schemas must be synchronous.
+ *
  * @throws InvalidShardingOptionError
  */
 export function message<Input = unknown, Output = unknown>(

@@ -16,7 +16,7 @@ export function utf8Text(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString();
 }
 
-/** Reads untrusted JSON. Undefined for an invalid text. */
+/** Parses untrusted JSON. Returns undefined if it is invalid. */
 export function jsonIn(text: string): unknown {
   try {
     return JSON.parse(text);
@@ -37,7 +37,7 @@ export function isDetached(bytes: Uint8Array): boolean {
   }
 }
 
-/** The bytes of the answer. Throws for an unsendable value, since the handler is at fault. */
+/** Converts a handler's result to bytes. Throws if the result cannot be sent. */
 export function answerBytes(value: unknown): Uint8Array {
   if (value !== undefined && typeof value !== 'string' && !isBytes(value)) {
     throw new TypeError('a handler must return bytes, a string or nothing');

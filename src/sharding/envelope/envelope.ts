@@ -37,6 +37,10 @@ export function withHeader(name: string, value: string): EnvelopeOption {
 /**
  * Sets the time to live in milliseconds, rounded up. 0 means no limit.
  *
+ * The TTL does not depend on synchronised clocks, and time in send queues does not count towards
+ * it. When it has expired, the caller waits up to 0.5 s more to learn whether a handler had
+ * started.
+ *
  * @throws InvalidShardingOptionError
  */
 export function withTtl(ttlMs: number): EnvelopeOption {
@@ -62,7 +66,7 @@ export class Envelope {
   readonly ttlMs: number;
   readonly createdAtMs: number;
   readonly #clock: EnvelopeClock;
-  /** A time of the monotonic clock. */
+  /** The expiry time, on the monotonic clock. */
   readonly #expiresAt: number;
 
   /** `leftMs` is the remaining TTL of a received envelope, which was created on another clock. */
@@ -75,8 +79,8 @@ export class Envelope {
     this.ttlMs = ttlMs;
     this.createdAtMs = createdAtMs;
     this.#clock = dates;
-    const ages = ttlMs > 0 && createdAtMs > 0;
-    this.#expiresAt = ages
+    const canExpire = ttlMs > 0 && createdAtMs > 0;
+    this.#expiresAt = canExpire
       ? dates.now() + (leftMs ?? ttlMs - (dates.wallNow() - createdAtMs))
       : Number.POSITIVE_INFINITY;
   }

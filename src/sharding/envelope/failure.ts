@@ -32,7 +32,9 @@ export type WireCause =
 
 const MAX_CAUSES = 4;
 
-/** The input of a reader. `read` returns a field. The options of an error take the `cause`. */
+/**
+ * Typed accessors for a failure's fields. With its `cause`, it also serves as an error's options.
+ */
 function wireFields(read: (name: string) => unknown, delivered: Delivered, cause?: Error) {
   const text = (name: string): string => {
     const value = read(name);
@@ -100,7 +102,7 @@ const READERS: readonly Reader[] = [
   (f) => new sharding.SubscribeError(f.number('shard'), f),
 ];
 
-/** The readers by error code. An error without fields shows each reader's code and field names. */
+/** The readers by error code. A dry run of each reader finds its code and the fields it reads. */
 const FAILURES = new Map<unknown, { readonly fields: ReadonlySet<string>; readonly read: Reader }>(
   READERS.map((read) => {
     const fields = new Set<string>();
@@ -158,7 +160,7 @@ export function readFailure(wire: unknown, depth = 0): ShardingError {
   if (!codec) return new sharding.UnknownFailureError(textIn(code, 'none'), text, reached);
   const field = (name: string): unknown => fieldsOf(fields)[name];
   const error = codec.read(wireFields(field, reached, readCause(cause, depth)));
-  // The constructor lacks values that did not travel, so the text comes from the sender.
+  // Use the sender's message, since the constructor lacks the values that were not transmitted.
   error.message = text;
   return error;
 }

@@ -13,8 +13,8 @@ export const MAX_UTF8_BYTES = 3;
 const RESERVED_PREFIX = 'x-clstr-';
 
 /**
- * Has an empty prototype, so a lookup finds only headers that were set. V8 treats an object without
- * any prototype as a dictionary, at a cost of some microseconds per request.
+ * A headers object with an empty prototype, so that a lookup finds only headers that were set.
+ * `Object.create(null)` would make V8 use a dictionary, which costs microseconds per request.
  */
 class OwnHeaders {
   [name: string]: string;
@@ -51,8 +51,8 @@ export function copyHeaders(headers: Headers | undefined): Headers {
 }
 
 /**
- * Reads headers from a message of another node: the key, if any, then names and values in turn from
- * index `from`. A single element at the end is no header.
+ * Reads headers from a received message: the key, if any, then alternating names and values from
+ * index `from`. An odd element at the end holds the extras, and is skipped.
  */
 export function headersFromList(key: unknown, list: readonly unknown[], from: number): Headers {
   if (list.length <= from + 1) return typeof key === 'string' ? keyHeaders(key) : NONE;

@@ -35,8 +35,8 @@ function toJson(value: unknown, side: PayloadSide): string {
   let text: string | undefined;
   let loss: string | null;
   try {
-    text = textOf(value);
-    // Fails for a value of many levels, which `JSON.stringify` may still take.
+    text = stringify(value);
+    // This may overflow the stack for a deeply nested value that `JSON.stringify` accepts.
     loss = jsonLoss(value);
   } catch (error) {
     throw invalid(side, `the value cannot be written as JSON: ${String(error)}`, error);
@@ -46,8 +46,8 @@ function toJson(value: unknown, side: PayloadSide): string {
   return text;
 }
 
-/** Undefined for a function, and for a value with a BigInt, of which `jsonLoss` finds the path. */
-function textOf(value: unknown): string | undefined {
+/** Stringifies a value. Undefined for a function, or for a BigInt, whose path `jsonLoss` finds. */
+function stringify(value: unknown): string | undefined {
   try {
     return JSON.stringify(value);
   } catch (error) {
@@ -77,7 +77,7 @@ function invalid({ of, type }: PayloadSide, problem: string, cause?: unknown): I
 }
 
 /** The built-in classes whose content JSON leaves out. */
-const LOST: readonly (readonly [is: (value: unknown) => boolean, kind: string])[] = [
+const LOSSY_CLASSES: readonly (readonly [is: (value: unknown) => boolean, kind: string])[] = [
   [types.isMap, 'a Map'],
   [types.isSet, 'a Set'],
   [types.isNativeError, 'an Error'],
@@ -86,18 +86,18 @@ const LOST: readonly (readonly [is: (value: unknown) => boolean, kind: string])[
 ];
 
 /** Built-in classes with a JSON form. All others without fields, such as `Headers`, become `{}`. */
-const HELD = new Set(['Object', 'Number', 'String', 'Boolean']);
+const JSON_CLASSES = new Set(['Object', 'Number', 'String', 'Boolean']);
 
 /**
- * The path and the kind of the first such value, as in `list[3].tags is a Set`. Null if there is
- * none. The given value has no circles before its first BigInt.
+ * Describes the first value that JSON would lose, as in `list[3].tags is a Set`. Null if there is
+ * none. `JSON.stringify` has run before, so the search meets no cycle.
  */
 function jsonLoss(value: unknown): string | null {
   const loss = lossIn(value);
   return loss?.startsWith(' ') ? `the value${loss}` : loss && join('', loss);
 }
 
-/** The steps from the value to the loss, and then its kind. */
+/** The path from `value` to the first lost value, followed by its kind. Null if there is none. */
 function lossIn(value: unknown): string | null {
   if (typeof value === 'number') return Number.isFinite(value) ? null : ` is ${value}`;
   // Some programs give BigInts a method `toJSON`.
@@ -110,11 +110,11 @@ function lossIn(value: unknown): string | null {
     if (types.isDate(value)) return null;
   }
   if ('toJSON' in value && typeof value.toJSON === 'function') return lossIn(value.toJSON(''));
-  const kind = LOST.find(([is]) => is(value))?.[1];
+  const kind = LOSSY_CLASSES.find(([is]) => is(value))?.[1];
   if (kind !== undefined) return ` is ${kind}`;
   const names = Object.keys(value);
   const tag = names.length === 0 ? Object.prototype.toString.call(value).slice(8, -1) : 'Object';
-  return HELD.has(tag) ? lossInFields(value, names) : ` is a ${tag}`;
+  return JSON_CLASSES.has(tag) ? lossInFields(value, names) : ` is a ${tag}`;
 }
 
 function lossInItems(items: readonly unknown[]): string | null {

@@ -59,6 +59,20 @@ const OPTIONS = [...KEY_HANDLER_OPTIONS, 'input', 'toEvent', 'schema'];
  *
  * When an actor fails or ends, its pending requests fail. The next message starts a new actor.
  *
+ * An actor also ends after `idleMs`, when `cacheSize` evicts it, or when its node releases the
+ * shard. A server or a function first gets up to 30 s to finish its messages. XState logic is
+ * stopped as soon as no request waits for it, so use `request` for work that must finish.
+ *
+ * @example
+ * ```ts
+ * import { actorHandler } from 'chartmesh/sharding';
+ *
+ * export const handler = actorHandler(() => {
+ *   let sum = 0;
+ *   return ({ by }: { by: number }) => (sum += by);
+ * });
+ * ```
+ *
  * @throws InvalidShardingOptionError
  */
 export function actorHandler(
@@ -102,7 +116,7 @@ export function actorHandler(
   );
 }
 
-/** XState actors get `replyTo` in their events, and the function may return a shared object. */
+/** Copies each event, since `replyTo` is added to it and `toEvent` may return a shared object. */
 function copies(toEvent: ToEvent): ToEvent {
   return (envelope, context) => {
     const event = toEvent(envelope, context);

@@ -39,7 +39,7 @@ interface Sending {
 
 /** The number of the only actor in this slot. */
 const ACTOR_NUMBER = 1;
-/** Stands for the sender, since a request does not name the sending node. */
+/** A placeholder for the sender, since a request does not name the sending node. */
 const UNKNOWN_NODE: Sender = { nodeId: NodeId.parse('somebody@shards:1') };
 
 export class KeyActor implements KeyHandling, ActorHost {
@@ -52,7 +52,7 @@ export class KeyActor implements KeyHandling, ActorHost {
   /** The notify being delivered, to collect its failures. */
   #sending: Sending | null = null;
   #isClosing = false;
-  /** The error of the last failed request or message, which may be that of the end. */
+  /** The last error reported to a caller, so that the actor's end does not report it again. */
   #reported: unknown = null;
 
   constructor(host: KeyActorHost) {
@@ -83,12 +83,12 @@ export class KeyActor implements KeyHandling, ActorHost {
     return this.#ask(actor, message, envelope, context);
   };
 
-  /** True while the actor goes on without a further message. */
+  /** True while the actor has a pending delay or promise. */
   get isWaiting(): boolean {
     return this.#actor?.isWaiting?.() === true;
   }
 
-  /** Ends the actor after its current work, or after a time limit. */
+  /** Ends the actor after its current work, or after a timeout. */
   async close(): Promise<void> {
     this.#isClosing = true;
     const isDone = await this.#whenSettled();
@@ -117,7 +117,9 @@ export class KeyActor implements KeyHandling, ActorHost {
     }
   }
 
-  /** Waits for the failures of requests, which may follow the end in the same turn. */
+  /**
+   * Reports a failed actor to `onError`, unless a request fails with the same error in this tick.
+   */
   #reportUnknownEnd(error: ActorEndedError): void {
     this.#host.clock.endOfTurn(() => {
       if (this.#reported !== error.cause) this.#host.failed(error);
@@ -127,7 +129,7 @@ export class KeyActor implements KeyHandling, ActorHost {
   deadLetter(reason: DeadLetterReason, _message: unknown, _from: Sender, error?: unknown): void {
     const sending = this.#sending;
     if (sending === null) {
-      // Messages behind the one that broke the actor have no error of their own.
+      // Messages queued behind the one that failed the actor have no error of their own.
       this.#reported = error ?? this.#reported;
       this.#host.failed(error ?? this.#endError ?? new ActorEndedError('stopped', 'no'));
       return;
@@ -170,7 +172,7 @@ export class KeyActor implements KeyHandling, ActorHost {
           }
         },
         fail: (_by, _ask, reason, delivered, error) => {
-          // Messages behind the one that broke the actor have no error of their own.
+          // Messages queued behind the one that failed the actor have no error of their own.
           this.#reported = error ?? this.#reported;
           // A machine that throws reports its end first, with the error.
           const failure = reason === 'failed' ? this.#endError : null;

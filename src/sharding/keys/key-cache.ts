@@ -3,10 +3,10 @@ import { SHARDING } from '../../limits/sharding.ts';
 import { limitOption } from '../transport/options.ts';
 import type { KeySlot } from './key-slot.ts';
 
-/** The cache allocates its full size at once. */
+/** The largest finite `cacheSize`. The LRU cache allocates its full size at once. */
 const MAX_CACHE = 1_000_000;
-/** The search for a handler that does not wait ends after so many. */
-const MAX_SPARED = 1_024;
+/** How many handlers with pending work an eviction skips before it takes the oldest anyway. */
+const MAX_SKIPPED = 1_024;
 
 /** The slots of the kept handlers, by key. A `Map` keeps all handlers. */
 export type KeyCache = LRUCache<string, KeySlot> | Map<string, KeySlot>;
@@ -18,16 +18,16 @@ export function keyCache(options: { readonly cacheSize?: number | undefined }): 
   return new LRUCache({ max: limitOption(options, 'cacheSize', defaults, MAX_CACHE) });
 }
 
-/** The least recently used handler of a full cache. Handlers that wait come last. */
-export function nextToEnd(cache: KeyCache): KeySlot | undefined {
+/** The handler to evict from a full cache: the least recently used one without pending work. */
+export function nextToEvict(cache: KeyCache): KeySlot | undefined {
   if (cache instanceof Map || cache.size < cache.max) return undefined;
   let oldest: KeySlot | undefined;
-  let spared = 0;
+  let skipped = 0;
   for (const slot of cache.rvalues()) {
     if (slot?.isWaiting === false) return slot;
     oldest ??= slot;
-    spared += 1;
-    if (spared === MAX_SPARED) break;
+    skipped += 1;
+    if (skipped === MAX_SKIPPED) break;
   }
   return oldest;
 }

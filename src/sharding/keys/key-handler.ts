@@ -17,6 +17,23 @@ export interface KeyHandler extends ServerHandler {
 /**
  * Creates a handler for each key at its first message, and uses it for later messages, too.
  *
+ * If the creation fails, the next message tries again. A handler ends after `idleMs` without work,
+ * when `cacheSize` evicts it, or when its node releases the shard. With `idleMs`, timers keep the
+ * process alive until you call `close`.
+ *
+ * @example
+ * ```ts
+ * import { keyHandler } from 'chartmesh/sharding';
+ *
+ * export const handler = keyHandler((key) => {
+ *   let requests = 0;
+ *   return () => {
+ *     requests += 1;
+ *     return `${key}: ${requests}`;
+ *   };
+ * });
+ * ```
+ *
  * @throws InvalidShardingOptionError
  */
 export function keyHandler(create: CreateForKey, options: KeyHandlerOptions = {}): KeyHandler {

@@ -14,10 +14,10 @@ export interface KeyHandling {
   close?(): unknown;
 }
 
-/** The slot of a key's handler: created once for all waiting messages, ended after the last. */
+/** The cache entry of a key's handler. It tracks the handler's creation, its calls and its end. */
 export class KeySlot {
   readonly key: string;
-  /** The subscription that has brought the last message. */
+  /** The subscription through which the last message arrived. */
   subscription: ShardSubscription | null = null;
   /** The time of the last message, or of work without a message. */
   lastUsedAt = 0;
@@ -26,7 +26,7 @@ export class KeySlot {
   #handling: KeyHandling | null = null;
   #calls = 0;
   #isClaimed = false;
-  /** Work after a call of `leave`; null until then. */
+  /** The handler's remaining work, which it passed to `leave`. Null until it has called `leave`. */
   #remainingWork: Promise<unknown> | null = null;
   #onIdle: (() => void) | null = null;
 
@@ -47,12 +47,12 @@ export class KeySlot {
     return this.#calls > 0;
   }
 
-  /** True while the handler works without a message, as a chart with a pending delay. */
+  /** True while the handler has pending work without a message, such as a machine's delay. */
   get isWaiting(): boolean {
     return this.#handling !== null && this.#lease.isWaiting();
   }
 
-  /** The node has given back the shard of the last message. */
+  /** Whether the node has released the shard of the last message. */
   get hasMoved(): boolean {
     return this.subscription?.isEnded === true;
   }
@@ -74,7 +74,9 @@ export class KeySlot {
     if (this.#calls === 0) this.#onIdle?.();
   }
 
-  /** Returns false when an earlier message has ended the new handler, so another is needed. */
+  /**
+   * Claims a new handler for a message that waited for it. False if an earlier one has ended it.
+   */
   claimForWaiting(): boolean {
     const isSpent = this.#isClaimed && this.#remainingWork !== null;
     this.#isClaimed = true;
@@ -87,7 +89,7 @@ export class KeySlot {
   }
 
   /**
-   * Closes the handler after its current messages or a time limit. Resolves once it has ended.
+   * Closes the handler after its current messages, or after a timeout. Resolves once it has ended.
    *
    * @throws errors of the handler's `close`
    */
@@ -115,9 +117,9 @@ export interface KeyLease {
   leave(rest?: PromiseLike<unknown>): void;
 }
 
-/** The lease with the parts for the actors of this package. */
+/** `KeyLease` with the internal members that `actorHandler` needs. */
 export interface HandlerLease extends KeyLease {
-  /** The inspector of the cluster that has brought the first message; null without one. */
+  /** The inspector of the cluster through which the first message arrived, or null. */
   readonly inspect: Inspect | null;
   /** True while the handler waits for a timer or a promise, without a message. */
   isWaiting: () => boolean;

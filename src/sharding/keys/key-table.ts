@@ -15,7 +15,7 @@ import { safeListener, timeOption } from '../transport/options.ts';
 import { handlerFailure } from '../transport/send-errors.ts';
 import type { ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
-import { type KeyCache, keyCache, nextToEnd } from './key-cache.ts';
+import { type KeyCache, keyCache, nextToEvict } from './key-cache.ts';
 import {
   type CreateForKey,
   type KeyFailure,
@@ -33,7 +33,7 @@ export class KeyTable {
   readonly #create: CreateForKey;
   readonly #extract: (envelope: Envelope) => string;
   readonly #onError: (failure: KeyFailure) => void;
-  /** True without a function of the user. */
+  /** Whether `onError` is the default, which emits process warnings. */
   readonly #warns: boolean;
   readonly #clock: Clock;
   /** The idle timeout. `Infinity` disables it. */
@@ -42,13 +42,15 @@ export class KeyTable {
   readonly #slots: KeyCache;
   /** The queues of serial keys; null without the option `serial`. */
   readonly #queues: PerKey | null;
-  /** Busy handlers removed from the cache. Each returns with its key's next message, or ends. */
+  /**
+   * Evicted handlers that are still busy. The key's next message restores one; otherwise it ends.
+   */
   readonly #evicted = new Map<string, KeySlot>();
   /** Keys with an ending handler. A new handler waits for the end. */
   readonly #closing = new Map<string, Promise<void>>();
   readonly #watched = new WeakSet<ShardSubscription>();
-  readonly #planSweep: () => void;
-  #hasWarnedOfRoom = false;
+  readonly #scheduleSweep: () => void;
+  #hasWarnedOfEviction = false;
   #closed: Promise<void> | null = null;
   /** True once the queues of serial keys are empty, since queued messages may create a handler. */
   #isClosed = false;
@@ -67,7 +69,7 @@ export class KeyTable {
     this.#idleMs = isEndless ? idleMs : timeOption({ idleMs }, 'idleMs', { idleMs });
     const checkMs = this.#idleMs / CHECKS_PER_IDLE_TIME;
     this.#idleCheck = pauseBefore(() => this.#retireIdle(), clock, checkMs);
-    this.#planSweep = oncePerTurn(clock, () => this.#retireMoved());
+    this.#scheduleSweep = oncePerTurn(clock, () => this.#retireMoved());
     this.#slots = keyCache(options);
   }
 
@@ -87,10 +89,10 @@ export class KeyTable {
     if (!this.#queues.hasRoom(key)) throw new ShardOverloadedError(envelope.shard, 'key');
     if (context instanceof Call) context.heldKey = key;
     const work = () => this.#dispatch(key, envelope, context);
-    const turns = this.#queues;
-    if (!turns.has(key) || !(context instanceof Call)) return turns.run(key, work, context);
-    return context.parkUntilTurn((comeBack) =>
-      turns.run(key, () => unlessAborted(comeBack(), context.signal, work), context),
+    const queues = this.#queues;
+    if (!queues.has(key) || !(context instanceof Call)) return queues.run(key, work, context);
+    return context.parkUntilTurn((reacquire) =>
+      queues.run(key, () => unlessAborted(reacquire(), context.signal, work), context),
     );
   }
 
@@ -142,20 +144,20 @@ export class KeyTable {
     const slot = this.#slots.get(key) ?? this.#restore(key);
     if (slot === undefined || slot.subscription === subscription) return slot;
     if (slot.hasMoved) {
-      // Another node has answered for the key meanwhile.
+      // The shard was released meanwhile, so another node may have newer state for the key.
       this.#retire(slot);
       return undefined;
     }
-    this.#follow(slot, subscription);
+    this.#watchSubscription(slot, subscription);
     return slot;
   }
 
-  /** Ends the handler when the node gives back the shard. */
-  #follow(slot: KeySlot, subscription: ShardSubscription | null): void {
+  /** Watches the subscription, to end the handler when the node releases the shard. */
+  #watchSubscription(slot: KeySlot, subscription: ShardSubscription | null): void {
     slot.subscription = subscription;
     if (subscription === null || this.#watched.has(subscription)) return;
     this.#watched.add(subscription);
-    void subscription.ended.then(this.#planSweep);
+    void subscription.ended.then(this.#scheduleSweep);
   }
 
   #retireMoved(): void {
@@ -181,26 +183,26 @@ export class KeyTable {
         throw failure;
       }),
     );
-    this.#follow(slot, subscription);
+    this.#watchSubscription(slot, subscription);
     this.#add(slot);
-    this.#planIdleCheck();
+    this.#scheduleIdleCheck();
     return slot;
   }
 
   #add(slot: KeySlot): void {
-    const removed = nextToEnd(this.#slots);
+    const removed = nextToEvict(this.#slots);
     if (removed) this.#slots.delete(removed.key);
     this.#slots.set(slot.key, slot);
     if (removed === undefined) return;
-    if (removed.isWaiting) this.#notifyOfRoom(removed);
+    if (removed.isWaiting) this.#reportEviction(removed);
     if (this.#isInUse(removed)) this.#evicted.set(removed.key, removed);
     else this.#end(removed);
   }
 
-  /** The default warning comes once, since every further key ends another chart. */
-  #notifyOfRoom({ key }: KeySlot): void {
-    if (this.#hasWarnedOfRoom && this.#warns) return;
-    this.#hasWarnedOfRoom = true;
+  /** Reports the eviction of a machine with pending work. The default warning comes only once. */
+  #reportEviction({ key }: KeySlot): void {
+    if (this.#hasWarnedOfEviction && this.#warns) return;
+    this.#hasWarnedOfEviction = true;
     const cause = new Error(
       `it had a pending delay or promise, as all ${this.#slots.size} others: raise \`cacheSize\``,
     );
@@ -266,8 +268,8 @@ export class KeyTable {
     this.#closing.set(key, ended);
   }
 
-  /** Runs while handlers exist. */
-  #planIdleCheck(): void {
+  /** Schedules the next idle check, as long as handlers exist. */
+  #scheduleIdleCheck(): void {
     if (this.#idleMs < Number.POSITIVE_INFINITY && this.#slots.size > 0) this.#idleCheck.plan();
   }
 
@@ -278,6 +280,6 @@ export class KeyTable {
       if (slot.isWaiting) slot.lastUsedAt = now;
       else this.#retire(slot);
     }
-    this.#planIdleCheck();
+    this.#scheduleIdleCheck();
   }
 }

@@ -59,10 +59,10 @@ export class PerKey {
       if (signal?.aborted) throw signal.reason;
       const jobs = this.#queues.get(key);
       let context: AsyncResource | null = null;
-      let letGo = () => {};
+      let removeAbortListener = () => {};
       const job: Job = {
         run: async () => {
-          letGo();
+          removeAbortListener();
           try {
             resolve(await (context ? context.runInAsyncScope(task) : task()));
           } catch (error) {
@@ -70,16 +70,16 @@ export class PerKey {
           }
         },
         refuse: (error) => {
-          letGo();
+          removeAbortListener();
           this.#queues.get(key)?.delete(job);
           reject(error);
         },
       };
       if (jobs === undefined) return void this.#runQueue(key, job);
-      // The queue runs in the context of its first task.
+      // Keep the caller's async context: the queue itself runs in that of its first task.
       context = new AsyncResource('CHARTMESH');
       jobs.add(job);
-      if (signal) letGo = onAbort(signal, () => job.refuse(signal.reason));
+      if (signal) removeAbortListener = onAbort(signal, () => job.refuse(signal.reason));
     });
   }
 

@@ -15,7 +15,7 @@ export interface ShardAssignmentHost {
   readonly handle: ServerHandler;
   /** Called after each change of the shards. */
   changed(): void;
-  /** Subscriptions ended without `end`. With an error only some did: the node must end the rest. */
+  /** Called when subscriptions end without `end`. With an error, the node must end the rest. */
   ended(error?: SubscribeError): void;
 }
 
@@ -28,8 +28,8 @@ export function givenShards(
   transport: ServerTransport,
   host: ShardAssignmentHost,
 ): ShardAssignment {
-  // A signal for each subscription, even an unconfirmed one: Node.js warns of many listeners.
-  const endings = shards.map(() => new AbortController());
+  // One signal per subscription, because Node.js warns when one signal has many listeners.
+  const controllers = shards.map(() => new AbortController());
   let isEnding = false;
   const subscriptions: Subscription[] = [];
   let open = shards.length;
@@ -43,14 +43,14 @@ export function givenShards(
   };
   const end = async () => {
     isEnding = true;
-    for (const ending of endings) ending.abort();
+    for (const controller of controllers) controller.abort();
     await Promise.allSettled(subscriptions.map((subscription) => subscription.unsubscribe()));
   };
   const begin = async () => {
     const results = await Promise.allSettled(
       shards.map(async (shard, at) => {
         const onEnd = (cause?: Error) => void ended(shard, cause);
-        const options = { onEnd, signal: endings[at]?.signal };
+        const options = { onEnd, signal: controllers[at]?.signal };
         subscriptions.push(await transport.subscribeShard(shard, host.handle, options));
       }),
     );

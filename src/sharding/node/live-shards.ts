@@ -23,7 +23,7 @@ export function liveShards(
   let shards: readonly number[] = [];
 
   /** Warns once about a node with another scheme, if both had started before they connected. */
-  function warnOfStranger(): void {
+  function warnOfSchemeMismatch(): void {
     const stranger = part?.stranger();
     if (stranger === undefined || hasWarned) return;
     hasWarned = true;
@@ -66,7 +66,7 @@ export function liveShards(
     begin: async () => {
       const joined = await transport.takePart(scheme.service, {
         changed: () => {
-          warnOfStranger();
+          warnOfSchemeMismatch();
           void updateShards().catch(() => {});
         },
         ended: () => host.ended(),
@@ -74,12 +74,12 @@ export function liveShards(
       if (isEnded) return joined.leave();
       const stranger = joined.stranger();
       if (stranger) {
-        // The newcomer gives way, since the existing nodes may already have clients.
+        // The new node is the one to fail, since the existing nodes may already have clients.
         joined.leave();
         throw scheme.differsFrom(stranger);
       }
       part = joined;
-      // In the same turn, so the remaining nodes learn of this node together with its shards.
+      // Subscribe in the same tick, so that other nodes learn of this node and its shards together.
       await updateShards();
     },
     end: async () => {

@@ -1,4 +1,4 @@
-/** The answer of a node to a request for its id and shards. No handler of the user is involved. */
+/** The built-in request for a node's id and shards. The application's handler never sees it. */
 
 import { InvalidPayloadError } from '../../errors/handlers.ts';
 import { fieldsOf } from '../../fields.ts';

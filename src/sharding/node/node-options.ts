@@ -1,4 +1,4 @@
-/** The options of a node and their rules, and the shards that follow from them. */
+/** Validates the options of a `Node`, and creates its shard assignment from them. */
 import { InvalidShardError, InvalidShardingOptionError } from '../../errors/sharding.ts';
 import type { Clock, Logger, Random } from '../../ports.ts';
 import { systemRandom } from '../../system/random.ts';
@@ -41,7 +41,11 @@ export interface GivenShardsOptions extends CommonOptions {
   readonly nodeId?: string | undefined;
   /** The transport that delivers the requests for the node's shards. */
   readonly transport: ServerTransport;
-  /** The shards of this node. A node without shards receives no requests. */
+  /**
+   * The shards of this node. A node without shards receives no requests.
+   *
+   * If two nodes have the same shard, each request goes to one of them.
+   */
   readonly shards: readonly number[];
   /**
    * The total number of shards, as in the clients. With this option, the node refuses keys that
@@ -63,7 +67,12 @@ export interface LiveShardsOptions extends CommonOptions {
   readonly transport: LiveTransport;
   /** Omit it: the node computes its own share. To list the shards, see `GivenShardsOptions`. */
   readonly shards?: undefined;
-  /** The total number of shards, the same on all nodes and clients. */
+  /**
+   * The total number of shards, the same on all nodes and clients.
+   *
+   * Use 256 for up to five nodes, and 1,024 for more; at most 65,536. With too few shards per node,
+   * the shares are noticeably unequal.
+   */
   readonly numShards: number;
   /** The seed for hashing keys to shards. Default: none. */
   readonly seed?: string | undefined;
@@ -99,8 +108,8 @@ function hasGivenShards(options: NodeOptions): options is GivenShardsOptions {
 
 function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role {
   const { transport, shards: given, numShards, seed, random = systemRandom } = options;
-  const letters = () => Buffer.from(random.bytes(6)).toString('base64url').slice(0, 6);
-  const { nodeId = `node-${letters()}` } = options;
+  const randomSuffix = () => Buffer.from(random.bytes(6)).toString('base64url').slice(0, 6);
+  const { nodeId = `node-${randomSuffix()}` } = options;
   checkPart('node id', nodeId);
   if (nodeId === '') throw new InvalidShardingOptionError('nodeId must not be empty');
   if (given === undefined) throw missing('shards or numShards', given);
@@ -111,8 +120,8 @@ function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role
   if (numShards !== undefined) {
     checkShardCount(numShards);
     checkPart('seed', seed ?? '');
-    const beyond = given.find((shard) => shard >= numShards);
-    if (beyond !== undefined) throw new InvalidShardError(beyond, numShards);
+    const outOfRange = given.find((shard) => shard >= numShards);
+    if (outOfRange !== undefined) throw new InvalidShardError(outOfRange, numShards);
     handle = shardScheme(numShards, seed ?? '').checked(handle);
   } else if (seed !== undefined) {
     throw new InvalidShardingOptionError('seed needs numShards, as in the clients');

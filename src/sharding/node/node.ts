@@ -32,12 +32,36 @@ export interface HandlerFailure {
 
 export type ShardNodeStatus = 'idle' | 'starting' | 'running' | 'stopping' | 'stopped';
 
-/** Handles the requests for its shards from `run` until `stop`. A stopped node cannot run again. */
+/**
+ * Handles the requests for its shards from `run` until `stop`. A stopped node cannot run again.
+ *
+ * Ownership of a shard is not exclusive, since each node decides by its own view. While a node
+ * joins, and during a partition, a shard can have two owners, or for a moment none. State in memory
+ * does not move: a node that releases a shard ends the handlers of its keys.
+ *
+ * After `cluster.stop()` and a new start, a `meshTransport` works again, but needs a new `Node`.
+ *
+ * @example
+ * ```ts
+ * import { memoryTransport, Node } from 'chartmesh/sharding';
+ *
+ * const transport = memoryTransport();
+ * const node = new Node({ transport, shards: [0, 1], handler: ({ data }) => data });
+ * node.run().catch(console.error);
+ * await node.started;
+ * await node.stop();
+ * await transport.close();
+ * ```
+ */
 export class Node {
   readonly nodeId: string;
   /** Emits the current shards on subscription, and all shards again after each change. */
   readonly shards$: Observable<readonly number[]>;
-  /** Resolves once all shards are subscribed. Rejects if the node stops before that. */
+  /**
+   * Resolves once all shards are subscribed. Rejects if the node stops before that.
+   *
+   * On a mesh, that is when all connected nodes know this node's shards, or after 2 s.
+   */
   readonly started: Promise<void>;
   /** Emits each handler failure. Earlier failures are not replayed. */
   readonly failures$: Observable<HandlerFailure>;
@@ -54,7 +78,7 @@ export class Node {
   #run: Promise<void> | null = null;
   /** Set when the loss of a shard has stopped the node. */
   #lossError: SubscribeError | null = null;
-  #working = 0;
+  #runningHandlers = 0;
   #onIdle: () => void = () => {};
 
   /** @throws InvalidShardingOptionError, InvalidShardError, UnhashableTextError */
@@ -110,14 +134,16 @@ export class Node {
     checkOptionNames(options, ['signal']);
     const { signal } = options;
     checkSignal(signal);
-    const letGo = signal ? onAbort(signal, () => this.#stopping.abort()) : () => {};
-    this.#run = this.#runUntilStopped().finally(letGo);
+    const removeAbortListener = signal ? onAbort(signal, () => this.#stopping.abort()) : () => {};
+    this.#run = this.#runUntilStopped().finally(removeAbortListener);
     return this.#run;
   }
 
   /**
    * Refuses new requests. Resolves when all handlers have ended, or after `drainTimeoutMs`. Never
    * rejects.
+   *
+   * Requests that are still queued fail with `NoShardSubscriberError`.
    */
   async stop(): Promise<void> {
     this.#stopping.abort();
@@ -131,7 +157,7 @@ export class Node {
   async #runUntilStopped(): Promise<void> {
     const { signal } = this.#stopping;
     const stopped = new Promise<void>((resolve) => onAbort(signal, resolve));
-    const forget = this.#transport.addServer?.(this);
+    const unregister = this.#transport.addServer?.(this);
     try {
       if (!signal.aborted) {
         this.#status = 'starting';
@@ -155,13 +181,13 @@ export class Node {
       throw error;
     } finally {
       this.#status = 'stopped';
-      forget?.();
+      unregister?.();
     }
   }
 
   async #shutDown(): Promise<void> {
     await this.#assignment.end();
-    if (this.#working === 0 || this.#drainTimeoutMs === 0) return;
+    if (this.#runningHandlers === 0 || this.#drainTimeoutMs === 0) return;
     await this.#withinDrainTimeout(
       new Promise((resolve) => {
         this.#onIdle = resolve;
@@ -175,7 +201,7 @@ export class Node {
 
   readonly #handle: ServerHandler = (envelope, context) => {
     if (envelope.type === NODE_INFO_TYPE) return writeNodeInfo(this.info());
-    this.#working += 1;
+    this.#runningHandlers += 1;
     try {
       const result = this.#handler(envelope, context);
       if (isThenable(result)) return this.#awaitResult(envelope, context, Promise.resolve(result));
@@ -206,8 +232,8 @@ export class Node {
   }
 
   #handlerEnded(): void {
-    this.#working -= 1;
-    if (this.#working === 0) this.#onIdle();
+    this.#runningHandlers -= 1;
+    if (this.#runningHandlers === 0) this.#onIdle();
   }
 }
 

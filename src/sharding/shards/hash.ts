@@ -20,7 +20,7 @@ const MAX_EXACT = 2 ** 21;
 
 const DIGEST_BYTES = 8;
 
-// Copying the state of a fresh hash takes half the time of creating a hash.
+// Cloning an initialised hash takes half the time of creating one.
 const FRESH = blake2b.create({ dkLen: DIGEST_BYTES });
 const SCRATCH = FRESH.clone();
 const DIGEST = new Uint8Array(DIGEST_BYTES);
@@ -96,7 +96,7 @@ function checkText(what: 'key' | 'seed' | 'node id', text: unknown): void {
 export class KeyShards {
   readonly #numShards: number;
   readonly #seed: string;
-  /** Null before the first key: the cache takes some 200 kB from the start. */
+  /** The cache of shards by key. Created on first use, since it allocates about 200 kB at once. */
   #known: LRUCache<string, number> | null = null;
 
   constructor(numShards: number, seed: string) {

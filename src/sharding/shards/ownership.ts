@@ -42,7 +42,7 @@ export function shardsForNode(
   return table.shardsOf(nodeId);
 }
 
-/** Each letter of a text would count as a node. */
+/** Refuses a string in place of the array: each character would count as a node. */
 function checkList(nodeIds: unknown): void {
   if (typeof nodeIds !== 'string') return;
   throw new InvalidShardingOptionError('nodeIds must be an array', nodeIds);

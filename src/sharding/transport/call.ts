@@ -19,7 +19,7 @@ import type { Slots, Worker } from './slots.ts';
 import type { HandlerContext, RequestOutcome, ServerHandler } from './transport.ts';
 
 const NO_KEYS: readonly string[] = [];
-/** Longer chains of requests between serial keys end with their time limit. */
+/** Bounds deadlock detection. A longer cycle of serial keys is not detected, and times out. */
 const MAX_WAITING_KEYS = 32;
 
 export type ReportOutcome = (outcome: RequestOutcome) => void;
@@ -39,8 +39,8 @@ export interface CallHost {
 }
 
 /**
- * One request and the handler that answers. A call waits, works and ends. The answer may leave
- * before the handler has ended, since no caller can force a handler to end.
+ * One received request and the run of its handler: queued, then running, then finished. The reply,
+ * such as a timeout error, may be sent while the handler still runs, since nothing can abort it.
  */
 export class Call implements Worker, HandlerContext {
   readonly shard: number;
@@ -49,9 +49,9 @@ export class Call implements Worker, HandlerContext {
   readonly #waitingKeys: readonly string[];
   /** The serial key that the handler holds. */
   heldKey: string | null = null;
-  /** The subscription that has brought the request. */
+  /** The subscription through which the request arrived. */
   readonly subscription: ShardSubscription | null;
-  /** Of a request that belongs to a trace. */
+  /** The tracing state of the request, or null if it is not traced. */
   work: Work | null = null;
   /** True once the handler has returned, or its promise has settled. */
   isFinished = false;
@@ -63,16 +63,16 @@ export class Call implements Worker, HandlerContext {
   readonly #receivedAt: number;
   /** When the requester stops waiting, or the TTL of the message is over. */
   readonly #expiresAt: number;
-  /** The time limit of the handler. */
-  #timeLimitMs = 0;
+  /** The handler's timeout, set when it starts. */
+  #timeoutMs = 0;
   #deadline: number;
-  #isWorking = false;
-  /** True until the handler has returned. Until then only a key's turn can delay the handler. */
-  #isBeginning = true;
+  #hasStarted = false;
+  /** True during the synchronous part of the handler, the only time at which it may be parked. */
+  #isInSyncPart = true;
   #isAnswered = false;
   /** Requests made by the handler, without an answer yet. */
   #openRequests = 0;
-  /** The handler waits for the turn of its key and has no slot. */
+  /** True while the handler is queued behind its serial key, and holds no slot. */
   #isParked = false;
   #resumeHandler: (() => void) | null = null;
   #controller: AbortController | null = null;
@@ -101,7 +101,7 @@ export class Call implements Worker, HandlerContext {
     this.#deadline = this.#expiresAt;
   }
 
-  /** Infinity when no timer is needed. */
+  /** When `expire` must be called. Infinity if no timer is needed. */
   get deadline(): number {
     return this.#abortedBy === null ? this.#deadline : Number.POSITIVE_INFINITY;
   }
@@ -119,8 +119,8 @@ export class Call implements Worker, HandlerContext {
   }
 
   /**
-   * The serial keys with handlers waiting for a request of this handler: its own key, and the keys
-   * of earlier requests in the chain. Of a very long chain, the last keys.
+   * The serial keys that would be blocked by a request of this handler: its own key, and those of
+   * the earlier requests in the chain. A very long chain is cut to its most recent keys.
    */
   get keysWaiting(): readonly string[] {
     if (this.heldKey === null) return this.#waitingKeys;
@@ -154,53 +154,54 @@ export class Call implements Worker, HandlerContext {
     if (this.#openRequests === 1) this.#host.slots.lend(this);
     return request.finally(() => {
       this.#openRequests -= 1;
-      if (this.#openRequests === 0 && !this.isFinished) this.#host.slots.takeBack(this);
+      if (this.#openRequests === 0 && !this.isFinished) this.#host.slots.reclaim(this);
     });
   }
 
   /**
-   * Gives up the slot while the handler waits for the turn of its key, as earlier calls may need
-   * the slot. `take` calls `comeBack` at the turn, which resolves once the handler may continue.
+   * Releases the slot while the handler is queued behind its serial key, since earlier calls may
+   * need the slot. `enqueue` calls `reacquire` when the key is free; that resolves once the handler
+   * has a slot again.
    */
-  parkUntilTurn<T>(take: (comeBack: () => Promise<void>) => Promise<T>): Promise<T> {
-    if (this.isFinished || this.#isParked || this.#openRequests > 0 || !this.#isBeginning) {
-      return this.#lendUntilTurn(take);
+  parkUntilTurn<T>(enqueue: (reacquire: () => Promise<void>) => Promise<T>): Promise<T> {
+    if (this.isFinished || this.#isParked || this.#openRequests > 0 || !this.#isInSyncPart) {
+      return this.#lendUntilTurn(enqueue);
     }
     this.#isParked = true;
-    // The time limit of the handler starts later, with its turn.
+    // The handler's timeout starts only when its key is free.
     this.#deadline = this.#expiresAt;
     this.#host.slots.park(this);
-    const comeBack = () =>
+    const reacquire = () =>
       new Promise<void>((resolve) => {
         if (!this.#isParked) return resolve();
         this.#resumeHandler = resolve;
         this.#host.slots.resume(this);
       });
-    return take(comeBack).catch((error: unknown) => {
+    return enqueue(reacquire).catch((error: unknown) => {
       this.#unpark();
       throw error;
     });
   }
 
   /**
-   * The same for a handler that may have worked already. The handler continues at once when its
-   * turn comes, and counts as started when the call is cancelled.
+   * Like `parkUntilTurn`, for a handler that may have done some work already. It continues as soon
+   * as its key is free, and counts as started if the call is cancelled.
    */
-  #lendUntilTurn<T>(take: (comeBack: () => Promise<void>) => Promise<T>): Promise<T> {
-    let come = () => {};
+  #lendUntilTurn<T>(enqueue: (reacquire: () => Promise<void>) => Promise<T>): Promise<T> {
+    let signalTurn = () => {};
     const turn = this.lendSlotDuring(
       new Promise<void>((resolve) => {
-        come = resolve;
+        signalTurn = resolve;
       }),
     );
-    const comeBack = () => {
-      come();
+    const reacquire = () => {
+      signalTurn();
       return turn;
     };
-    return take(comeBack).finally(come);
+    return enqueue(reacquire).finally(signalTurn);
   }
 
-  /** A handler without a turn does ordinary work in a slot again. */
+  /** Gives a parked handler its slot back when it no longer waits for its key. */
   #unpark(): void {
     if (!this.#isParked) return;
     this.#isParked = false;
@@ -221,7 +222,7 @@ export class Call implements Worker, HandlerContext {
   }
 
   start(hasWaited: boolean): void {
-    this.#isWorking = true;
+    this.#hasStarted = true;
     // Reading the clock costs as much as the remaining steps here, and most calls start on arrival.
     const now = hasWaited ? this.#host.clock.now() : this.#receivedAt;
     // The timer for the expiry may be late.
@@ -232,12 +233,13 @@ export class Call implements Worker, HandlerContext {
     this.#setDeadline(now);
     let result: ReturnType<ServerHandler>;
     try {
-      // The end of another request has made room for a waiting request. Carriers deliver without a
-      // context, and a new context for each request would cost a fifth of its memory.
+      // A queued request starts in the async context of the request that has just ended, so leave
+      // that context. Otherwise the carrier has done so, and a second one would cost a fifth more
+      // memory.
       result = hasWaited
         ? runWithoutContext(() => this.#handler(this.#envelope, this))
         : this.#handler(this.#envelope, this);
-      this.#isBeginning = false;
+      this.#isInSyncPart = false;
       if (isThenable(result)) return this.#awaitResult(result);
     } catch (error) {
       return this.#threw(error);
@@ -246,29 +248,29 @@ export class Call implements Worker, HandlerContext {
   }
 
   #setDeadline(now: number): void {
-    this.#timeLimitMs = Math.min(this.#expiresAt - now, this.#host.handlerTimeoutMs);
-    this.#deadline = now + this.#timeLimitMs;
+    this.#timeoutMs = Math.min(this.#expiresAt - now, this.#host.handlerTimeoutMs);
+    this.#deadline = now + this.#timeoutMs;
   }
 
   /** Called when the deadline has passed. */
   expire(): void {
     const { shard } = this;
-    if (!this.#isWorking || this.#isParked) return this.abandon(new EnvelopeExpiredError(shard));
-    const error = new HandlerTimeoutError(shard, this.#timeLimitMs);
+    if (!this.#hasStarted || this.#isParked) return this.abandon(new EnvelopeExpiredError(shard));
+    const error = new HandlerTimeoutError(shard, this.#timeoutMs);
     this.#abort(error);
-    if (this.#timeLimitMs === this.#host.handlerTimeoutMs || this.isNotify) return this.fail(error);
+    if (this.#timeoutMs === this.#host.handlerTimeoutMs || this.isNotify) return this.fail(error);
     if (this.#isAnswered) return;
     this.#settle(error);
     const { ttlMs, timeoutMs } = this.#frame;
-    // The requester has its own time limit and reports the timeout itself.
+    // If the requester's timeout came first, the requester reports it itself.
     if (ttlMs === 0 || ttlMs > timeoutMs) return;
-    this.#reply(failed(this.#frame, new RequestTimeoutError(shard, this.#timeLimitMs)));
+    this.#reply(failed(this.#frame, new RequestTimeoutError(shard, this.#timeoutMs)));
   }
 
   /** Called when the requester stops waiting for the answer. */
   cancel(): void {
     if (this.#isAnswered) return;
-    const hasBegun = this.#isWorking && !this.#isParked;
+    const hasBegun = this.#hasStarted && !this.#isParked;
     const error = new RequestCancelledError(this.shard, hasBegun ? 'yes' : 'no');
     this.#settle(error);
     this.abandon(error);
@@ -276,7 +278,7 @@ export class Call implements Worker, HandlerContext {
 
   /** Ends the call with this error, even if the handler continues. */
   abandon(error: ShardingError): void {
-    if (this.#isWorking) this.#abort(error);
+    if (this.#hasStarted) this.#abort(error);
     else this.#host.removed(this);
     this.fail(error);
   }
@@ -326,7 +328,7 @@ export class Call implements Worker, HandlerContext {
 
   #finish(): void {
     this.isFinished = true;
-    if (this.#openRequests > 0) this.#host.slots.takeBack(this);
+    if (this.#openRequests > 0) this.#host.slots.reclaim(this);
     this.#unpark();
     this.#host.ended(this);
   }

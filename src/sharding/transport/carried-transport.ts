@@ -17,7 +17,7 @@ import { Requester } from './requester.ts';
 import { Responder } from './responder.ts';
 import { markRejection, markSendErrors } from './send-errors.ts';
 import { ShardSubscription } from './shard-subscription.ts';
-import { followed, withTrace } from './traces.ts';
+import { traced, withTrace } from './traces.ts';
 import type {
   CloseOptions,
   NotifyFailure,
@@ -32,7 +32,13 @@ import type {
 
 /** Options of every transport. */
 export interface TransportOptions {
-  /** Maximum number of concurrent handlers. Default 100; `Infinity` means no limit. */
+  /**
+   * Maximum number of concurrent handlers. Default 100; `Infinity` means no limit.
+   *
+   * A handler counts until it returns, even after its timeout. It does not count while it waits for
+   * a request that it has made with `within`, so handlers that call each other do not use up all
+   * slots.
+   */
   readonly maxConcurrentHandlers?: number | undefined;
   /**
    * Maximum concurrent handlers per shard. A full shard delays no other shard. Default: no limit.
@@ -41,6 +47,10 @@ export interface TransportOptions {
   /**
    * Maximum number of requests queued for a free handler or behind a serial key. Further requests
    * fail with `ShardOverloadedError`. Default 10,000.
+   *
+   * All keys share this limit, so one busy serial key can use it up. If handlers call each other,
+   * keep it well below `maxPendingRequests`, and give `serial: true` to an `actorHandler` of
+   * servers.
    */
   readonly maxWaitingRequests?: number | undefined;
   /** Maximum total payload of the queued requests. Default 64 MiB. */
@@ -49,7 +59,12 @@ export interface TransportOptions {
   readonly maxPendingRequests?: number | undefined;
   /** Timeout of a handler, in milliseconds. Default 30,000. */
   readonly handlerTimeoutMs?: number | undefined;
-  /** Gets the outcome of each request sent or handled by this transport, for logs and metrics. */
+  /**
+   * Gets the outcome of each request sent or handled by this transport, for logs and metrics.
+   *
+   * An outcome has no data of the request, though the message of an error may quote some. Callers
+   * choose the `type`, so use only types that you know as metric labels.
+   */
   readonly onOutcome?: ((outcome: RequestOutcome) => void) | undefined;
   /** The clock for timeouts. Pass `node.clock` in a simulation. */
   readonly clock?: Clock | undefined;
@@ -187,7 +202,7 @@ export class CarriedTransport implements Transport {
     if (typeof given !== 'function') {
       throw new InvalidShardingOptionError('the handler must be a function', given);
     }
-    const handler = followed(given, this.#carrier);
+    const handler = traced(given, this.#carrier);
     const { inspect = null } = this.#carrier;
     const subscription = new ShardSubscription(shard, inspect, options, () => {
       this.#subscriptions.delete(subscription);
@@ -225,7 +240,7 @@ export class CarriedTransport implements Transport {
     return this.#closed;
   }
 
-  /** Gives back all shards, and lets running handlers finish. New subscriptions may follow. */
+  /** Releases all shards, and lets running handlers finish. New subscriptions may follow. */
   protected async giveBack(): Promise<void> {
     await this.#endSubscriptions();
     await doneWithin(SHARDING.closeTimeoutMs, this.#responder.whenIdle(), this.#clock);
@@ -237,17 +252,17 @@ export class CarriedTransport implements Transport {
 
   async #close(timeoutMs: number): Promise<void> {
     let ends: Promise<unknown> = Promise.resolve();
-    const quiet = new Promise<void>((resolve) => {
-      const look = () => {
+    const idle = new Promise<void>((resolve) => {
+      const checkIdle = () => {
         if (this.#requester.pending + this.#responder.slots.working === 0) resolve();
       };
-      this.#requester.close(look);
+      this.#requester.close(checkIdle);
       // The subscriptions end first, so no new handler starts.
       ends = this.#endSubscriptions();
-      this.#responder.close(look);
-      look();
+      this.#responder.close(checkIdle);
+      checkIdle();
     });
-    if (timeoutMs > 0) await doneWithin(timeoutMs, quiet, this.#clock);
+    if (timeoutMs > 0) await doneWithin(timeoutMs, idle, this.#clock);
     this.#responder.abort();
     this.#requester.abort();
     await ends;

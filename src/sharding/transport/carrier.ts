@@ -15,15 +15,15 @@ export interface RequestFrame {
   readonly type: string;
   readonly data: Uint8Array;
   readonly headers: Headers;
-  /** Rest of the envelope's TTL; 0 without a TTL. */
+  /** The remaining TTL of the envelope; 0 without a TTL. */
   readonly ttlMs: number;
   /** Time for which the requester waits; 0 for a notify. */
   readonly timeoutMs: number;
-  /** Missing for most requests, and on the way through older releases. */
+  /** Undefined for most requests, and for those from or to older releases. */
   readonly extras?: FrameExtras | undefined;
 }
 
-/** Fields that a carrier may lose. */
+/** Optional fields of a request. A carrier drops them if the receiver cannot read them. */
 export interface FrameExtras {
   /** The creation time of the envelope by the clock of its sender; 0 if unknown. */
   readonly createdAtMs: number;
@@ -85,15 +85,15 @@ export interface ShardSubscriber {
 }
 
 export interface Carrier {
-  /** Sees the charts started by handlers. Null or missing without an inspector. */
+  /** The inspector for the machines that handlers start, if there is one. */
   readonly inspect?: Inspect | null;
   /** Measures requests, and follows their traces. Null or missing without telemetry. */
   readonly probe?: Probe | null;
   /** Called once, before every other method. */
   open(answered: OnAnswer, lost: OnLost): void;
   /**
-   * Sends a request, or returns why not. Copies data that leaves later, and never delivers within
-   * this call. A missing subscriber is an answer, no refusal: some carriers learn of it only later.
+   * Sends a request, or returns the error that prevents it. Copies data that is sent later, and
+   * never delivers synchronously. Some carriers learn only later that a shard has no subscriber.
    */
   send(frame: RequestFrame): ShardingError | null;
   /** Tells the handler, as far as possible, to stop: the requester waits no longer. */
@@ -107,12 +107,12 @@ export interface Carrier {
   close(): Promise<void>;
 }
 
-/** True when the time limit ended on the way. */
+/** Whether a value from `remainingAfter` has expired. */
 export function isExpired(leftMs: number): boolean {
   return leftMs === Number.MIN_VALUE;
 }
 
-/** The rest of a time limit. An expired limit stays just above 0, as 0 means no limit. */
+/** What remains of a timeout. An expired one stays just above 0, because 0 means no timeout. */
 export function remainingAfter(limitMs: number, waitedMs: number): number {
   return limitMs > 0 ? Math.max(Number.MIN_VALUE, limitMs - waitedMs) : limitMs;
 }

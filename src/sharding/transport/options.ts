@@ -1,4 +1,4 @@
-/** Checks options, and calls the functions among them. Each error names its option. */
+/** Validates options, and guards the callbacks among them. Each error names its option. */
 import { isSignal } from '../../actors/association/deadlines.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
@@ -14,7 +14,7 @@ export function checkOptionNames(
     throw new InvalidShardingOptionError('the options must be an object', options);
   }
   const names: string[] = [];
-  // With inherited names: a signal in place of the options has no others.
+  // Include inherited names, to catch an `AbortSignal` that was passed in place of the options.
   for (const name in options) names.push(name);
   const problem = unknownName(names, known);
   if (problem !== null) throw new InvalidShardingOptionError(problem);
@@ -31,7 +31,7 @@ export function checkSignal(signal: AbortSignal | null | undefined): void {
   throw new InvalidShardingOptionError('signal must be an AbortSignal', signal);
 }
 
-/** A whole number from 1 to `max`. `Infinity` is valid when `max` is. */
+/** Reads an integer option from 1 to `max`. `Infinity` is valid if `max` is `Infinity`. */
 export function limitOption<K extends string>(
   options: { readonly [P in K]?: number | undefined },
   name: K,
@@ -45,7 +45,7 @@ export function limitOption<K extends string>(
   throw new InvalidShardingOptionError(rule, value);
 }
 
-/** A time in milliseconds, cut to the longest timer of Node.js. */
+/** Reads a duration in milliseconds, capped at the longest delay of a Node.js timer. */
 export function timeOption<K extends string>(
   options: { readonly [P in K]?: number | undefined },
   name: K,

@@ -30,8 +30,10 @@ import type { NotifyFailure, RequestOptions } from './transport.ts';
 interface PendingRequest extends Waiting {
   readonly shard: number;
   readonly timeoutMs: number;
-  /** Time after the TTL to learn whether a handler has begun; 0 for another time limit. */
-  readonly newsMs: number;
+  /**
+   * Extra wait after the TTL, to learn whether a handler had started. 0 if the timeout ends first.
+   */
+  readonly expiryGraceMs: number;
   readonly resolve: (data: Uint8Array) => void;
   readonly reject: (error: Error) => void;
 }
@@ -67,8 +69,8 @@ export class Requester {
         checkSignal(options.signal);
         const waitingKeys = ownContext?.keysWaiting ?? [];
         const key = envelope.getHeader(KEY_HEADER);
-        // The request would wait for itself for ever. Known only when handler and request share a
-        // transport: over another transport, the same key may belong to other data.
+        // The request would deadlock. This is only checked if handler and request share a
+        // transport: on another transport, the same key may mean something else.
         if (key !== undefined && waitingKeys.includes(key)) throw new SelfRequestError();
         const limited = limitedByHandler(envelope.shard, options);
         this.#request(envelope, limited, waitingKeys, resolve, reject);
@@ -94,16 +96,16 @@ export class Requester {
       return;
     }
     if ('data' in answer) return pending.resolve(answer.data);
-    const { shard, timeoutMs, newsMs, deadline } = pending;
+    const { shard, timeoutMs, expiryGraceMs, deadline } = pending;
     let failure = readFailure(answer.failure);
     // A closing transport ends its own subscriptions. The error must name the close.
     if (this.#isClosed && failure instanceof NoShardSubscriberError)
       failure = new TransportClosedError();
     // The remote node may notice the timeout first. The error class must not depend on this race.
     const isTimeout =
-      deadline - newsMs <= this.#clock.now() &&
+      deadline - expiryGraceMs <= this.#clock.now() &&
       (failure instanceof RequestTimeoutError ||
-        (failure instanceof EnvelopeExpiredError && newsMs === 0));
+        (failure instanceof EnvelopeExpiredError && expiryGraceMs === 0));
     pending.reject(markSendError(isTimeout ? new RequestTimeoutError(shard, timeoutMs) : failure));
   }
 
@@ -113,7 +115,7 @@ export class Requester {
     for (const exchange of lost) this.#take(exchange)?.reject(markSendError(readFailure(failure)));
     // An idle timer would keep the process alive.
     if (shard === undefined) this.#deadlines.rest();
-    // Then the lost message was a notify, whose type the carrier does not know.
+    // With no pending request, the lost message was a notify, whose type the carrier does not know.
     else if (lost.length === 0) this.#notifyFailed({ failure, about: { shard, type: '' } });
   }
 
@@ -142,17 +144,17 @@ export class Requester {
     const envelope = unstamped.stamped(this.#clock);
     const { shard } = envelope;
     const ttlMs = this.#remainingTtlMs(envelope);
-    const timeoutMs = timeLimitMs(requestedMs, ttlMs);
+    const timeoutMs = effectiveTimeoutMs(requestedMs, ttlMs);
     // Only the other side knows whether the TTL ended before a handler began.
     const spareMs = (requestedMs ?? Number.POSITIVE_INFINITY) - ttlMs;
-    const newsMs = timeoutMs === ttlMs ? Math.min(SHARDING.expiryNewsMs, spareMs) : 0;
+    const expiryGraceMs = timeoutMs === ttlMs ? Math.min(SHARDING.expiryNewsMs, spareMs) : 0;
     if (signal?.aborted) throw new RequestCancelledError(shard, 'no', { cause: signal.reason });
     if (this.#pending.size >= this.#maxPending) throw new ShardOverloadedError(shard, 'requests');
-    const deadline = this.#clock.now() + timeoutMs + newsMs;
+    const deadline = this.#clock.now() + timeoutMs + expiryGraceMs;
     const pending: PendingRequest = {
       shard,
       timeoutMs,
-      newsMs,
+      expiryGraceMs,
       deadline,
       resolve,
       reject,
@@ -212,7 +214,7 @@ export class Requester {
     this.notifyFailures.notify({ shard, type, error });
   }
 
-  /** Once: a service may lose thousands of messages in the same way. */
+  /** Warns only once, since a service may lose thousands of notifies for the same reason. */
   #warnOfNotify(type: string, error: ShardingError): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
@@ -233,7 +235,7 @@ function frameOf(
   return { exchange, shard, type, data, headers, ttlMs, timeoutMs, extras };
 }
 
-function timeLimitMs(requestedMs: number | undefined, ttlMs: number): number {
+function effectiveTimeoutMs(requestedMs: number | undefined, ttlMs: number): number {
   const timeoutMs = requestedMs ?? (ttlMs > 0 ? ttlMs : SHARDING.requestTimeoutMs);
   if (typeof timeoutMs !== 'number' || !(timeoutMs > 0)) {
     throw new InvalidShardingOptionError('timeoutMs must be a positive number of ms', requestedMs);

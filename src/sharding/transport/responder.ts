@@ -45,8 +45,8 @@ export class Responder implements CallHost {
   }
 
   /**
-   * Starts or queues a handler. Returns a function to cancel the call, or null after the answer.
-   * `subscription` has brought the request.
+   * Starts or queues a handler for a request that arrived through `subscription`. Returns a
+   * function that cancels the call, or null if the call has already finished.
    */
   handle(
     frame: RequestFrame,
@@ -66,7 +66,7 @@ export class Responder implements CallHost {
       if (!(error instanceof ShardingError)) throw error;
       return this.#refuse(frame, error, reply);
     }
-    // The time limit may have ended on the way.
+    // The TTL or the timeout may have expired in transit.
     if (isExpired(ttlMs) || isExpired(frame.timeoutMs)) {
       return this.#refuse(frame, new EnvelopeExpiredError(shard), reply);
     }
@@ -106,20 +106,22 @@ export class Responder implements CallHost {
     this.#onCallFinished();
   }
 
-  /** For when no requests arrive: stops the timer after the last call, so the process may end. */
+  /**
+   * Stops the timer after the last call, so that a disconnected transport lets the process exit.
+   */
   stopTimerWhenIdle(): void {
     this.#isStoppingTimer = this.#calls.size > 0;
     if (!this.#isStoppingTimer) this.deadlines.rest();
   }
 
-  /** Resolves when no handler works. */
+  /** Resolves when no handler is running. */
   whenIdle(): Promise<void> {
     return new Promise((resolve) => {
-      const look = () => {
+      const checkIdle = () => {
         if (this.slots.working === 0) resolve();
       };
-      this.#onCallFinished = look;
-      look();
+      this.#onCallFinished = checkIdle;
+      checkIdle();
     });
   }
 

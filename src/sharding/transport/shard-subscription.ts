@@ -3,17 +3,17 @@ import type { Inspect } from '../../actors/running/launch.ts';
 import { safeListener } from './options.ts';
 import type { SubscribeOptions, Subscription } from './transport.ts';
 
-/** A handler's subscription to a shard. Subscriber or transport may end it, even unconfirmed. */
+/** A handler's subscription to a shard. Either side may end it, even before it is confirmed. */
 export class ShardSubscription implements Subscription {
   readonly shard: number;
-  /** Sees the charts that the handler starts. Null without an inspector. */
+  /** The inspector for the machines that the handler starts, or null. */
   readonly inspect: Inspect | null;
   /** Resolves when the subscription ends. */
   readonly ended: Promise<void>;
   isEnded = false;
   readonly #options: SubscribeOptions;
-  #over: () => void = () => {};
-  #stopWaiting: () => void = () => {};
+  #onEnded: () => void = () => {};
+  #removeAbortListener: () => void = () => {};
   #unsubscribeCarrier: (() => Promise<void>) | null = null;
   #unsubscribed: Promise<void> | null = null;
 
@@ -22,7 +22,7 @@ export class ShardSubscription implements Subscription {
     this.inspect = inspect;
     this.#options = options;
     this.ended = new Promise((resolve) => {
-      this.#over = () => {
+      this.#onEnded = () => {
         resolve();
         over();
       };
@@ -31,14 +31,14 @@ export class ShardSubscription implements Subscription {
 
   async begin(begun: Promise<() => Promise<void>>): Promise<void> {
     const { signal } = this.#options;
-    if (signal) this.#stopWaiting = onAbort(signal, () => void this.unsubscribe());
+    if (signal) this.#removeAbortListener = onAbort(signal, () => void this.unsubscribe());
     try {
       const leave = await begun;
       // The subscription may have ended meanwhile, without waiting for the carrier.
       if (this.isEnded) await leave();
       else this.#unsubscribeCarrier = leave;
     } catch (error) {
-      this.#stopWaiting();
+      this.#removeAbortListener();
       throw error;
     }
   }
@@ -59,8 +59,8 @@ export class ShardSubscription implements Subscription {
 
   async #unsubscribe(): Promise<void> {
     this.isEnded = true;
-    this.#over();
-    this.#stopWaiting();
+    this.#onEnded();
+    this.#removeAbortListener();
     await this.#unsubscribeCarrier?.();
   }
 }

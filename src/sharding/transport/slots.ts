@@ -1,9 +1,11 @@
-/** Decides which requests start now, wait, or are refused. */
+/**
+ * Limits concurrent handlers. A slot is the permit to run one; other requests queue or are refused.
+ */
 
 export interface SlotLimits {
   /** Maximum number of concurrent handlers. `Infinity` means no limit. */
   readonly maxConcurrentHandlers: number;
-  /** The same limit for each shard. */
+  /** Maximum number of concurrent handlers per shard. */
   readonly maxConcurrentPerShard: number;
   readonly maxWaitingRequests: number;
   readonly maxWaitingBytes: number;
@@ -26,16 +28,18 @@ export interface Worker {
  */
 export class Slots<T extends Worker> {
   readonly #limits: SlotLimits;
-  /** Runs a function later, and not within the call. */
-  readonly #later: (run: () => void) => void;
+  /** Defers a function until after the current call. */
+  readonly #defer: (run: () => void) => void;
   readonly #shardSlots: ShardSlots<T>;
   /** Workers not started yet. */
   readonly waiting = new Set<T>();
   /** Waiting workers with a slot in their shard. */
   readonly #ready = new Set<T>();
-  /** Started workers without a slot: they wait for the turn of their key, or then for a slot. */
+  /**
+   * Started workers without a slot: queued behind their serial key, or waiting for a slot again.
+   */
   readonly parked = new Set<T>();
-  /** Parked workers whose turn has come, with a slot in their shard. */
+  /** Parked workers whose key is free, and which have a slot in their shard. */
   readonly #resuming = new Set<T>();
   /** Bytes of all waiting and parked workers. */
   #waitingBytes = 0;
@@ -45,9 +49,9 @@ export class Slots<T extends Worker> {
   #lent = 0;
   #isStarting = false;
 
-  constructor(limits: SlotLimits, later: (run: () => void) => void) {
+  constructor(limits: SlotLimits, defer: (run: () => void) => void) {
     this.#limits = limits;
-    this.#later = later;
+    this.#defer = defer;
     this.#shardSlots = new ShardSlots(limits.maxConcurrentPerShard);
   }
 
@@ -90,15 +94,15 @@ export class Slots<T extends Worker> {
     this.startWaiting();
   }
 
-  /** Frees the slot while a worker awaits its own request, or a chain could block itself. */
+  /** Frees a worker's slot while it awaits its own request, so that chains cannot deadlock. */
   lend(worker: T): void {
     this.#lent += 1;
     this.#releaseShardSlot(worker);
-    if (this.waiting.size + this.parked.size > 0) this.#later(() => this.startWaiting());
+    if (this.waiting.size + this.parked.size > 0) this.#defer(() => this.startWaiting());
   }
 
-  /** The worker continues at once, even above the limit. New workers wait until there is room. */
-  takeBack(worker: T): void {
+  /** Takes a lent slot back at once, even above the limit. New workers then wait for room. */
+  reclaim(worker: T): void {
     this.#lent -= 1;
     this.#shardSlots.take(worker.shard);
   }
@@ -110,7 +114,7 @@ export class Slots<T extends Worker> {
     this.lend(worker);
   }
 
-  /** Called when the turn has come. The worker gets a free slot before any new request. */
+  /** Called when the worker's key is free. The worker gets a slot before any new request. */
   resume(worker: T): void {
     const { shard } = worker;
     if (this.#shardSlots.hasRoom(shard)) {
@@ -120,14 +124,14 @@ export class Slots<T extends Worker> {
     this.startWaiting();
   }
 
-  /** A parked worker ends without its turn, but counts as having a slot: call `release`. */
+  /** Removes a parked worker that gives up. It holds a slot again, so call `release` later. */
   unpark(worker: T): void {
     this.parked.delete(worker);
     this.#waitingBytes -= worker.bytes;
     if (this.#resuming.delete(worker)) this.#lent -= 1;
     else {
       this.#shardSlots.dequeue(worker);
-      this.takeBack(worker);
+      this.reclaim(worker);
     }
   }
 
@@ -155,7 +159,7 @@ export class Slots<T extends Worker> {
     }
   }
 
-  /** Stops for a parked worker ready to continue, which goes first. */
+  /** Starts queued workers, until a parked worker is ready to resume, which has priority. */
   #startReady(): void {
     for (const next of this.#ready) {
       if (this.#freeSlots() <= 0 || this.#resuming.size > 0) break;
@@ -196,7 +200,7 @@ interface ShardQueue<T> {
  * slot. A waiting request delays only the requests of its own shard.
  */
 class ShardSlots<T extends { readonly shard: number }> {
-  /** With `Infinity` no shard has an entry below. */
+  /** The limit per shard. With `Infinity`, `#shards` stays empty. */
   readonly #max: number;
   /** Shards with at least one handler at work. */
   readonly #shards = new Map<number, ShardQueue<T>>();
@@ -209,7 +213,7 @@ class ShardSlots<T extends { readonly shard: number }> {
     return (this.#shards.get(shard)?.used ?? 0) < this.#max;
   }
 
-  /** May exceed the limit, for a handler with the right to continue at once. */
+  /** Takes a slot without checking the limit, which a handler that reclaims its slot may exceed. */
   take(shard: number): void {
     if (this.#max === Number.POSITIVE_INFINITY) return;
     const shardQueue = this.#shards.get(shard);
@@ -217,12 +221,12 @@ class ShardSlots<T extends { readonly shard: number }> {
     else this.#shards.set(shard, { used: 1, resuming: new Set(), waiting: new Set() });
   }
 
-  /** For a shard without a free slot. */
+  /** Queues a worker whose shard has no free slot. */
   enqueue(worker: T): void {
     this.#shards.get(worker.shard)?.waiting.add(worker);
   }
 
-  /** The same, ahead of all new requests. */
+  /** Like `enqueue`, but ahead of all new requests. */
   enqueueFirst(worker: T): void {
     this.#shards.get(worker.shard)?.resuming.add(worker);
   }

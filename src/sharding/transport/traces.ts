@@ -11,7 +11,7 @@ import type { ServerHandler } from './transport.ts';
 const HEADER = 'traceparent';
 const STATE_HEADER = 'tracestate';
 
-/** The envelope with the trace, unless it has one already, or no room for a header. */
+/** Adds the trace headers to an envelope, unless it has them already or they exceed its limits. */
 export function withTrace(envelope: Envelope, trace: string | undefined, clock: Clock): Envelope {
   if (trace === undefined || envelope.getHeader(HEADER) !== undefined) return envelope;
   const [parent = trace, ...rest] = trace.split(' ');
@@ -26,7 +26,7 @@ export function withTrace(envelope: Envelope, trace: string | undefined, clock: 
 }
 
 /** Runs the handler within the trace of each request. */
-export function followed(handler: ServerHandler, carrier: Pick<Carrier, 'probe'>): ServerHandler {
+export function traced(handler: ServerHandler, carrier: Pick<Carrier, 'probe'>): ServerHandler {
   if (carrier.probe === undefined) return handler;
   return (envelope, context) => {
     const { probe } = carrier;
@@ -34,7 +34,7 @@ export function followed(handler: ServerHandler, carrier: Pick<Carrier, 'probe'>
     if (!probe || trace === undefined) return handler(envelope, context);
     const state = envelope.getHeader(STATE_HEADER);
     const work = probe.begin('shard', envelope.type, state ? `${trace} ${state}` : trace);
-    // The actor of a key takes its requests later.
+    // Keep the trace on the call: a key's actor handles the request later, in another context.
     if (context instanceof Call) context.work = work;
     const failed = (error: unknown): never => {
       work.end(true);

@@ -126,7 +126,7 @@ test('the next task runs in a lent slot, and the limit applies again once it is 
   expect(begun).toEqual(['a']);
   slots.startWaiting();
   expect([begun, slots.working]).toEqual([['a', 'b'], 2]);
-  slots.takeBack(a);
+  slots.reclaim(a);
   slots.release(b);
   expect([begun, slots.working]).toEqual([['a', 'b'], 1]);
   slots.release(a);
@@ -180,7 +180,7 @@ test('a parked task gets the slot of one that finishes synchronously, before new
   slots.admit(b);
   slots.park(b);
   for (const it of [x, task('now', { endsAtOnce: true }), y]) slots.admit(it);
-  slots.takeBack(a);
+  slots.reclaim(a);
   slots.release(a);
   slots.resume(b);
   expect(begun).toEqual(['a', 'b', 'x']);
@@ -221,7 +221,7 @@ class Wanderer {
       slots.admit(this);
     } else if (this.state === 'lends') {
       this.state = 'works';
-      slots.takeBack(this);
+      slots.reclaim(this);
     } else if (this.state === 'is aside') {
       this.state = 'comes back';
       slots.resume(this);

@@ -1,4 +1,7 @@
-/** Requests and answers between nodes, as cheap arrays. A received message may hold any value. */
+/**
+ * The wire format of requests and replies on a mesh: arrays, which are cheap to encode. Received
+ * messages are untrusted, and may hold any value.
+ */
 
 import type { Endpoint } from '../../../actors/endpoints/endpoints.ts';
 import { sendAhead } from '../../../wire/framing/pieces.ts';
@@ -20,7 +23,7 @@ type Target = Pick<Endpoint, 'association' | 'number'>;
 
 type Failed = Extract<CarriedAnswer, { readonly failure: WireFailure }>;
 
-/** Positions of the last or only piece of data, and of the number of bytes sent ahead in pieces. */
+/** Array indexes. `data` is the last piece, and `ahead` the number of bytes in earlier pieces. */
 export const REQUEST = { data: 5, ahead: 6, key: 9, headers: 10 } as const;
 export const ANSWER = { data: 2, ahead: 3 } as const;
 
@@ -38,7 +41,7 @@ export function writeRequest(
   const { exchange, shard, type, headers, extras } = frame;
   const ttlMs = Math.ceil(frame.ttlMs);
   const timeoutMs = Math.ceil(frame.timeoutMs);
-  // Most requests have only this header, so its position replaces its name.
+  // Most requests have only the key header, so it has a fixed index and needs no name.
   const key = headers[KEY_HEADER] ?? null;
   const wire: unknown[] = [
     KIND.request,
@@ -95,13 +98,13 @@ function isTime(value: unknown): value is number {
   return typeof value === 'number' && value >= 0;
 }
 
-/** Sends a message, or drops it if the outbox is full. The requester has its time limit. */
+/** Sends a message, or drops it if the send queue is full. The request then times out. */
 export function sendOrDrop({ association, number }: Target, wire: Wire): void {
   if (association.isClosed) return;
   try {
     association.send(number, wire, false);
   } catch {
-    // The message is lost, as described above.
+    // Dropped on purpose: the requester's timeout covers the loss.
   }
 }
 

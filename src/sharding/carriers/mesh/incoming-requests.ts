@@ -94,17 +94,17 @@ export class IncomingRequests {
     try {
       sendData({ association, number }, answer.data, this.#maxBytes, write, false);
     } catch {
-      // The outbox of the node is full. The requester reaches its time limit.
+      // The send queue is full. The reply is dropped, and the request times out.
     }
   }
 }
 
 type Cancel = () => void;
 
-/** The number of idle endpoints kept, since the next request usually follows soon. */
+/** How many endpoints keep their table while idle, since another request usually follows soon. */
 const MAX_IDLE = 16;
 
-/** Cancels a remote node's running requests, by endpoint and exchange. Endpoints have no limit. */
+/** The cancel functions of a remote node's running requests, by endpoint and exchange number. */
 export class Cancels {
   readonly #endpoints = new Map<number, AskTable<Cancel>>();
 

@@ -14,8 +14,8 @@ import { readNotice, writeNotice } from './notice.ts';
 import { OutgoingRequests } from './outgoing-requests.ts';
 import { ServiceDirectory } from './service-directory.ts';
 
-/** Room in a message for everything beside the data: headers, type and numbers. */
-const BESIDE_DATA_BYTES = 16_384;
+/** Bytes of a message that are reserved for everything but the data: headers, type and numbers. */
+const OVERHEAD_BYTES = 16_384;
 
 /** The endpoint of a mesh transport during one run of its node. */
 export class MeshEndpoint implements EndpointHandler {
@@ -27,7 +27,7 @@ export class MeshEndpoint implements EndpointHandler {
   readonly #endpoint: LocalEndpoint;
   readonly #pieces = new Map<Association, Pieces>();
   readonly #ended: () => void;
-  /** Resolves once the requests held for the first nodes have left. */
+  /** Resolves once the first announcements have arrived, and the buffered requests are released. */
   readonly #othersKnown: Promise<void>;
   #announced: Promise<void> | null = null;
 
@@ -35,7 +35,7 @@ export class MeshEndpoint implements EndpointHandler {
   constructor(name: string, node: ActorNode, answered: OnAnswer, ended: () => void) {
     const { clock } = node.ports;
     const { maxMessageBytes } = node.limits;
-    const maxBytes = Math.max(maxMessageBytes - BESIDE_DATA_BYTES, maxMessageBytes / 2);
+    const maxBytes = Math.max(maxMessageBytes - OVERHEAD_BYTES, maxMessageBytes / 2);
     this.kind = name;
     this.#node = node;
     this.#ended = ended;
@@ -100,12 +100,12 @@ export class MeshEndpoint implements EndpointHandler {
 
   announced(endpoint: Endpoint): void {
     const { shards, services, extras } = readNotice(endpoint.notice);
-    this.outgoing.taken(endpoint, new Set(shards), extras);
+    this.outgoing.setShards(endpoint, new Set(shards), extras);
     this.services.set(endpoint, services);
   }
 
   withdrawn(endpoint: Endpoint): void {
-    this.outgoing.taken(endpoint, new Set());
+    this.outgoing.setShards(endpoint, new Set());
     this.#incoming.withdrawn(endpoint.number, endpoint.association);
     this.services.set(endpoint, []);
   }
@@ -129,7 +129,7 @@ export class MeshEndpoint implements EndpointHandler {
 
   // ---------------------------------------------------------------------------------------------
 
-  /** Announces all changes of this turn together. */
+  /** Announces this endpoint's shards and services, once for all changes of this tick. */
   #announce(): Promise<void> {
     this.#announced ??= new Promise((resolve) => {
       this.#node.ports.clock.endOfTurn(() => {

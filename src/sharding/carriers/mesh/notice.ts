@@ -1,6 +1,6 @@
 /**
- * The announcement of an endpoint: the shards of its subscribers, and the services of its node. An
- * entry of the directory for each shard would cost every node some hundred bytes.
+ * The announcement of an endpoint: the shards of its subscribers, and the services of its node. It
+ * is one compact value, since a directory entry per shard would cost each node hundreds of bytes.
  */
 import { fieldsOf } from '../../../fields.ts';
 import { SHARDING } from '../../../limits/sharding.ts';
@@ -12,11 +12,11 @@ export interface Notice {
   /** The shards, in ascending order. */
   readonly shards: readonly number[];
   readonly services: readonly string[];
-  /** The endpoint reads the extras of requests. Missing in older releases. */
+  /** Whether the endpoint can read `FrameExtras`. Older releases omit this field. */
   readonly extras?: boolean | undefined;
 }
 
-/** Writes the shards as runs: the length of a gap, the length of a run, and so on. */
+/** Encodes the shards by run length: the length of a gap, the length of a run, and so on. */
 export function writeNotice({ shards, services, extras }: Notice): Uint8Array {
   const runs: number[] = [];
   let next = 0;

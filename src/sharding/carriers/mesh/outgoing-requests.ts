@@ -24,7 +24,7 @@ import {
 } from '../../transport/carrier.ts';
 import { KIND, sendData, sendOrDrop, writeRequest } from './frames.ts';
 
-/** Never the number of a request. The requester counts an answer to this exchange as late. */
+/** An exchange number that no request has. The requester counts a reply with it as late. */
 const NO_EXCHANGE = -1;
 
 /** Sends the requests of a transport to the endpoints of their shards. */
@@ -38,7 +38,7 @@ export class OutgoingRequests {
   /** The route of each request. Only the node on this route may answer. */
   readonly #sent = new AskTable<Route>();
   readonly #extrasReaders = new WeakSet<Endpoint>();
-  /** Requests to shards without a known owner. Null after the first announcements. */
+  /** Buffers requests to shards with no known owner. Null after the first announcements. */
   #early: EarlyRequests | null;
 
   constructor(clock: Clock, maxBytes: number, answered: OnAnswer) {
@@ -49,10 +49,10 @@ export class OutgoingRequests {
   }
 
   /**
-   * Stores the shards of an endpoint. Held requests to these shards leave now, ahead of later
-   * requests. `readsExtras`: requests to the endpoint may have extras.
+   * Records the shards of an endpoint, and sends the buffered requests for them ahead of later
+   * ones. `readsExtras` says whether the endpoint can read `FrameExtras`.
    */
-  taken(endpoint: Endpoint, shards: ReadonlySet<number>, readsExtras = false): void {
+  setShards(endpoint: Endpoint, shards: ReadonlySet<number>, readsExtras = false): void {
     if (readsExtras) this.#extrasReaders.add(endpoint);
     this.#routes.set(endpoint, shards);
     const early = this.#early?.take(({ shard }) => this.#routes.to(shard) !== undefined);
@@ -67,7 +67,7 @@ export class OutgoingRequests {
     try {
       const write = (ahead: number, last: Uint8Array) =>
         writeRequest(frame, this.from, ahead, last, withExtras);
-      // The time limit covers the loss of a request; the loss of a notify needs a dead letter.
+      // A lost request times out, but a lost notify must be reported as a dead letter.
       sendData(route.endpoint, data, this.#maxBytes, write, exchange === 0);
     } catch (error) {
       if (error instanceof OverloadedError) return new ShardOverloadedError(shard, 'carrier');
@@ -77,7 +77,7 @@ export class OutgoingRequests {
     return null;
   }
 
-  /** The first nodes have announced their shards, so the remaining held requests fail. */
+  /** Called after the first announcements. Buffered requests that still have no owner fail. */
   endpointsKnown(): void {
     for (const frame of this.#endEarly()) this.#sendEarly(frame);
   }
@@ -122,8 +122,8 @@ export class OutgoingRequests {
     if (this.#early === null) {
       const refusal = new NoShardSubscriberError(shard);
       if (exchange !== 0) return refusal;
-      // A notify never throws this error: on other carriers, a remote node reports the missing
-      // owner. So the refusal arrives as an answer.
+      // Report it asynchronously. Other carriers learn of a missing owner only later, so a notify
+      // never throws this error.
       this.#clock.endOfTurn(() => this.#fail(frame, refusal));
       return null;
     }
@@ -148,7 +148,7 @@ export class OutgoingRequests {
   }
 }
 
-/** `maybe` when the cluster stopped during the request. */
+/** The error for a stopped cluster. `delivered` is `maybe` if the request was in flight. */
 export function clusterDown(delivered: Delivered): TransportDownError {
   return new TransportDownError('the cluster', delivered);
 }
@@ -185,8 +185,8 @@ export class EarlyRequests {
   /** Removes and returns requests in their order, with their remaining times. */
   take(which: (frame: RequestFrame) => boolean): readonly RequestFrame[] {
     const now = this.#clock.now();
-    const taken = [...this.#waiting].filter(({ frame }) => which(frame));
-    return taken.map((waiting) => {
+    const setShards = [...this.#waiting].filter(({ frame }) => which(frame));
+    return setShards.map((waiting) => {
       const { frame, since } = waiting;
       this.#waiting.delete(waiting);
       this.#bytes -= frame.data.length;
@@ -196,7 +196,7 @@ export class EarlyRequests {
   }
 }
 
-/** For all same-named transports of a node: a few announced bytes can name very many shards. */
+/** Bounds the routes to one node, since a few announced bytes can name very many shards. */
 const MAX_ROUTES_TO_NODE = 4 * SHARDING.maxShards;
 
 /** The endpoint to which requests for a shard go. */
@@ -211,8 +211,8 @@ class Routes {
   readonly #shards = new Map<Association, Map<number, ReadonlySet<number>>>();
 
   /**
-   * The endpoint for a shard. While views differ, several endpoints may claim a shard. All nodes
-   * with the same knowledge choose alike, so the requests for a key still meet in one place.
+   * The route for a shard. While views differ, several endpoints may claim a shard. Nodes that know
+   * the same claims choose the same endpoint, so the requests for a key still reach one handler.
    */
   to(shard: number): Route | undefined {
     return this.#byShard.get(shard)?.[0];
@@ -246,7 +246,7 @@ class Routes {
   }
 }
 
-/** The same order on every node. */
+/** Orders routes in the same way on every node. */
 function byNodeAndNumber({ endpoint: a }: Route, { endpoint: b }: Route): number {
   const [nodeA, nodeB] = [a.association.nodeId, b.association.nodeId];
   if (nodeA !== nodeB) return nodeA < nodeB ? -1 : 1;

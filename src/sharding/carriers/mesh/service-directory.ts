@@ -9,8 +9,8 @@ import type { Part, PartWatcher, Stranger } from '../../transport/transport.ts';
 interface Participation {
   readonly service: string;
   readonly watcher: PartWatcher;
-  /** Plans a call of `changed` for the end of this turn. */
-  readonly planChange: () => void;
+  /** Schedules a call of `changed` for the end of this tick. */
+  readonly scheduleChange: () => void;
 }
 
 export class ServiceDirectory {
@@ -33,10 +33,10 @@ export class ServiceDirectory {
   }
 
   join(service: string, watcher: PartWatcher): Part {
-    const planChange = oncePerTurn(this.#clock, () => {
+    const scheduleChange = oncePerTurn(this.#clock, () => {
       if (this.#parts.has(participation)) watcher.changed();
     });
-    const participation: Participation = { service, watcher, planChange };
+    const participation: Participation = { service, watcher, scheduleChange };
     this.#parts.add(participation);
     this.#changed();
     return {
@@ -69,7 +69,7 @@ export class ServiceDirectory {
     if (services.length > 0) this.#others.set(association, endpoints.set(number, services));
     else if (endpoints.delete(number) && endpoints.size === 0) this.#others.delete(association);
     if (isDeepStrictEqual(before, services)) return;
-    for (const { planChange } of this.#parts) planChange();
+    for (const { scheduleChange } of this.#parts) scheduleChange();
   }
 
   over(): void {

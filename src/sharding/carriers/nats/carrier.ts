@@ -35,10 +35,10 @@ import {
 
 /** Total size of large requests not yet accepted by a subscriber. */
 const MAX_OFFERED_BYTES = 67_108_864;
-/** A subscriber accepts an offer immediately, or never. */
-const OFFER_PATIENCE_MS = 10_000;
+/** Timeout for an offer. A subscriber accepts one at once or never. */
+const OFFER_TIMEOUT_MS = 10_000;
 const NO_RESPONDERS = 503;
-/** Equals the number of offers that may wait. */
+/** The size of `#failed`. It equals the maximum number of pending offers. */
 const MAX_FAILED = 10_000;
 
 /** Sends requests over NATS to a `NatsResponder`. All answers arrive in one inbox, by name. */
@@ -48,7 +48,7 @@ export class NatsCarrier implements Carrier {
   readonly inbox: NatsInbox;
   readonly parts: Parts;
   readonly clock: Clock;
-  /** The connection ends with the carrier. */
+  /** Whether the carrier has opened the connection, and so must close it. */
   readonly #isOwn: boolean;
   readonly #responder: NatsResponder;
   readonly #offers: ExpiringMap<Buffer>;
@@ -81,8 +81,9 @@ export class NatsCarrier implements Carrier {
     const arrived = (name: string, message: NatsMessage) => this.#arrived(name, message);
     this.inbox = natsInbox(this.link, inbox, arrived, (cause) => this.#down(cause));
     this.parts = new Parts(clock);
-    const nobody = (name: string) => this.#fail(name, new NoShardSubscriberError(shardOf(name)));
-    this.#offers = new ExpiringMap(clock, MAX_OFFERED_BYTES, OFFER_PATIENCE_MS, nobody);
+    const onOfferExpired = (name: string) =>
+      this.#fail(name, new NoShardSubscriberError(shardOf(name)));
+    this.#offers = new ExpiringMap(clock, MAX_OFFERED_BYTES, OFFER_TIMEOUT_MS, onOfferExpired);
     this.#responder = new NatsResponder(this);
   }
 
@@ -138,7 +139,7 @@ export class NatsCarrier implements Carrier {
 
   async close(): Promise<void> {
     // Until an offer is accepted or expired, a large notify has not left.
-    await this.link.limited(this.#offers.emptied());
+    await this.link.withTimeout(this.#offers.emptied());
     this.#failNotifies(this.#offers.stop().keys(), new TransportClosedError());
     this.parts.stop();
     this.#responder.stop();
@@ -154,13 +155,13 @@ export class NatsCarrier implements Carrier {
     if (data.length === 0) {
       if (headers?.code !== NO_RESPONDERS) return;
       this.#answer(name, { failure: writeFailure(new NoShardSubscriberError(shardOf(name))) });
-    } else if (data[0] === KIND.take) this.#taken(name, readTake(data));
+    } else if (data[0] === KIND.take) this.#offerAccepted(name, readTake(data));
     else if (data[0] === KIND.part) {
       this.parts.add(name, data, (whole) => this.#settle(name, whole));
     } else this.#settle(name, data);
   }
 
-  #taken(name: string, subject: string): void {
+  #offerAccepted(name: string, subject: string): void {
     const offer = this.#offers.take(name);
     if (offer === undefined) return;
     for (const part of partsOf(offer, KIND.part, this.link.maxPayloadBytes)) {
@@ -182,7 +183,7 @@ export class NatsCarrier implements Carrier {
     }
   }
 
-  /** Reports a request of which not all parts were sent. */
+  /** Fails a large request whose parts could not all be sent. */
   #fail(name: string, error: ShardingError): void {
     this.#answer(name, { failure: writeFailure(error) });
     if (exchangeOf(name) !== 0) return;
@@ -195,7 +196,7 @@ export class NatsCarrier implements Carrier {
     for (const name of names) if (exchangeOf(name) === 0) this.#fail(name, error);
   }
 
-  /** The user may not publish to the subject. Earlier requests may have arrived. */
+  /** The NATS account may not publish to the subject. Earlier requests may have arrived. */
   #dropped(subject: string, cause: Error): void {
     const shard = this.subjects.shardOf(subject);
     if (shard !== null) this.#lost(writeFailure(this.#unreachable('maybe', cause)), shard);

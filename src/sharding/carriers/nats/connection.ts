@@ -54,11 +54,11 @@ export interface NatsServerOptions {
 
 const PACKAGE = '@nats-io/transport-node';
 
-/** Time limit for the greeting of a server. */
+/** Timeout for connecting to one server. */
 const CONNECT_TIMEOUT_MS = 5_000;
-/** Two missing answers end the connection. */
+/** The ping interval. The NATS client closes the connection after two unanswered pings. */
 const PING_INTERVAL_MS = 5_000;
-/** Connections made at the start, to find a server that answers at once. */
+/** Maximum connection attempts at the start, to find an order whose first server answers. */
 const MAX_ROUNDS = 3;
 const MIN_REDIAL_MS = 50;
 const MAX_REDIAL_MS = 5_000;
@@ -105,7 +105,7 @@ export async function connectToNats(options: NatsServerOptions): Promise<NatsCon
   }
 }
 
-/** So the clients of a service use all servers. */
+/** Shuffles the servers, to spread the clients of a service over all of them. */
 function shuffled(servers: readonly string[]): string[] {
   const keyed = servers.map((server) => ({ server, rank: systemRandom.float() }));
   return keyed.sort((a, b) => a.rank - b.rank).map(({ server }) => server);
@@ -114,19 +114,19 @@ function shuffled(servers: readonly string[]): string[] {
 /** Delays between connection attempts. They grow with the length of the outage, up to a limit. */
 class ReconnectDelay {
   attempts = 0;
-  #awaySince: number | null = null;
+  #outageSince: number | null = null;
 
   /** Called by the NATS client before each attempt, and again after each delay. */
   delayMs(): number {
     const now = systemClock.now();
     this.attempts += 1;
-    this.#awaySince ??= now;
-    const longest = Math.min(MAX_REDIAL_MS, MIN_REDIAL_MS + (now - this.#awaySince) / 2);
+    this.#outageSince ??= now;
+    const longest = Math.min(MAX_REDIAL_MS, MIN_REDIAL_MS + (now - this.#outageSince) / 2);
     return longest * (0.5 + systemRandom.float() / 2);
   }
 
   connected(): void {
-    this.#awaySince = null;
+    this.#outageSince = null;
   }
 
   async watch(statuses: AsyncIterable<{ readonly type: string }>): Promise<void> {

@@ -1,7 +1,7 @@
 import { Deadlines } from '../../../actors/association/deadlines.ts';
 import type { Clock } from '../../../ports.ts';
 
-/** The limit for entries of any size. */
+/** Maximum number of entries, however small they are. */
 const MAX_ENTRIES = 10_000;
 
 interface Expiring<T> {
@@ -50,7 +50,7 @@ export class ExpiringMap<T> {
     return true;
   }
 
-  /** Returns an entry, and restarts its time limit. */
+  /** Returns an entry, and restarts its expiry. */
   get(key: string): T | undefined {
     const entry = this.#entries.get(key);
     if (entry) entry.until = this.#clock.now() + this.#expireAfterMs;

@@ -1,6 +1,6 @@
 /**
- * The format of messages over NATS: a byte for the kind, then the content. NATS headers are no
- * alternative, since they hold single lines of text without leading and trailing spaces.
+ * The format of messages over NATS: a byte for the kind, then the content. NATS headers cannot
+ * carry ours, since their values are single lines without leading or trailing spaces.
  */
 
 import { jsonIn, utf8Text } from '../../envelope/bytes.ts';
@@ -29,7 +29,7 @@ export const KIND = {
   failure: 7,
 } as const;
 
-/** Kind, TTL, time limit, length of the type, number of headers. */
+/** The fixed fields of a request: kind, TTL, timeout, length of the type, number of headers. */
 const FIXED_BYTES = 1 + 8 + 8 + 1 + 1;
 const MAX_BYTES_PER_UNIT = 3;
 
@@ -107,7 +107,9 @@ function isTime(ms: number): boolean {
   return ms >= 0 && ms < Number.POSITIVE_INFINITY;
 }
 
-/** Reading beyond the end gives no error. `rest` returns null afterwards. */
+/**
+ * Reads the fields of a frame. Reading past the end does not throw, but `rest` then returns null.
+ */
 class FrameReader {
   readonly #bytes: Buffer;
   #at = 0;
@@ -159,14 +161,14 @@ class FrameReader {
 
 const HEADER = 'Chartmesh-Extras';
 
-/** Stands for the headers of a message. The NATS client only calls `encode`. */
+/** A minimal stand-in for the NATS client's headers object, of which it only calls `encode`. */
 export interface ExtrasHeader {
   readonly length: number;
   encode(): Uint8Array;
 }
 
 export function extrasHeader(extras: FrameExtras): ExtrasHeader {
-  // JSON text has no line breaks.
+  // JSON has no raw line breaks, so it is a valid header value.
   const json = JSON.stringify(writeExtras(extras));
   const bytes = Buffer.from(`NATS/1.0\r\n${HEADER}: ${json}\r\n\r\n`);
   return { length: bytes.length, encode: () => bytes };

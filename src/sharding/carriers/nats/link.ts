@@ -4,27 +4,28 @@ import type { Clock } from '../../../ports.ts';
 import type { NatsConnection, NatsMessage } from './connection.ts';
 import type { ExtrasHeader } from './frame.ts';
 
-/** The link asks the server for a confirmation each time so many bytes were written. */
+/** The link flushes after this many bytes, to learn how much the server has read. */
 const CONFIRM_EVERY_BYTES = 1_048_576;
 /** The limit for bytes not yet read by the server, which the NATS client holds in memory. */
 const MAX_UNREAD_BYTES = 67_108_864;
-/** Memory of the NATS client for the shortest message. */
-const MESSAGE_BYTES = 100;
+/** The NATS client's memory overhead per queued message. */
+const MESSAGE_OVERHEAD_BYTES = 100;
 const DEFAULT_MAX_PAYLOAD = 1_048_576;
 /** The server has a limit for each connection, and one for each account. */
 const TOO_MANY = /^maximum (account )?(active )?subscriptions exceeded/i;
-/** Time limit for confirmations by the server. */
-const CONFIRM_LIMIT_MS = 5_000;
+/** Timeout for a confirmation from the server. */
+const CONFIRM_TIMEOUT_MS = 5_000;
 
 export interface LinkWatcher {
   up(): void;
-  /** The connection is lost, with all messages on their way. */
+  /** The connection is lost, and so are the messages in flight. */
   down(): void;
-  /** The connection has ended for good. */
+  /** The connection is closed permanently. */
   over(): void;
   /**
-   * The server has ended a subscription; the NATS client is silent if several share the subject. No
-   * subject: the server has refused some subscriptions after a reconnect, and names none.
+   * The server has refused a subscription. The NATS client does not report that to the subscription
+   * if several share the subject. `subject` is undefined if the server has refused some
+   * subscriptions after a reconnect, without naming them.
    */
   refused(cause: Error, subject?: string): void;
   /** The server has dropped a message to this subject. */
@@ -32,8 +33,8 @@ export interface LinkWatcher {
 }
 
 /**
- * A NATS connection with a known state. While disconnected, the NATS client would queue messages
- * and send them later, when their requesters have long reached their time limits.
+ * Wraps a NATS connection, and refuses to publish while it is disconnected. The NATS client would
+ * queue those messages, and send them long after their requests have timed out.
  */
 export class NatsLink {
   readonly connection: NatsConnection;
@@ -44,7 +45,7 @@ export class NatsLink {
   #stop: () => void = () => {};
   #isConnected: boolean;
   /** The last error about too many subscriptions, which names no subject. */
-  #excess: Error | null = null;
+  #limitError: Error | null = null;
   /** The server has not confirmed the subscriptions of a reconnect yet. */
   #isRenewing = false;
   #writtenBytes = 0;
@@ -99,14 +100,14 @@ export class NatsLink {
       // The connection is draining or closed, or a remote client has sent an invalid reply subject.
       return false;
     }
-    this.#writtenBytes += MESSAGE_BYTES + bytes.length;
+    this.#writtenBytes += MESSAGE_OVERHEAD_BYTES + bytes.length;
     if (this.#writtenBytes - this.#askedAtBytes > CONFIRM_EVERY_BYTES) this.#confirmWritten();
     return true;
   }
 
   /** Resolves once the server has read all earlier messages, or the connection is lost. */
   async confirmed(): Promise<void> {
-    if (this.isUp) await this.limited(this.connection.flush());
+    if (this.isUp) await this.withTimeout(this.connection.flush());
   }
 
   /**
@@ -120,13 +121,13 @@ export class NatsLink {
     return false;
   }
 
-  /** The error of the server if there are too many subscriptions at the time of `confirmed`. */
-  async excessUntil(confirmed: Promise<unknown>): Promise<Error | null> {
-    const before = this.#excess;
+  /** Resolves to the server's "too many subscriptions" error, if one comes before `confirmed`. */
+  async limitErrorUntil(confirmed: Promise<unknown>): Promise<Error | null> {
+    const before = this.#limitError;
     await confirmed;
     // The client reports errors through a queue, a few steps after the confirmation.
     await new Promise<void>((resolve) => this.#clock.endOfTurn(resolve));
-    return this.#excess === before ? null : this.#excess;
+    return this.#limitError === before ? null : this.#limitError;
   }
 
   /** Ends all waiting calls. */
@@ -135,10 +136,10 @@ export class NatsLink {
     this.#stop();
   }
 
-  /** Resolves to true after the event, or to false if the link or the time limit ends first. */
-  async limited(event: Promise<unknown>): Promise<boolean> {
+  /** Resolves to true after the event, or to false on a failure, a stop or a timeout. */
+  async withTimeout(event: Promise<unknown>): Promise<boolean> {
     const ended = this.#beforeStop(event);
-    return (await doneWithin(CONFIRM_LIMIT_MS, ended, this.#clock)) && (await ended);
+    return (await doneWithin(CONFIRM_TIMEOUT_MS, ended, this.#clock)) && (await ended);
   }
 
   /** Resolves to true after the event, and to false when it fails or the link ends first. */
@@ -164,7 +165,7 @@ export class NatsLink {
       if (error.operation === 'subscription') this.#watcher.refused(error, error.subject);
       else this.#watcher.dropped(error.subject, error);
     } else if (TOO_MANY.test(error.message)) {
-      this.#excess = error;
+      this.#limitError = error;
       if (this.#isRenewing) this.#watcher.refused(error);
     }
   }
@@ -172,7 +173,7 @@ export class NatsLink {
   #reconnected(): void {
     this.#isConnected = true;
     this.#isRenewing = true;
-    void this.excessUntil(this.seen()).then(() => {
+    void this.limitErrorUntil(this.seen()).then(() => {
       this.#isRenewing = false;
     });
     this.#watcher.up();
@@ -212,9 +213,9 @@ function hasSubject(
 export type NatsInbox = ReturnType<typeof natsInbox>;
 
 /**
- * The subscription for answers and for the parts of requests. The server may refuse the
- * subscription at any time, as after a change of permissions. The NATS client then drops the
- * subscription for good, so the inbox subscribes again. `refused`: expected answers are lost.
+ * The subscription for replies and for the parts of requests. The server may refuse it at any time,
+ * as after a change of permissions. The NATS client then drops it permanently, so the inbox
+ * subscribes again. `refused` is called in that case, since the expected replies are lost.
  */
 export function natsInbox(
   link: NatsLink,
@@ -224,11 +225,11 @@ export function natsInbox(
 ) {
   let end = () => {};
   let refusal: Error | null = null;
-  let isAsking = false;
+  let isSubscribing = false;
   /** Subscribes. Resolves to the error of the server, or to null. */
   const listen = async (): Promise<Error | null> => {
     let latest: Error | null = null;
-    isAsking = true;
+    isSubscribing = true;
     try {
       const subscription = link.connection.subscribe(`${prefix}*`, {
         callback: (error, message) => {
@@ -239,10 +240,10 @@ export function natsInbox(
         },
       });
       end = () => subscription.unsubscribe();
-      refusal = (await link.excessUntil(link.confirmed())) ?? latest;
+      refusal = (await link.limitErrorUntil(link.confirmed())) ?? latest;
       return refusal;
     } finally {
-      isAsking = false;
+      isSubscribing = false;
     }
   };
   return {
@@ -253,7 +254,7 @@ export function natsInbox(
       if (refusal === null) return null;
       const error = new TransportDownError(link.server, 'no', { cause: refusal });
       // A draining connection accepts no subscription.
-      if (!isAsking) listen().catch(() => {});
+      if (!isSubscribing) listen().catch(() => {});
       return error;
     },
     close: () => {

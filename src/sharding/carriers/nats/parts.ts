@@ -4,14 +4,14 @@ import type { Clock } from '../../../ports.ts';
 import { Pieces } from '../../../wire/framing/pieces.ts';
 import { ExpiringMap } from './expiring-map.ts';
 
-/** Kind, length of the whole message, offset of the part. */
+/** The header of a part: kind, length of the whole message, offset of the part. */
 const HEAD_BYTES = 1 + 4 + 4;
-/** The largest payload with the largest head. */
+/** The largest message: the maximum payload, plus room for its type and headers. */
 const MAX_WHOLE_BYTES = SHARDING.maxPayloadBytes + 65_536;
 /** Total size of all incomplete messages. */
 const MAX_BYTES = 16 * MAX_WHOLE_BYTES;
-/** Time limit for the next part. */
-const PATIENCE_MS = 10_000;
+/** Timeout for the next part of a message. */
+const PART_TIMEOUT_MS = 10_000;
 
 interface Incoming {
   readonly bytes: number;
@@ -38,7 +38,7 @@ export class Parts {
   readonly #incoming: ExpiringMap<Incoming>;
 
   constructor(clock: Clock) {
-    this.#incoming = new ExpiringMap(clock, MAX_BYTES, PATIENCE_MS, (_name, { abandoned }) =>
+    this.#incoming = new ExpiringMap(clock, MAX_BYTES, PART_TIMEOUT_MS, (_name, { abandoned }) =>
       abandoned(),
     );
   }
@@ -62,7 +62,7 @@ export class Parts {
     return this.#incoming.put(name, bytes, incoming);
   }
 
-  /** Adds a part. `begin` accepts a message without an earlier `expect`; null accepts none. */
+  /** Adds a part. With `begin`, a first part starts a message that `expect` has not announced. */
   add(name: string, part: Uint8Array, begin: ((whole: Uint8Array) => void) | null): void {
     if (part.length <= HEAD_BYTES) return;
     const head = new DataView(part.buffer, part.byteOffset, HEAD_BYTES);

@@ -17,7 +17,7 @@ import type { NatsInbox, NatsLink } from './link.ts';
 import { type Parts, partsOf } from './parts.ts';
 import { nameOfParts, OWNERS, type ShardSubjects } from './subjects.ts';
 
-/** Limits for answers made while disconnected. */
+/** Limits of the queue of replies that wait for a reconnect. */
 const MAX_UNSENT_BYTES = 16_777_216;
 const MAX_UNSENT = 10_000;
 
@@ -31,7 +31,7 @@ interface OpenRequest {
   readonly cancel: () => void;
 }
 
-/** The parts shared by both halves of the carrier. */
+/** The objects that the sending and the receiving half of the carrier share. */
 interface SharedParts {
   readonly link: NatsLink;
   readonly subjects: ShardSubjects;
@@ -80,7 +80,7 @@ export class NatsResponder {
       callback: (error, { data }) => (error ? refused(error) : this.#cancelled(utf8Text(data))),
     });
     const seen = this.#link.seen();
-    fault = (await this.#link.excessUntil(seen)) ?? fault;
+    fault = (await this.#link.limitErrorUntil(seen)) ?? fault;
     // The connection may have ended for good since its confirmation.
     const isSeen = (await seen) && !this.#link.isOver;
     if (isSeen && fault === null) {
@@ -88,22 +88,24 @@ export class NatsResponder {
       return () => {
         this.#subscribers.delete(subscriber);
         this.#endCancels(shard, cancels);
-        return this.#leave(requests);
+        return this.#drain(requests);
       };
     }
     this.#end(cancels);
-    await this.#leave(requests);
+    await this.#drain(requests);
     throw isSeen ? new SubscribeError(shard, { cause: fault }) : new TransportClosedError();
   }
 
-  /** Ends the subscriptions of a subject. Without a subject all end, as any may be refused. */
+  /**
+   * Ends the subscriptions to a subject. Without a subject it ends all: any may be the refused one.
+   */
   refused(cause?: Error, subject?: string): void {
     for (const [subscriber, own] of [...this.#subscribers]) {
       if (own === (subject ?? own) && this.#subscribers.delete(subscriber)) subscriber.onEnd(cause);
     }
   }
 
-  /** The server has dropped an answer. Its requester reaches its time limit. */
+  /** Warns once that the server has dropped a reply. The request times out. */
   dropped(cause: Error): void {
     if (this.#hasWarned) return;
     this.#hasWarned = true;
@@ -111,7 +113,7 @@ export class NatsResponder {
     process.emitWarning(text, { code: 'CHARTMESH_ANSWERS_DROPPED' });
   }
 
-  /** Sends the held answers. Requesters on another server may not have noticed the outage. */
+  /** Sends the queued replies: requesters on another server may still be waiting for them. */
   up(): void {
     const unsent = this.#unsent;
     this.#forgetUnsent();
@@ -131,8 +133,8 @@ export class NatsResponder {
   }
 
   /** Drains the subscription: requests under way get a refusal, so no requester has to wait. */
-  async #leave(requests: NatsSubscription): Promise<void> {
-    if (this.#link.isUp) await this.#link.limited(requests.drain());
+  async #drain(requests: NatsSubscription): Promise<void> {
+    if (this.#link.isUp) await this.#link.withTimeout(requests.drain());
     else this.#end(requests);
   }
 
@@ -166,7 +168,7 @@ export class NatsResponder {
     const deliver = (bytes: Uint8Array, waitedMs: number) =>
       this.#deliver(subscriber, message, readRequest(shard, bytes, waitedMs));
     if (data[0] === KIND.offer) return this.#accept(shard, reply, data, deliver);
-    // The connection belongs to the context of the caller that opened it.
+    // Leave the async context of whoever opened the connection, so the handler does not inherit it.
     runWithoutContext(() => deliver(data, 0));
   }
 
@@ -186,13 +188,13 @@ export class NatsResponder {
     const bytes = new DataView(offer.buffer, offer.byteOffset).getUint32(1, true);
     const name = nameOfParts(reply);
     const since = this.#carrier.clock.now();
-    const isTaken = this.#carrier.parts.expect(
+    const isAccepted = this.#carrier.parts.expect(
       name,
       bytes,
       (whole) => runWithoutContext(() => deliver(whole, this.#carrier.clock.now() - since)),
       () => this.#refuse(reply, new NoShardSubscriberError(shard)),
     );
-    if (isTaken) this.#link.publish(reply, writeTake(this.#carrier.inbox.prefix + name));
+    if (isAccepted) this.#link.publish(reply, writeTake(this.#carrier.inbox.prefix + name));
     else this.#refuse(reply, new ShardOverloadedError(shard, 'carrier'));
   }
 
@@ -239,7 +241,7 @@ export class NatsResponder {
   }
 
   #send(reply: string, bytes: Uint8Array): void {
-    // The requester reaches its time limit.
+    // Drop the reply if the server is too slow. The request times out.
     if (this.#link.isFull) return;
     const max = this.#link.maxPayloadBytes;
     if (bytes.length <= max) this.#link.publish(reply, bytes);

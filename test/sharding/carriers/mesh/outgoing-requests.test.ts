@@ -29,7 +29,7 @@ test('a request that waited for a subscriber of its shard arrives before later r
   notify(8, 'of nobody');
   notify(7, 'two');
   const station = { association: line, number, kind: 'log', notice: new Uint8Array(0) };
-  outgoing.taken(station, new Set([7]));
+  outgoing.setShards(station, new Set([7]));
   notify(7, 'three');
   outgoing.endpointsKnown();
   notify(7, 'four');

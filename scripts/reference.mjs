@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Packages } from '../bench/support/packages.mjs';
 import { flag, readOptions } from '../campaigns/support/options.mjs';
-import { ErrorPage } from './reference/errors.mjs';
-import { indexPage, tidied } from './reference/pages.mjs';
+import { Model } from './reference/model.mjs';
+import { pagesOf, withAnchors } from './reference/pages.mjs';
 
 /** TypeDoc needs the compiler's API, which TypeScript 7 lacks. So it has a folder of its own. */
 const TOOLS = ['typedoc@0.28.20', 'typedoc-plugin-markdown@4.14.1', 'typescript@6.0.3'];
@@ -44,39 +44,25 @@ async function generate() {
     entryPoints: [...modules.keys()],
     out,
   });
-  const errors = new ErrorPage(typedoc);
-  const hidden = [];
-  app.converter.on(typedoc.Converter.EVENT_CREATE_DECLARATION, (context, reflection) => {
-    const source = context.getSymbolFromReflection(reflection)?.declarations?.[0];
-    if (reflection.kindOf(typedoc.ReflectionKind.Module)) {
-      reflection.name = modules.get(source.fileName.slice(process.cwd().length + 1));
-    } else errors.see(context, reflection, source);
-    if (isForXState(reflection, source)) hidden.push(reflection);
-  });
-  const found = new Map();
-  app.converter.on(typedoc.Converter.EVENT_RESOLVE_BEGIN, ({ project }) => {
-    for (const member of hidden) project.removeReflection(member);
-    found.set('errors.md', errors.takeFrom(project));
-    // The bounds of type parameters would hide the parameters behind them.
-    for (const each of project.getReflectionsByKind(typedoc.ReflectionKind.TypeParameter)) {
-      Object.assign(each, { type: undefined, default: undefined });
+  const model = new Model(typedoc, app.converter, modules);
+  const targets = new Map();
+  app.renderer.on(typedoc.Renderer.EVENT_END, () => {
+    const { router } = app.renderer;
+    for (const each of router.getLinkTargets()) {
+      targets.set(router.getFullUrl(each), each.getFriendlyFullName().split('.').slice(1));
     }
   });
   try {
-    await app.generateOutputs(await app.convert());
-    for (const name of readdirSync(out)) found.set(name, tidied(textOf(join(out, name))));
-    return found.set('README.md', indexPage([...modules.values()]));
+    const project = await app.convert();
+    model.arrange();
+    await app.generateOutputs(project);
+    return withAnchors(
+      pagesOf(model, (name) => textOf(join(out, `${name}.md`))),
+      targets,
+    );
   } finally {
     rmSync(out, { recursive: true });
   }
-}
-
-/**
- * Whether a member exists only for XState or the runtime: `_send`, symbols, and the stubs that make
- * a reference a target of `sendTo`. Other internal members have the tag `@internal`.
- */
-function isForXState({ name }, source) {
-  return name === '_send' || name.startsWith('[') || source?.parent?.name?.text === 'ActorRefBase';
 }
 
 /** The name under which programs import each source file. */

@@ -18,7 +18,13 @@ export const CLUSTER_DEFAULTS = {
   LEASE_MS: 4_000,
 } as const;
 
-/** The limits of a node. The option `limits` changes each of them. */
+/**
+ * The limits of a node, which keep faulty or hostile nodes from using up memory and time. Most
+ * programs need not change them. Pass a change to `start`, as in `limits: { maxNodes: 4_096 }`.
+ *
+ * Two sizes are fixed: a record, the signed unit in which messages travel, has at most 64 KiB, and
+ * a node id at most 330 bytes.
+ */
 export const LIMITS = {
   /** Timeout from the first byte to a confirmed session: ten intercontinental round trips. */
   handshakeTimeoutMs: 3_000,
@@ -58,19 +64,16 @@ export const LIMITS = {
   /**
    * Concurrent dials awaiting a TCP answer, so that a node does not look like a port scanner.
    * Explicit calls, peers known by gossip and retries are counted separately; a retry counts only
-   * for `FIXED.connectTurnMs`.
+   * for 50 ms.
    */
   maxDials: 8,
   /** Control messages queued for a peer that is not reading. Above this the link is reset. */
   maxControlQueueBytes: 262_144,
   /** Data queued for one peer. The node refuses more with `OverloadedError`. */
   maxDataQueueBytes: 16_777_216,
-  /**
-   * Encoded size of an application message. Use the same value on all nodes, at least
-   * `FIXED.minMessageBytes`.
-   */
+  /** Encoded size of an application message. Use the same value on all nodes, at least 4,096. */
   maxMessageBytes: 1_048_576,
-  /** Pending asks to one peer, and separately from one peer. At most `FIXED.maxPendingAsks`. */
+  /** Pending asks to one peer, and separately from one peer. At most 65,536. */
   maxPendingAsks: 10_000,
   /** Actors on this node. */
   maxActors: 1_000_000,

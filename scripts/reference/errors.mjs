@@ -1,97 +1,52 @@
-// The page of all errors. TypeDoc would repeat the members of the base class for each of them, and
-// would leave out what a reader looks for: the reasons and their hints.
-import { pageOf } from './pages.mjs';
+// The sections of the errors. TypeDoc would repeat the members of the base class for each of them,
+// and would leave out what a reader looks for: the reasons and their hints.
+import { blocks, code, table } from './markdown.mjs';
 
-/** The base classes stay on the pages of their modules, which describe the common fields. */
-const COMMON = ['code', 'hint', 'retryable', 'constructor', 'is'];
+/** `ClusterError` describes these. */
+const COMMON = ['code', 'hint', 'retryable', 'constructor', 'is', '[hasInstance]'];
 
-export class ErrorPage {
-  #typedoc;
-  /** The hints of each class by their reasons. */
-  #hints = new Map();
+export const isError = ({ name, flags }, declaration, ts) =>
+  name.endsWith('Error') && ts.isClassDeclaration(declaration) && !flags.isAbstract;
 
-  constructor(typedoc) {
-    this.#typedoc = typedoc;
-  }
+export function errorSection(ts, source, { reflection, declaration, entries }, declarations) {
+  const member = (name) => reflection.children?.find((child) => child.name === name);
+  const [errorCode, hint] = ['code', 'hint'].map((name) => member(name)?.type?.value);
+  const fields = (reflection.children ?? [])
+    .filter(({ name, flags }) => !COMMON.includes(name) && !flags.isExternal)
+    .map((field) => {
+      const comment = source.commentOf(declarations.get(field)).replace(/\s+/g, ' ');
+      return `- ${code(field.name)}${comment && `: ${comment}`}`;
+    });
+  const from = entries.map(code).join(' and ');
+  return blocks(
+    `## ${reflection.name}`,
+    `${errorCode ? `${code(errorCode)}, from` : 'From'} ${from}. ${source.commentOf(declaration)}`.trim(),
+    hint && `Hint: ${hint}`,
+    fields.join('\n'),
+    reasonTable(ts, source, declaration),
+  );
+}
 
-  /** Notes the tables of hints that the class names. */
-  see({ checker }, reflection, source) {
-    const { ReflectionKind, TypeScript: ts } = this.#typedoc;
-    if (!reflection.kindOf(ReflectionKind.Class) || !reflection.name.endsWith('Error')) return;
-    const hints = new Map();
-    const visit = (node) => {
-      if (ts.isIdentifier(node) && /(?:ADVICE|HINTS)$/.test(node.text)) {
-        const table = this.#constant(checker, node);
-        for (const [reason, hint] of Object.entries(table.hints ?? table)) hints.set(reason, hint);
+/** From the tables of hints that the class names. A comment on a hint describes its reason. */
+function reasonTable(ts, source, declaration) {
+  const rows = new Map();
+  const visit = (node) => {
+    if (ts.isIdentifier(node) && /(?:ADVICE|HINTS)$/.test(node.text)) {
+      const advice = source.valueOf(node);
+      const outer = source.propertiesOf(source.declarationOf(node));
+      const inner =
+        outer.find(({ name }) => name.text === 'hints')?.initializer.properties ?? outer;
+      for (const [reason, hint] of Object.entries(advice.hints ?? advice)) {
+        const property = inner.find(({ name }) => name.text === reason);
+        const comment = property ? source.commentOf(property) : '';
+        const retryable = advice.retryable?.includes(reason) ? 'yes' : '';
+        rows.set(reason, [code(reason), `${comment} ${hint}`.trim(), retryable]);
       }
-      ts.forEachChild(node, visit);
-    };
-    visit(source);
-    this.#hints.set(reflection, hints);
-  }
-
-  /** The value of a constant expression of strings and objects. Arrays are left out. */
-  #constant(checker, node) {
-    const { TypeScript: ts } = this.#typedoc;
-    const evaluate = (part) => this.#constant(checker, part);
-    if (ts.isStringLiteralLike(node)) return node.text;
-    if (ts.isArrayLiteralExpression(node)) return undefined;
-    if (ts.isAsExpression(node) || ts.isSatisfiesExpression(node)) return evaluate(node.expression);
-    if (ts.isBinaryExpression(node)) return evaluate(node.left) + evaluate(node.right);
-    if (ts.isTemplateExpression(node)) {
-      const spans = node.templateSpans.map((span) => evaluate(span.expression) + span.literal.text);
-      return node.head.text + spans.join('');
     }
-    if (ts.isObjectLiteralExpression(node)) {
-      const entries = node.properties.map((each) => [each.name.text, evaluate(each.initializer)]);
-      return Object.fromEntries(entries);
-    }
-    const symbol = checker.getSymbolAtLocation(node);
-    const isImport = symbol && symbol.flags & ts.SymbolFlags.Alias;
-    const declared = (isImport ? checker.getAliasedSymbol(symbol) : symbol)?.valueDeclaration;
-    if (declared?.initializer) return evaluate(declared.initializer);
-    throw new Error(`A hint has a part that is not a constant: ${node.getText()}`);
-  }
-
-  /** Removes the errors from the project, and returns their page. */
-  takeFrom(project) {
-    const errors = [...this.#hints.keys()].filter(({ flags }) => !flags.isAbstract);
-    const sections = errors
-      .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-      .map((error) => this.#section(error));
-    for (const error of errors) project.removeReflection(error);
-    return pageOf(
-      'Errors',
-      'Each error of Node.js programs extends [`ClusterError`](chartmesh.md#abstract-clustererror), and has\n' +
-        'a `code` that stays the same in later releases, a `hint` and `retryable`. Later releases may add\n' +
-        'reasons.',
-      ...sections,
-    );
-  }
-
-  #section(error) {
-    const member = (name) => error.children?.find((child) => child.name === name);
-    const [code, hint] = ['code', 'hint'].map((name) => member(name)?.type?.value);
-    const fields = (error.children ?? []).filter(
-      (child) => !COMMON.includes(child.name) && !child.flags.isExternal,
-    );
-    const reasons = [...this.#hints.get(error)].map(
-      ([reason, text]) => `| \`${reason}\` | ${text} |`,
-    );
-    return [
-      `## ${error.name}`,
-      `${code ? `\`${code}\`, from` : 'From'} \`${error.parent.name}\`. ${this.#summaryOf(error)}`.trim(),
-      hint && `Hint: ${hint}`,
-      fields
-        .map((field) => `- \`${field.name}\`: ${this.#summaryOf(field)}`.replace(/: $/, ''))
-        .join('\n'),
-      reasons.length > 0 && ['| reason | hint |', '| --- | --- |', ...reasons].join('\n'),
-    ]
-      .filter(Boolean)
-      .join('\n\n');
-  }
-
-  #summaryOf({ comment }) {
-    return this.#typedoc.Comment.combineDisplayParts(comment?.summary).replaceAll('\n', ' ');
-  }
+    ts.forEachChild(node, visit);
+  };
+  visit(declaration);
+  const columns = [...rows.values()].some(([, , retryable]) => retryable) ? 3 : 2;
+  const cut = (row) => row.slice(0, columns);
+  return rows.size > 0 && table(cut(['Reason', 'Hint', 'Retryable']), [...rows.values()].map(cut));
 }

@@ -1,32 +1,129 @@
-// The first page of the reference, and the removal of what TypeDoc says twice.
+// Makes the pages of the reference from TypeDoc's Markdown and the generated tables.
+import { commandTables } from './commands.mjs';
+import { blocks, code, headingsOf, slugOf, table } from './markdown.mjs';
+import { metricTables, warningTables } from './tables.mjs';
+
 const NOTICE = '<!-- Written by `npm run docs:reference`, from the comments of the source. -->';
 
 /** The signature above says as much, unless a comment adds to it. */
 const REPEATS =
-  /^(?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of)$/;
+  /^#+ (?:Type Parameters|Parameters|Returns|Overrides|Inherited from|Implementation of|Extended by)\n/;
 
-export function pageOf(title, ...parts) {
-  return `${[NOTICE, `# ${title}`, ...parts].join('\n\n')}\n`;
+const TABLES = { warnings: warningTables, metrics: metricTables, commands: commandTables };
+
+/** The text of each page by its file name. `written` gives TypeDoc's text for a page. */
+export function pagesOf({ pages, source }, written) {
+  const texts = [...pages.values()].map((page) => {
+    const sections = page.module
+      ? written(page.name)
+          .split(/^(?=## )/m)
+          .slice(1)
+      : [];
+    const [first, ...rest] = sections.map((section) =>
+      withErrorLinks(exportSection(section, page.tables), page, pages.get('errors')),
+    );
+    const text = blocks(
+      `# ${page.title}`,
+      NOTICE,
+      page.errors.length > 0 ? page.about : `${page.about} ${importsOf(page.exports)}`.trim(),
+      first,
+      ...page.errors.toSorted(),
+      ...rest,
+      TABLES[page.name]?.(source),
+    );
+    return [`${page.name}.md`, `${text}\n`];
+  });
+  const rows = [...pages.values()].map(({ name, title, about }) => [
+    `[${title}](${name}.md)`,
+    about,
+  ]);
+  const index = blocks(
+    '# Reference',
+    NOTICE,
+    'The exact rules of every export, by task. Your editor shows the same comments.',
+    table(['Page', 'Content'], rows),
+  );
+  return new Map([...texts, ['README.md', `${index}\n`]]);
 }
 
-export function indexPage(modules) {
-  const links = modules.map((name) => `- [\`${name}\`](${name.replaceAll('/', '.')}.md)`);
-  return pageOf(
-    'Reference',
-    'Every export with its options, by the module that has it:',
-    links.join('\n'),
-    'All classes of errors are on one page, [by their codes](errors.md).',
+/** Names the entry point that has most exports of a page, and the exceptions. */
+function importsOf(exports) {
+  if (exports.length === 0) return '';
+  const count = (entry) => exports.filter(({ entries }) => entries.includes(entry)).length;
+  const [main] = exports.flatMap(({ entries }) => entries).toSorted((a, b) => count(b) - count(a));
+  const others = exports.filter(({ entries }) => !entries.includes(main));
+  const exceptions = [...new Set(others.map(({ entries }) => entries[0]))].map((entry) => {
+    const names = others.filter(({ entries }) => entries[0] === entry);
+    return `; ${names.map(({ reflection }) => code(reflection.name)).join(', ')} from ${code(entry)}`;
+  });
+  return `Import from ${code(main)}${exceptions.join('')}.`;
+}
+
+function exportSection(written, tables) {
+  const [top, ...parts] = written
+    .replaceAll('\n***\n', '')
+    .replace(/<a id="[^"]*"><\/a> /g, '')
+    .replace(/^(#+) `abstract` /gm, '$1 ')
+    .split(/^(?=#+ )/m);
+  const generated = tables.get(headingsOf(top)[0].name);
+  if (generated) return blocks(top.replace(/```ts\n.*?```\n\n?/s, '').trim(), generated);
+  const kept = parts.filter((part) => !REPEATS.test(part) || part.includes('| Description |'));
+  const isDetail = (part) => /^#### [\w\\]+\.\S+\n/.test(part);
+  const others = kept.filter((part) => !isDetail(part) && !part.startsWith('### Details\n'));
+  const afterTable = others.findIndex((part) => /^\| (?:Property|Name) \|/m.test(part)) + 1;
+  const ordered = others.toSpliced(afterTable || others.length, 0, ...kept.filter(isDetail));
+  return blocks(...[top, ...ordered].map((part) => withDefaults(part).trim()));
+}
+
+/** Links the errors that a `@throws` names. The browser client has an `AskError` of its own. */
+function withErrorLinks(section, page, { errors }) {
+  const isKnown = (name) =>
+    page.name !== 'client' && errors.some((each) => each.startsWith(`## ${name}\n`));
+  return section.replace(/(?<=^#+ Throws\n\n).+/gm, (line) =>
+    line.replace(/(?<![`[#])\b\w+Error\b/g, (name) =>
+      isKnown(name) ? `[${name}](errors.md#${slugOf(name)})` : name,
+    ),
   );
 }
 
-export function tidied(text) {
-  const sections = text.replaceAll('\n***\n', '').split(/^(?=#+ )/m);
-  const kept = sections.filter((section) => {
-    const [heading] = section.split('\n');
-    return !REPEATS.test(heading.replace(/^#+ /, '')) || section.includes('| Description |');
-  });
-  return `${NOTICE}\n\n${kept
-    .join('')
-    .replace(/<a id="[^"]*"><\/a> /g, '')
-    .trim()}\n`;
+/** "Default 3." or "Default: none.", up to the end of the sentence. */
+const DEFAULT = /(?<=^|\.\)? )Default:? (.+?)\.(?: (?=[A-Z`'[])|$)/;
+
+/** Moves the defaults of a table of properties into a column. */
+function withDefaults(text) {
+  return text.replace(
+    /^\| (?:Property|Name) \| Type \| Description \|\n(?:\|.*\n?)+/gm,
+    (whole) => {
+      const lines = whole.trim().split('\n').slice(2);
+      const rows = lines.map((line) => {
+        const [name, type, description = ''] = line.slice(2, -2).split(' | ');
+        const [, value = ''] = DEFAULT.exec(description) ?? [];
+        return [name, type, value, description.replace(DEFAULT, '').trim()];
+      });
+      if (!rows.some(([, , value]) => value)) return whole;
+      return `${table(['Option', 'Type', 'Default', 'Description'], rows)}\n`;
+    },
+  );
+}
+
+/**
+ * TypeDoc numbers its anchors over all members, and GitHub and the site over headings. `targets`
+ * has the export and the member for each of TypeDoc's addresses.
+ */
+export function withAnchors(texts, targets) {
+  const headings = new Map([...texts].map(([file, text]) => [file, headingsOf(text)]));
+  const anchorOf = (file, [owner, member]) => {
+    const all = headings.get(file);
+    const at = all.findIndex(({ level, name }) => level === 2 && name === owner);
+    const end = all.findIndex(({ level }, index) => index > at && level === 2);
+    const inside = all.slice(at + 1, end < 0 ? undefined : end);
+    const names = [member, `${owner}.${member}`];
+    return (inside.find(({ name }) => names.includes(name)) ?? all[at]).anchor;
+  };
+  const relink = (file, text) =>
+    text.replace(/(?<!\[More)\]\(([\w-]+\.md)?#([^)]+)\)/g, (link, other = '', anchor) => {
+      const target = targets.get(`${other || file}#${anchor}`);
+      return target ? `](${other}#${anchorOf(other || file, target)})` : link;
+    });
+  return new Map([...texts].map(([file, text]) => [file, relink(file, text)]));
 }

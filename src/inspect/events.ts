@@ -3,14 +3,16 @@ import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeDownReason } from '../membership/node-info.ts';
 import type { DeadLetter } from './dead-letter.ts';
+import type { TroubleCode } from './trouble-code.ts';
+import type { WarningCode } from './warning-codes.ts';
 
 /** Why a session ended, as seen by this node. */
 export type SessionCause =
   /** The peer or the network closed the link. */
   | 'closed'
-  /** The node heard nothing from the peer for the silence limit T. */
+  /** The node heard nothing from the peer for the heartbeat timeout. */
   | 'silent'
-  /** The peer took no bytes for T, or too many bytes were queued. */
+  /** The peer took no bytes for the heartbeat timeout, or too many bytes were queued. */
   | 'stalled'
   /** A record was forged, replayed or out of order, or does not follow the protocol. */
   | 'tampered'
@@ -51,13 +53,23 @@ export interface FailedAttempt {
   readonly retryAt: number | null;
 }
 
+/**
+ * What `events$` emits and a `logger` receives. Events never include the cluster's secret, and only
+ * the type of a message.
+ *
+ * Equal events about one address, and dead letters for one node and reason, are emitted once per
+ * `limits.reportIntervalMs`, and `suppressed` counts the rest.
+ */
 export type ClusterEvent =
+  /** A node is connected. */
   | { readonly type: 'node.up'; readonly nodeId: NodeId }
+  /** A node is lost. After a graceful stop, the level in the log is `info`. */
   | { readonly type: 'node.down'; readonly nodeId: NodeId; readonly reason: NodeDownReason }
   /** A guest (a client process, not a node) has connected. */
   | { readonly type: 'guest.joined'; readonly nodeId: NodeId; readonly address: string }
   /** A guest has disconnected. The preceding `session.closed` event has the cause. */
   | { readonly type: 'guest.left'; readonly nodeId: NodeId }
+  /** An authenticated connection exists. */
   | {
       readonly type: 'session.opened';
       readonly nodeId: NodeId;
@@ -66,6 +78,7 @@ export type ClusterEvent =
       /** The address of the peer. */
       readonly address: string;
     }
+  /** A connection has ended: see `cause`. */
   | {
       readonly type: 'session.closed';
       readonly nodeId: NodeId;
@@ -105,6 +118,7 @@ export type ClusterEvent =
     }
   /** A peer's heartbeat is late. `peer.fresh` clears the suspicion, which is never gossiped. */
   | { readonly type: 'peer.suspect'; readonly nodeId: NodeId }
+  /** The heartbeats of a suspected peer arrive again. */
   | { readonly type: 'peer.fresh'; readonly nodeId: NodeId }
   | {
       /**
@@ -130,17 +144,18 @@ export type ClusterEvent =
    * for peers is multiplied by up to 1 + score / 4.
    */
   | { readonly type: 'health.changed'; readonly score: number }
+  /** A seed does not answer. Check its address. */
   | { readonly type: 'seed.unreachable'; readonly seed: string; readonly failure: ConnectReason }
   /** The address of a seed leads back to this node. The node stops dialling the seed. */
   | { readonly type: 'seed.self'; readonly seed: string }
   | {
-      /** Two live nodes have the same id. The first keeps the id. */
+      /** Two live nodes have the same id. The first keeps the id; rename the other. */
       readonly type: 'name.conflict';
       readonly nodeId: NodeId;
       readonly address: string;
     }
   | {
-      /** A node advertises an address at which it does not answer. */
+      /** A node advertises an address at which it does not answer. Set its `advertiseHost`. */
       readonly type: 'address.unreachable';
       readonly nodeId: NodeId;
       readonly advertised: string;
@@ -186,12 +201,16 @@ export type ClusterEvent =
        */
       readonly type: 'entity.troubled';
       /** Names the cause, like `NO_PLACE`, and stays the same in later releases. */
-      readonly code: string;
+      readonly code: TroubleCode | (string & {});
       /** Kind and key, like `orders/o-17`, or just the kind if all its entities are affected. */
       readonly entity: string;
       readonly error: unknown;
     }
-  /** Each failed attempt of a step. `entity` is kind and key, like `orders/o-17`. */
+  /**
+   * An attempt of a step has failed. `entity` is kind and key, like `orders/o-17`. `doctor`, `ls`
+   * and the page count retried attempts until two minutes after the last retry was due, or until
+   * the node restarts.
+   */
   | ({ readonly type: 'step.failed'; readonly entity: string } & FailedAttempt)
   /** The store is unavailable, or unusable until its setup is fixed. Emitted once per outage. */
   | {
@@ -213,4 +232,9 @@ export type ClusterEvent =
   | { readonly type: 'timer.late'; readonly lagMs: number }
   /** One of the application's callbacks or observers threw. */
   | { readonly type: 'observer.failed'; readonly observer: string; readonly error: unknown }
-  | { readonly type: 'warning'; readonly code: string; readonly message: string };
+  /** A warning about settings or about the cluster: see `code`. */
+  | {
+      readonly type: 'warning';
+      readonly code: WarningCode | (string & {});
+      readonly message: string;
+    };

@@ -1,5 +1,45 @@
-/** The stable codes of `entity.troubled`. docs/observability.md has their table. */
 import { ClusterError, ReasonError } from '../errors.ts';
+
+/**
+ * The codes of the event `entity.troubled`, which stay the same in later releases. Each is the
+ * `code` of the event's `error`, for some followed by its `reason` in capitals. `error.hint` has
+ * the remedy.
+ */
+export type TroubleCode =
+  /** An async action has rejected. Use a `step`. */
+  | 'ACTION_REJECTED'
+  /**
+   * The machine does something that cannot be stored. Change it as the message says. Equal events
+   * of one entity are emitted once per `limits.reportIntervalMs`, and an action that returns a
+   * promise is reported once for its kind.
+   */
+  | 'NOT_DURABLE'
+  /** A stop has cut off an attempt. Raise `handOverMs`. */
+  | 'STEP_FAILED_HAND_OVER'
+  /** An aborted attempt keeps running. Pass `signal` on to what the step calls. */
+  | 'STEP_FAILED_UNSETTLED'
+  /** An `index` gives no valid value. Fix it, then call `migrateAll`. */
+  | 'INDEX_VALUE'
+  /** A `cron` or `keepAwake` has changed. Call `reschedule` or `forget`. */
+  | 'SCHEDULE_CHANGED'
+  /** A feed fails or lags. Fix or start its handler. */
+  | `FEED_FAILED_${string}`
+  /** No node takes the messages of a kind. Serve the kind, or fix its name. */
+  | 'MESSAGES_WAIT'
+  /** Entities wait because of `maxAwake`. Add nodes, or raise it. */
+  | 'NO_PLACE'
+  /** A step ran while the event loop was blocked. Use a worker thread, or raise `leaseMs`. */
+  | 'EVENT_LOOP_BLOCKED'
+  /** Processes died during this entity's work. Wait: the entity that causes it will be halted. */
+  | 'PROBATION'
+  /** The statements of one entity keep failing. End the transaction that locks its row. */
+  | `STORE_FAILED_${string}`
+  /** Two nodes serve a kind from two stores. Give both the same store. */
+  | 'STORES_DIFFER'
+  /** A kind has changed its store. Remove its `store` option. */
+  | 'ENTITIES_LEFT_BEHIND'
+  /** An error that chartmesh did not foresee. Report it if it repeats. */
+  | 'UNEXPECTED';
 
 /**
  * The code of the error, followed by its reason where the reasons are a fixed list, as in

@@ -1,5 +1,6 @@
 import {
   type Attributes,
+  type Counter,
   type Histogram,
   metrics,
   type Observable,
@@ -8,6 +9,7 @@ import {
 import type { ActorInternals, ActorsOwner } from '../actors/actor-owners.ts';
 import type { ClusterStatus, NodeInfo } from '../membership/node-info.ts';
 import type { CounterName } from '../ports.ts';
+import { type MetricName, optionsOf } from './catalog.ts';
 import { reportActive, reportStates, reportTransitions } from './machines.ts';
 import { TROUBLE_GAUGES, TroubleWatch } from './trouble.ts';
 
@@ -29,11 +31,11 @@ const BOUNDARIES = [
 const LATE_BOUNDARIES = [...BOUNDARIES, 30, 60, 300, 900, 3_600, 14_400, 86_400];
 
 const DURATIONS = {
-  ask: ['chartmesh.ask.duration', 'Asks of this node, until their answer or failure'],
-  heartbeat: ['chartmesh.heartbeat.rtt', 'Round-trip time to a node, measured at each heartbeat'],
-  delay: ['chartmesh.delay.lateness', 'Between the due time of a delay of an entity and its event'],
-  store: ['chartmesh.store.duration', 'Calls of the store of entities, with the wait for others'],
-  wait: ['chartmesh.step.wait', 'The wait of an attempt for its permit'],
+  ask: 'chartmesh.ask.duration',
+  heartbeat: 'chartmesh.heartbeat.rtt',
+  delay: 'chartmesh.delay.lateness',
+  store: 'chartmesh.store.duration',
+  wait: 'chartmesh.step.wait',
 } as const;
 
 export type Duration = keyof typeof DURATIONS;
@@ -48,10 +50,7 @@ export class Metrics {
   readonly #inside: ActorInternals;
   readonly #meter = metrics.getMeter('chartmesh');
   readonly #durations: Readonly<Record<Duration, Histogram>>;
-  readonly #failedAttempts = this.#meter.createCounter('chartmesh.step.failures', {
-    description: 'Failed attempts of steps on this node',
-    unit: '{attempt}',
-  });
+  readonly #failedAttempts = this.#counter('chartmesh.step.failures');
   readonly #ends: (() => void)[] = [];
 
   constructor(cluster: MeasuredCluster, inside: ActorInternals) {
@@ -81,77 +80,70 @@ export class Metrics {
     for (const end of this.#ends.splice(0)) end();
   }
 
+  #counter(name: MetricName): Counter {
+    return this.#meter.createCounter(name, optionsOf(name));
+  }
+
   #histogram(name: Duration): Histogram {
-    const [metric, description] = DURATIONS[name];
+    const metric = DURATIONS[name];
     const isLong = name === 'delay' || name === 'wait';
     const advice = { explicitBucketBoundaries: isLong ? LATE_BOUNDARIES : BOUNDARIES };
-    return this.#meter.createHistogram(metric, { description, unit: 's', advice });
+    return this.#meter.createHistogram(metric, { ...optionsOf(metric), advice });
   }
 
   #gauges(): void {
-    const gauge = (name: string, unit: string, description: string, read: Read) => {
-      const instrument = this.#meter.createObservableGauge(name, { description, unit });
+    const gauge = (name: MetricName, read: Read) => {
+      const instrument = this.#meter.createObservableGauge(name, optionsOf(name));
       const known = this.#observe(instrument, read);
       this.#ends.push(() => endWithZeros(instrument, known));
     };
 
-    gauge('chartmesh.node.count', '{node}', 'Known other nodes', (report) => {
+    gauge('chartmesh.node.count', (report) => {
       const isRunning = this.#cluster.getStatus() === 'running';
       const nodes = isRunning ? this.#cluster.getNodes() : [];
       for (const state of STATUSES) {
         report(nodes.filter(({ status }) => status === state).length, { state });
       }
     });
-    gauge('chartmesh.link.store', '{link}', 'Links to nodes through the store', (report) =>
+    gauge('chartmesh.link.store', (report) =>
       report(this.#inside.actors.manager?.diagnose().storeLinks?.length ?? 0),
     );
-    gauge('chartmesh.outbox.bytes', 'By', 'Messages that wait for other nodes', (report) =>
+    gauge('chartmesh.outbox.bytes', (report) =>
       report(this.#inside.actors.openLife?.node.queuedBytes ?? 0),
     );
-    gauge('chartmesh.shard.owned', '{shard}', 'Shards that this node serves', (report) => {
+    gauge('chartmesh.shard.owned', (report) => {
       for (const { shards } of this.#inside.actors.serving) {
         for (const [attribute, count] of shards) report(count, attribute);
       }
     });
-    gauge(
-      'chartmesh.step.queued',
-      '{step}',
-      'Steps that wait for a permit on this node',
-      (report) => {
-        const lengths = new Map<string, number>();
-        for (const { queues = [] } of this.#inside.actors.serving) {
-          for (const [name, length] of queues) lengths.set(name, (lengths.get(name) ?? 0) + length);
-        }
-        for (const [queue, length] of lengths) report(length, { queue });
-      },
-    );
+    gauge('chartmesh.step.queued', (report) => {
+      const lengths = new Map<string, number>();
+      for (const { queues = [] } of this.#inside.actors.serving) {
+        for (const [name, length] of queues) lengths.set(name, (lengths.get(name) ?? 0) + length);
+      }
+      for (const [queue, length] of lengths) report(length, { queue });
+    });
     const { inventory } = this.#inside.actors;
     if (inventory === null) return;
-    gauge('chartmesh.entity.active', '{entity}', 'Entities that run on this node', (report) =>
-      reportActive(inventory, report),
-    );
-    gauge('chartmesh.entity.instances', '{entity}', 'The same, by their states', (report) =>
-      reportStates(inventory, report),
-    );
+    gauge('chartmesh.entity.active', (report) => reportActive(inventory, report));
+    gauge('chartmesh.entity.instances', (report) => reportStates(inventory, report));
     const trouble = new TroubleWatch(inventory, this.#inside.clock);
-    for (const [name, unit, description, read] of TROUBLE_GAUGES) {
-      gauge(name, unit, description, async (report) => {
+    for (const [name, read] of TROUBLE_GAUGES) {
+      gauge(name, async (report) => {
         for (const counted of await trouble.read()) read(counted, report);
       });
     }
-    const options = { description: 'Transitions of the peer charts', unit: '{transition}' };
-    const transitions = this.#meter.createObservableCounter('chartmesh.peer.transitions', options);
+    const name = 'chartmesh.peer.transitions';
+    const transitions = this.#meter.createObservableCounter(name, optionsOf(name));
     this.#observe(transitions, (report) => reportTransitions(inventory, report));
   }
 
   #counts(): void {
     const counter = (
-      name: string,
-      unit: string,
-      description: string,
+      name: MetricName,
       counts: readonly (readonly [CounterName, Attributes?])[],
     ) => {
-      const instrument = this.#meter.createObservableCounter(name, { description, unit });
+      const instrument = this.#meter.createObservableCounter(name, optionsOf(name));
       this.#observe(instrument, (report) => {
         for (const [count, attributes] of counts) {
           report(this.#inside.counters.get(count), attributes);
@@ -163,21 +155,14 @@ export class Metrics {
         [`${what}.in`, { direction: 'in' }],
         [`${what}.out`, { direction: 'out' }],
       ] as const;
-    counter('chartmesh.link.bytes', 'By', 'Bytes between nodes, without TLS', both('bytes'));
-    counter('chartmesh.link.records', '{record}', 'Records between nodes', both('records'));
-    counter('chartmesh.message.unknown', '{message}', 'Skipped messages of later releases', [
-      ['messages.unknown'],
-    ]);
-    counter('chartmesh.reply.dropped', '{reply}', 'Answers dropped because a queue was full', [
-      ['replies.dropped'],
-    ]);
+    counter('chartmesh.link.bytes', both('bytes'));
+    counter('chartmesh.link.records', both('records'));
+    counter('chartmesh.message.unknown', [['messages.unknown']]);
+    counter('chartmesh.reply.dropped', [['replies.dropped']]);
   }
 
   #deadLetters(): void {
-    const dead = this.#meter.createCounter('chartmesh.message.dead', {
-      description: 'Messages without a receiver',
-      unit: '{message}',
-    });
+    const dead = this.#counter('chartmesh.message.dead');
     const { deadLetters } = this.#inside.actors;
     this.#ends.push(deadLetters.add(({ count, reason }) => dead.add(count, { reason })));
   }

@@ -3,6 +3,7 @@ import { atMost } from '../durable/support/timers.ts';
 import type { Inventory } from '../inventory/inventory.ts';
 import type { StoredInstances, StoredTrouble } from '../inventory/stored.ts';
 import type { Clock } from '../ports.ts';
+import type { MetricName } from './catalog.ts';
 import { below, type Report } from './machines.ts';
 
 /** A slow store must not hold up the other metrics: Prometheus gives a scrape 10 s. */
@@ -54,28 +55,18 @@ const unserved: Read = ({ entity, trouble }, report) => {
 const uncounted: Read = ({ entity, isUncounted }, report) =>
   report(Number(isUncounted), { entity });
 
-/** Name, unit, description, and the values of one kind. */
-export const TROUBLE_GAUGES: readonly (readonly [string, string, string, Read])[] = [
-  ['chartmesh.entity.halted', '{entity}', 'Entities that wait for retry', byKind('halted')],
-  [
-    'chartmesh.entity.unreadable',
-    '{entity}',
-    'Records that are incompatible with their machine',
-    byKind('unreadable'),
-  ],
-  ['chartmesh.entity.dead_letters', '{message}', 'Refused messages', byKind('deadLetters')],
-  ['chartmesh.entity.late', '{entity}', 'Entities with a late delay or message', byKind('late')],
-  ['chartmesh.entity.outdated', '{entity}', 'Records of older versions', byKind('oldVersions')],
-  ['chartmesh.entity.stuck', '{entity}', 'Beyond the time that the state declares', stuckByState],
-  ['chartmesh.feed.waiting', '{step}', 'Entries that a feed has yet to process', waitingByFeed],
-  [
-    'chartmesh.feed.lag',
-    's',
-    'The age of the oldest entry that a feed has yet to process',
-    lagByFeed,
-  ],
-  ['chartmesh.entity.unserved', '{entity}', 'Entities of a kind without a node', unserved],
-  ['chartmesh.entity.uncounted', '{kind}', 'The store returns no statistics', uncounted],
+/** Each gauge, and its values for one kind. */
+export const TROUBLE_GAUGES: readonly (readonly [MetricName, Read])[] = [
+  ['chartmesh.entity.halted', byKind('halted')],
+  ['chartmesh.entity.unreadable', byKind('unreadable')],
+  ['chartmesh.entity.dead_letters', byKind('deadLetters')],
+  ['chartmesh.entity.late', byKind('late')],
+  ['chartmesh.entity.outdated', byKind('oldVersions')],
+  ['chartmesh.entity.stuck', stuckByState],
+  ['chartmesh.feed.waiting', waitingByFeed],
+  ['chartmesh.feed.lag', lagByFeed],
+  ['chartmesh.entity.unserved', unserved],
+  ['chartmesh.entity.uncounted', uncounted],
 ];
 
 /** Asks the stores once for all gauges of a collection. */

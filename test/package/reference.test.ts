@@ -1,11 +1,25 @@
 /** docs/reference/ matches the comments of the source, and has every export. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { COMMANDS } from '../../src/cli/commands.ts';
+import {
+  CLUSTER_DEFAULTS,
+  createCluster,
+  InvalidClusterConfigError,
+  LIMITS,
+} from '../../src/index.ts';
+import { FIXED } from '../../src/limits.ts';
+import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { Program } from '../support/program.ts';
 import { COMMANDS_LIMIT_MS } from '../support/terminal.ts';
 import { ROOT } from './packed.ts';
 
 const read = (path: string) => readFileSync(`${ROOT}${path}`, 'utf8');
+const page = (name: string) => read(`docs/reference/${name}.md`);
+const allPages = () =>
+  readdirSync(`${ROOT}docs/reference`)
+    .map((name) => read(`docs/reference/${name}`))
+    .join('\n');
 
 test('the reference is up to date', { timeout: COMMANDS_LIMIT_MS }, async () => {
   const check = new Program(['scripts/reference.mjs', '--check'], { cwd: ROOT });
@@ -13,24 +27,82 @@ test('the reference is up to date', { timeout: COMMANDS_LIMIT_MS }, async () => 
   expect(await check.exit(COMMANDS_LIMIT_MS), check.log).toBe(0);
 });
 
-test('the reference has each export, and the code of each error', async () => {
-  const errors = read('docs/reference/errors.md');
+test('the reference has each export', async () => {
+  const headings = new Set(
+    allPages()
+      .replaceAll('\\', '')
+      .match(/(?<=^## (?:~~)?)\w+/gm),
+  );
   const paths = Object.keys(JSON.parse(read('package.json')).exports);
   const missing = [];
   for (const path of paths.filter((each) => !each.endsWith('.json'))) {
-    const module = path.replace('.', 'chartmesh');
-    const pages = read(`docs/reference/${module.replaceAll('/', '.')}.md`) + errors;
-    const headings = pages.replaceAll('\\', '').match(/(?<=^## (?:`abstract` )?)\w+/gm) ?? [];
-    const names = Object.keys(await import(module));
-    missing.push(...names.filter((name) => !headings.some((heading) => heading === name)));
+    const names = Object.keys(await import(path.replace('.', 'chartmesh')));
+    missing.push(...names.filter((name) => !headings.has(name)));
   }
   expect(missing).toEqual([]);
-  expect(errors).toContain('## EntityError\n\n`ENTITY_FAILED`');
+});
+
+test.each([
+  ['kinds', '\n## defineKind()\n'],
+  ['machines', '\n## step()\n'],
+  ['stores', '\n## postgresStore()\n'],
+  ['errors', '\n## EntityError\n\n`ENTITY_FAILED`'],
+  ['errors', '\n| `failed` | The actor threw: see `cause`. |  |\n'],
+  ['events', '\n| `node.up` | info | A node is connected. |\n'],
+  ['events', '\n| `link.reset` | warn | '],
+  ['events', '\n| `stopped` | This node is stopping. |\n'],
+  ['warnings', '\n| `CHARTMESH_ALONE` | '],
+  ['warnings', '\n| `FEED_FAILED_*` | '],
+  ['metrics', '\n| `chartmesh.feed.lag` | `s` | `entity`, `feed` | '],
+  ['commands', '\n| `--once ID` | '],
+  ['configuration', `fewer than ${FIXED.weakSecretBytes} bytes`],
+])('the page %s has %j', (name, text) => {
+  expect(page(name).replace(/(?<=[a-z])\n(?=\w)/g, ' ')).toContain(text);
+});
+
+test('the reference has each command', () => {
+  const missing = [...COMMANDS.keys()].filter((name) => !section(page('commands'), name));
+  expect(missing).toEqual([]);
 });
 
 test('the reference hides internals, and has the text of each hint', () => {
-  const pages = read('docs/reference/chartmesh.md') + read('docs/reference/chartmesh.durable.md');
-  expect(pages.match(/^#### (?:\\_send|lend|open|getSnapshot)\(/gm)).toBeNull();
-  expect(pages).not.toContain('The public surface');
-  expect(read('docs/reference/errors.md').match(/^\| `\w+` \| [A-Z_]* \|$/gm)).toBeNull();
+  expect(allPages().match(/^#### (?:\\_send|lend)\(|hasInstance/gm)).toBeNull();
+  expect(page('stores')).not.toContain('#### open(');
+  expect(allPages()).not.toContain('The public surface');
+  expect(page('errors').match(/^\| `\w+` \| [A-Z_]* \|/gm)).toBeNull();
 });
+
+test('the comments of the options of `start` state the real defaults', async () => {
+  const rows = page('configuration')
+    .split('\n\n')
+    .filter((text) => text.startsWith('| Option |'))
+    .flatMap(tableRows)
+    .map(([name = '', , value = '']) => [name.replace(/[`?]/g, ''), value] as const);
+  const written = new Map(rows.toReversed());
+  expect((await knownOptions()).filter((name) => !written.has(name))).toEqual([]);
+
+  const { PROTOCOL_VERSION, ...defaults } = CLUSTER_DEFAULTS;
+  for (const [constant, value] of Object.entries(defaults)) {
+    const option = constant.toLowerCase().replace(/_(.)/g, (_, letter) => letter.toUpperCase());
+    expect(written.get(option)?.replace(/[',]/g, ''), option).toBe(String(value));
+  }
+});
+
+test('the reference has each limit of a node, with its default', () => {
+  const rows = tableRows(section(page('configuration'), 'LIMITS'));
+  const values = rows.map(([name = '', value = '']) => [
+    backticked(name)[0],
+    Number(value.replace(/[`_]/g, '')),
+  ]);
+  expect(Object.fromEntries(values)).toEqual(LIMITS);
+});
+
+/** From the message for an option that does not exist. */
+async function knownOptions(): Promise<string[]> {
+  const config = { nodeName: 'a', 'an option that nothing resembles': 1 };
+  const error = await createCluster()
+    .start(config)
+    .catch((reason: unknown) => reason);
+  const list = error instanceof InvalidClusterConfigError ? error.reason : '';
+  return (list.split('known are ')[1] ?? '').split(', ');
+}

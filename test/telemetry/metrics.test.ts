@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { metrics, trace } from '@opentelemetry/api';
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
@@ -7,8 +6,8 @@ import { entities, memoryStore } from '../../src/durable/index.ts';
 import type { LocalCluster, Ref } from '../../src/index.ts';
 import { step } from '../../src/machine.ts';
 import { meshTransport, Node } from '../../src/sharding/index.ts';
+import { COUNTERS, GAUGES, HISTOGRAMS, STORE_GAUGES } from '../../src/telemetry/catalog.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Collected } from '../support/telemetry.ts';
 
@@ -116,18 +115,16 @@ test('a node reports its activity, with times in seconds and without keys', {
 
   const all = await collected.metrics();
   expect(JSON.stringify([...all])).not.toContain('a secret key');
-  const page = readFileSync(new URL('../../docs/observability.md', import.meta.url), 'utf8');
   // The test of the alerts has a feed.
-  const rows = ['Metrics', 'Entity health metrics']
-    .flatMap((title) => tableRows(section(page, title)))
-    .filter(([name]) => !name?.includes('.feed.'));
   const told = new Map(
-    rows.map(([name = '', cell = '']) => [backticked(name)[0], backticked(cell)]),
+    Object.entries({ ...HISTOGRAMS, ...COUNTERS, ...GAUGES, ...STORE_GAUGES })
+      .filter(([name]) => !name.includes('.feed.'))
+      .map(([name, { attributes }]) => [name, [...attributes]]),
   );
   expect([...told.keys()].sort()).toEqual([...all.keys()].sort());
   for (const [name, points] of all) {
     const attributes = new Set(points.flatMap((point) => Object.keys(point.attributes)));
-    // The text below the table says that `error.type` accompanies each failed `outcome`.
+    // The catalog says that `error.type` accompanies each failed `outcome`.
     if (attributes.has('outcome')) attributes.delete('error.type');
     expect([...attributes].sort(), name).toEqual(told.get(name)?.toSorted());
   }

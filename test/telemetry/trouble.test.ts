@@ -9,7 +9,7 @@ test('the lag of a feed is the age of its oldest transition in seconds, and neve
   ];
   const calm = { halted: 0, unreadable: 0, deadLetters: 0, late: 0, oldVersions: 0 };
   const trouble = { ...calm, causes: [], lateSince: null, feeds };
-  const read = TROUBLE_GAUGES.find(([name]) => name === 'chartmesh.feed.lag')?.[3];
+  const read = TROUBLE_GAUGES.find(([name]) => name === 'chartmesh.feed.lag')?.[1];
   const told: unknown[] = [];
   read?.({ entity: 'orders', trouble, stuck: [], isUncounted: false, at: 10_000 }, (...value) => {
     told.push(value);

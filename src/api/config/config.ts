@@ -16,17 +16,30 @@ export type { Pem, TlsOptions } from './tls-config.ts';
 
 export type Secret = string | Uint8Array;
 
-/** The options of `start`. A missing or undefined option has its default. */
+/**
+ * The options of `Cluster.start`. A missing or undefined option has its default. For an invalid or
+ * unknown option, `start` rejects with `InvalidClusterConfigError`, whose `reason` names the
+ * option, its value and the rule.
+ *
+ * The library takes no settings from environment variables or files. Pass them yourself, as in
+ * `port: Number(process.env.PORT)` and `seeds: process.env.SEEDS`.
+ *
+ * Some options must be equal on all nodes. Nodes refuse each other if `clusterSecret`,
+ * `clusterName` or the mode of `tls` differs. With different heartbeat options, live nodes look
+ * silent. The limits `maxMessageBytes` and `maxNames` must be equal, too.
+ */
 export interface ClusterConfig {
-  /** The name in the node id, `name@host:port`. */
+  /**
+   * The name in the node id, `name@host:port`: a letter, then letters, digits, `_` or `-`, up to 64
+   * in all.
+   */
   readonly nodeName: string;
   /**
-   * The address to bind to. Default '0.0.0.0' (every IPv4 interface), or '::' (every interface) on
-   * a host that has no external IPv4 address, and for a node with a `store` on a private IPv6
-   * network.
+   * The address to bind to. Default '0.0.0.0'. It is '::' (every interface, also IPv6) on a host
+   * that has no external IPv4 address, and for a node with a `store` on a private IPv6 network.
    */
   readonly host?: string | undefined;
-  /** The port to bind to. Default 4369. */
+  /** The port to bind to, from 1 to 65,535. Default 4369. */
   readonly port?: number | undefined;
   /**
    * Addresses of nodes to join, as `name@host:port` or `host:port`. A string may hold several
@@ -44,16 +57,22 @@ export interface ClusterConfig {
    *
    * A node has one name lookup in flight at a time, so an unresponsive name server does not block
    * the lookups of the rest of the program.
+   *
+   * Without seeds and a store, the node starts a cluster of one, which others can join.
    */
   readonly seeds?: string | readonly string[] | undefined;
   /**
    * The cluster's shared secret, the same on all nodes. In a list, the first secret signs and all
    * are accepted, so that a secret can be rotated without downtime.
+   *
+   * A secret is a string or bytes, 1 to 255 long, and a list has up to four. A secret of fewer than
+   * 16 bytes works, but the node warns. `start` and `setSecrets` briefly block the event loop for
+   * each secret, because a slow hash makes guessing expensive.
    */
   readonly clusterSecret?: Secret | readonly Secret[] | undefined;
   /**
-   * The interval between heartbeats. Default 5,000. A node counts as down after it has been silent
-   * for this interval times `heartbeatMissThreshold` (the heartbeat timeout).
+   * The interval between heartbeats, at least 100. Default 5,000. A node counts as down after it
+   * has been silent for this interval times `heartbeatMissThreshold` (the heartbeat timeout).
    *
    * A node suspects and pings a peer after 1.2 intervals of silence, or after 2/3 of the timeout if
    * that is sooner (`peer.suspect`; `peer.fresh` on a reply). After 2/3 of the timeout it asks
@@ -158,15 +177,18 @@ export interface ClusterConfig {
    * `sim.store` without TLS, and the faults of that store lose and repeat packets.
    */
   readonly links?: 'tcp' | 'auto' | 'store' | undefined;
-  /** Nodes with different cluster names refuse each other. Default 'default'. */
+  /**
+   * Nodes with different cluster names refuse each other. It has 1 to 64 printable ASCII
+   * characters. Default 'default'.
+   */
   readonly clusterName?: string | undefined;
   /** The longest time that `start` waits for the seeds. Default 3,000. */
   readonly joinTimeoutMs?: number | undefined;
-  /** The longest time that `stop` takes. Default 2,000. */
+  /** The longest time that `stop` takes to close the connections, 0 or more. Default 2,000. */
   readonly leaveTimeoutMs?: number | undefined;
   /**
    * How long this node keeps its entities while it does not renew its lease in the store, as when
-   * its event loop is blocked. Default 4,000; from 2,000 to 600,000. A longer lease also delays the
+   * its event loop is blocked. From 2,000 to 600,000. Default 4,000. A longer lease also delays the
    * takeover after a machine has failed. Nodes may have different values.
    *
    * The node renews its lease every second. If its machine or network fails, other nodes take over

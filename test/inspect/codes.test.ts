@@ -1,4 +1,4 @@
-/** The table of the codes of `entity.troubled` equals the errors that the source reports. */
+/** The lists of warnings and of trouble codes equal what the source reports. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
@@ -7,13 +7,12 @@ import { NoPlaceError } from '../../src/errors/durable.ts';
 import { FeedError } from '../../src/errors/feeds.ts';
 import { StepError } from '../../src/errors/steps.ts';
 import { troubleCodeOf } from '../../src/inspect/trouble-code.ts';
-import { backticked, section, tableRows } from './markdown.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
-function sourceOf(folder: string): string {
+function sourceOf(folder: string, except = ''): string {
   const files = readdirSync(root + folder, { recursive: true, encoding: 'utf8' });
-  const sources = files.filter((name) => name.endsWith('.ts'));
+  const sources = files.filter((name) => name.endsWith('.ts') && name !== except);
   return sources.map((name) => readFileSync(`${root}${folder}/${name}`, 'utf8')).join('\n');
 }
 
@@ -42,11 +41,22 @@ function codesInSource(): readonly string[] {
   });
 }
 
-test('docs/observability.md has every code of `entity.troubled`, and no other', () => {
-  const page = readFileSync(`${root}docs/observability.md`, 'utf8');
-  const rows = tableRows(section(page, 'Codes of `entity.troubled`'));
+/** The members of the union in this file. */
+function listedIn(file: string): readonly string[] {
+  const members = readFileSync(`${root}src/${file}`, 'utf8').matchAll(/^ {2}\| ['`](.+)['`]/gm);
+  return [...members].map(([, code = '']) => code.replace(/\$.*/, '*')).sort();
+}
+
+test('TroubleCode has every code of `entity.troubled`, and no other', () => {
   const codes = new Set([...codesInSource(), 'UNEXPECTED']);
-  expect(rows.flatMap(([cell = '']) => backticked(cell)).sort()).toEqual([...codes].sort());
+  expect(listedIn('inspect/trouble-code.ts')).toEqual([...codes].sort());
+});
+
+test('WarningCode has every warning, and no other', () => {
+  const file = 'inspect/warning-codes.ts';
+  const codes = sourceOf('src', file).match(/(?<=')CHARTMESH_\w+(?=')/g) ?? [];
+  // This one is made from the code of an error.
+  expect(listedIn(file)).toEqual([...new Set([...codes, 'CHARTMESH_SHARDS_DIFFER'])].sort());
 });
 
 test.each([

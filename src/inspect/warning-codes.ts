@@ -1,0 +1,66 @@
+/**
+ * Node.js prints these warnings, and passes them to `process.on('warning')`, also with `logger:
+ * false`. Warnings about settings are also events of the type `warning`, and `CHARTMESH_INTERNAL`
+ * is only an event.
+ */
+export type WarningCode =
+  /** Other nodes refuse this node. The message has the reason. */
+  | 'CHARTMESH_REFUSED'
+  /** Other nodes cannot connect to this node. Set `advertiseHost`. */
+  | 'CHARTMESH_ADDRESS'
+  /** No seed has answered for a minute. Check `seeds`. */
+  | 'CHARTMESH_ALONE'
+  /** This node has no link to other nodes of its store. The message has the cause. */
+  | 'CHARTMESH_APART'
+  /** This node has no link to a node that serves entities from the same store. */
+  | 'CHARTMESH_NO_LINK'
+  /** The event loop was blocked for longer than `leaseMs`. */
+  | 'CHARTMESH_BLOCKED'
+  /** Nodes of an earlier release ignore `leaseMs`. */
+  | 'CHARTMESH_FIXED_LEASE'
+  /** The list of nodes in the store has failed for 10 s. */
+  | 'CHARTMESH_NOT_LISTED'
+  /** The node has no secret. Set a `clusterSecret` of 32 random bytes. */
+  | 'CHARTMESH_NO_SECRET'
+  /** The secret is short. Set a `clusterSecret` of 32 random bytes. */
+  | 'CHARTMESH_WEAK_SECRET'
+  /** `tls: true` authenticates nobody without a secret. Set a `clusterSecret`. */
+  | 'CHARTMESH_TLS_NO_SECRET'
+  /** Other nodes will refuse the certificate of this node. Renew or correct it. */
+  | 'CHARTMESH_TLS_CERTIFICATE'
+  /** The revocation list will refuse all other nodes. Renew it. */
+  | 'CHARTMESH_TLS_CRL'
+  /** One late heartbeat takes a node down. Raise `heartbeatMissThreshold`. */
+  | 'CHARTMESH_THRESHOLD_ONE'
+  /** An option has no effect. Fix the option that the message names. */
+  | 'CHARTMESH_IGNORED_OPTION'
+  /** `collectGarbage` has no effect. Start Node.js with `--expose-gc`. */
+  | 'CHARTMESH_NO_GC'
+  /** A callback of the application has thrown. */
+  | 'CHARTMESH_OBSERVER_FAILED'
+  /** The handler of a key has thrown. */
+  | 'CHARTMESH_KEY_HANDLER_FAILED'
+  /** `notify` has failed. Subscribe to `failures$`. */
+  | 'CHARTMESH_NOTIFY_FAILED'
+  /** The NATS user has no permission to answer. */
+  | 'CHARTMESH_ANSWERS_DROPPED'
+  /** Nodes differ in their number or seed of shards. */
+  | 'CHARTMESH_SHARDS_DIFFER'
+  /** A link goes through the store because TCP fails. */
+  | 'CHARTMESH_STORE_FALLBACK'
+  /** Links through the store fail. */
+  | 'CHARTMESH_STORE_LINKS'
+  /** The pool changes the `search_path`. Pass `schema` to `postgresStore`. */
+  | 'CHARTMESH_STORE_SCHEMA'
+  /** A trigger function has not moved with the tables. Run the SQL in the message. */
+  | 'CHARTMESH_STORE_FUNCTION'
+  /** A web request has failed. */
+  | 'CHARTMESH_WEB_FAILED'
+  /** HTTP requests were still running when the process stopped. */
+  | 'CHARTMESH_REQUESTS_CUT_OFF'
+  /** chartmesh is loaded twice. */
+  | 'CHARTMESH_SECOND_COPY'
+  /** A bug in chartmesh. Please report it. */
+  | 'CHARTMESH_INTERNAL'
+  /** A chart of the node has failed, which is a bug in chartmesh. Please report it. */
+  | 'CHARTMESH_CHART_FAILED';

@@ -55,7 +55,7 @@ const HEADERS = { 'content-type': 'application/json', 'cache-control': 'no-store
  * import { Cluster, healthHandler } from 'chartmesh';
  *
  * createServer(healthHandler(Cluster)).listen(8080);
- * await Cluster.start();
+ * await Cluster.start({ nodeName: 'shop' });
  * ```
  */
 export function healthHandler(cluster: HealthCluster): HealthHandler {

@@ -317,7 +317,7 @@ export function entities<TMachine extends AnyActorLogic>(
  * `feeds`.
  *
  * @deprecated Use `entities(cluster, defineKind({ name, machine }), { store })`, which opens the
- * same records. Its defaults differ: see "Entities without defineKind" in docs/upgrading.md.
+ * same records. Its defaults differ: see docs/internals/releases.md.
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */
 export function entities<TMachine extends AnyActorLogic>(

@@ -76,7 +76,7 @@ const NAME = 'chartmesh';
  *
  * metrics.setGlobalMeterProvider(new MeterProvider({ readers: [new PrometheusExporter()] }));
  * telemetry(Cluster);
- * await Cluster.start();
+ * await Cluster.start({ nodeName: 'shop' });
  * ```
  *
  * @throws InvalidArgumentError

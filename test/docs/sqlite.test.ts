@@ -1,16 +1,7 @@
-/** The claims of docs/sqlite.md that the tests of the store do not show. */
-import {
-  copyFileSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+/** What the guide and the doc comment of `sqliteStore` claim, beyond the tests of the store. */
+import { copyFileSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { assign, fromPromise, setup } from 'xstate';
 import { entities, invocationKey, sqliteStore } from '../../src/durable/index.ts';
 import type { StoreSession, WriteRequest } from '../../src/durable/store/entity-store.ts';
@@ -18,9 +9,8 @@ import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { reply } from '../../src/index.ts';
 import { newMessage, newRecord } from '../durable/store/contract.ts';
 import { blockOf } from '../readme/blocks.ts';
-import { freePort } from '../support/free-port.ts';
+import { runFiles } from '../readme/run-program.ts';
 import { LocalNode } from '../support/local-node.ts';
-import { Program } from '../support/program.ts';
 import { describeSqlite, keysIn, LIFE, newFile, ownerOf } from '../support/sqlite.ts';
 
 const MB = 1_000_000;
@@ -58,7 +48,10 @@ async function execute(file: string, script: string): Promise<void> {
 
 async function backUp(file: string): Promise<string> {
   const backup = newFile();
-  await execute(file, blockOf('docs/sqlite.md', 'vacuum into').replace('backup.db', backup));
+  await execute(
+    file,
+    blockOf('docs/production/databases.md', 'vacuum into').replace('backup.db', backup),
+  );
   return backup;
 }
 
@@ -72,22 +65,12 @@ async function fill(
   await Promise.all(keys.map((key) => session.write(newRecord(LIFE, key, { body, ...more(key) }))));
 }
 
-describeSqlite('docs/sqlite.md', () => {
+describeSqlite('docs/production/databases.md', () => {
   test('has a program that shares its database with the store', SLOW, async () => {
-    // Inside the checkout, so that 'chartmesh' is this package.
-    const root = fileURLToPath(new URL('../../.tmp/', import.meta.url));
-    mkdirSync(root, { recursive: true });
-    const cwd = mkdtempSync(`${root}docs-`);
-    onTestFinished(() => rmSync(cwd, { recursive: true }));
-    const source = blockOf('docs/sqlite.md', 'sqliteStore(database)');
-    writeFileSync(
-      `${cwd}/program.mjs`,
-      source.replace("host: '127.0.0.1'", `$&, port: ${await freePort()}`),
-    );
-    const program = new Program(['program.mjs'], { cwd });
-    onTestFinished(() => program.dispose());
+    const source = blockOf('docs/production/databases.md', 'sqliteStore(database)');
+    const program = runFiles({ 'main.ts': source });
     expect(await program.exit(), program.log).toBe(0);
-    expect([program.stdout, program.stderr]).toEqual(['paid\n', '']);
+    expect([program.stdout, program.stderr]).toEqual(["[ { state: 'paid' } ]\n", '']);
   });
 
   test(

@@ -64,8 +64,8 @@ describeUnless(problem, 'the manifests for Kubernetes', () => {
     ]);
   });
 
-  test('take their secrets from the one that docs/kubernetes.md creates', () => {
-    const page = readFileSync(new URL('../../docs/kubernetes.md', import.meta.url), 'utf8');
+  test('take their secrets from the one that docs/guides/kubernetes.md creates', () => {
+    const page = readFileSync(new URL('../../docs/guides/kubernetes.md', import.meta.url), 'utf8');
     const [, name] = /kubectl create secret generic (\S+)/.exec(page) ?? [];
     const keys = [...page.matchAll(/--from-literal=([\w-]+)/g)].map(([, key]) => ({ name, key }));
     const { spec } = asJson(rendered(), 'label', 'seen=yes').at(-1).spec.template;

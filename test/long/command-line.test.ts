@@ -36,8 +36,10 @@ describe('a shop of three processes', () => {
       .replace(/\b\d+ (?:s|min|h)\b/g, 'a while')
       .replace(/ +/g, ' ');
 
-  test('docs/operate.md shows a session as it is', async () => {
-    const [, exported = '', ...calls] = blockOf('docs/operate.md', '$ export').split(/^\$ /m);
+  test('docs/production/commands.md shows a session as it is', async () => {
+    const [, exported = '', ...calls] = blockOf('docs/production/commands.md', '$ export').split(
+      /^\$ /m,
+    );
     const settings = exported.replace('10.0.0.1:4369', env().CHARTMESH_SEEDS);
     const cwd = mkdtempSync(join(tmpdir(), 'chartmesh-session-'));
     onTestFinished(() => rmSync(cwd, { recursive: true }));

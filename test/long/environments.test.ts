@@ -51,7 +51,9 @@ function onEachDatabase(newDatabase: () => Promise<Database>): void {
     const asOwnStore = entities(cluster, kind, { store }).started;
     await expect(asOwnStore).rejects.toMatchObject({ reason: 'environment' });
 
-    const [, , ...words] = blockOf('docs/postgres.md', 'chartmesh adopt').trim().split(' ');
+    const [, , ...words] = blockOf('docs/production/databases.md', 'chartmesh adopt')
+      .trim()
+      .split(' ');
     const args = words.map((word) => (word === '"$STAGING_STORE"' ? address : word));
     expect(await callProgram(args.slice(0, -1), {})).toMatchObject({ code: 2 });
     expect(await callProgram(args, {})).toMatchObject({ code: 0 });

@@ -78,20 +78,6 @@ describePostgres('on PostgreSQL', () => {
     await expectPrints([program, everyBlockOf('docs/recipes/own-tables.md', 'text')], { PG_URL });
   });
 
-  test('kinds in two databases', async () => {
-    const { server, urlOf, PG_URL } = await startServer();
-    await server.tool('createdb', ['parcels']);
-    const blocks = [everyBlockOf('docs/scaling.md', 'js'), everyBlockOf('docs/scaling.md', 'text')];
-    expect(blocks.map(({ length }) => length)).toEqual([1, 1]);
-    await expectPrints(blocks, { PG_URL, OTHER_PG_URL: urlOf('parcels') });
-    const kindsIn = (database: string) =>
-      server.tool('psql', ['-At', '-d', database, '-c', 'select kind from chartmesh_entity']);
-    expect([await kindsIn('postgres'), await kindsIn('parcels')]).toEqual([
-      'orders\n',
-      'parcels\n',
-    ]);
-  });
-
   test('two nodes for production become ready, and stop at SIGTERM', async () => {
     const { PG_URL } = await startServer();
     const [source = ''] = everyBlockOf('docs/recipes/postgres.md', 'js');

@@ -1,4 +1,4 @@
-/** The incidents of docs/runbook.md, with the commands and the output of that page. */
+/** The incidents of docs/production/runbook.md, with the commands and the output of that page. */
 import { metrics } from '@opentelemetry/api';
 import { PrometheusExporter, PrometheusSerializer } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
@@ -86,7 +86,7 @@ test('five commands lead from the alert to all orders paid', {
   }
   await expect.poll(scrape).toMatch(/^chartmesh_entity_halted\{entity="orders".*\} 522$/m);
 
-  const calls = callsOf(blockOf('docs/runbook.md', '$ npx chartmesh doctor'));
+  const calls = callsOf(blockOf('docs/production/runbook.md', '$ npx chartmesh doctor'));
   expect(calls).toHaveLength(5);
   for (const shown of calls) {
     await expectAsShown(node, shown);
@@ -135,7 +135,7 @@ test('a repair lets an order with bad data be paid', async () => {
   await orders.get('o-17').ask({ type: 'pay' });
   await expect.poll(() => orders.count({ status: 'halted' })).toBe(1);
 
-  const calls = callsOf(blockOf('docs/runbook.md', '$ npx chartmesh repair'));
+  const calls = callsOf(blockOf('docs/production/runbook.md', '$ npx chartmesh repair'));
   expect(calls).toHaveLength(2);
   for (const shown of calls) await expectAsShown(node, shown);
 

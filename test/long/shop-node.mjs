@@ -1,4 +1,4 @@
-// A node of the shop in docs/operate.md. Arguments: name, port, seeds. `web` keeps the orders. With
+// A node of the shop in docs/production/commands.md. Arguments: name, port, seeds. `web` keeps the orders. With
 // options of `pg` in SHOP_POSTGRES all nodes keep them, on that server.
 import pg from 'pg';
 import { assign, setup } from 'xstate';

@@ -1,4 +1,4 @@
-/** The three nodes of the shop in docs/operate.md, each a process. */
+/** The three nodes of the shop in docs/production/commands.md, each a process. */
 import { fileURLToPath } from 'node:url';
 import type pg from 'pg';
 import { freePort } from '../support/free-port.ts';

@@ -1,5 +1,6 @@
-/** The program of docs/hosting.md. Each namespace stands for an instance. */
+/** The program of docs/production/hosting.md. Each namespace stands for an instance. */
 import { fileURLToPath } from 'node:url';
+import { transformSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { blockOf } from '../readme/blocks.ts';
 import { Lab } from '../support/network-lab.ts';
@@ -9,11 +10,6 @@ import { Program } from '../support/program.ts';
 import { describeNetworks } from './networks.ts';
 
 const cwd = fileURLToPath(new URL('../..', import.meta.url));
-
-const KIND = `
-  import { defineKind } from 'chartmesh/durable';
-  import { createMachine } from 'xstate';
-  const orderKind = defineKind({ name: 'orders', machine: createMachine({}) });`;
 
 const PROBE = `
   const isReady = async () => (await fetch('http://127.0.0.1:8080/readyz')).ok;
@@ -25,8 +21,8 @@ describeNetworks('the program of the hosting page', () => {
     test('becomes ready everywhere, and ends on SIGTERM', { tags: 'full' }, async () => {
       const [server, lab] = await Promise.all([PostgresServer.start(), Lab.open(2)]);
       onTestFinished(() => server.stop());
-      const block = blockOf('docs/hosting.md', 'healthHandler');
-      const source = block.replace("import { orderKind } from './order.js';", KIND) + PROBE;
+      const block = blockOf('docs/production/hosting.md', 'healthHandler');
+      const source = transformSync(block, { loader: 'ts' }).code + PROBE;
       const env = {
         ...process.env,
         DATABASE_URL: `postgres://test@localhost/postgres?host=${server.options.host}`,

@@ -164,7 +164,7 @@ export function planOf(seed: number, options: PlanOptions = {}): Plan {
 
 /**
  * A store lists the address that a node had at its start. If two running nodes both get another
- * address, they find each other only through seeds with host names (see docs/limits.md).
+ * address, they find each other only through seeds with host names.
  */
 function withSeeds(plan: Plan): Plan {
   const moved = plan.faults.flat().flatMap((step) => (step.type === 'readdress' ? step.node : []));

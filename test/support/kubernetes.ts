@@ -1,5 +1,5 @@
 /**
- * The programs behind the commands of docs/kubernetes.md, each with its state in a folder of the
+ * The programs behind the commands of docs/guides/kubernetes.md, each with its state in a folder of the
  * test. No command reaches a Docker daemon, a registry of images or a cluster of the machine.
  */
 import { execFileSync } from 'node:child_process';

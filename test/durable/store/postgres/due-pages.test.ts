@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { DueEntity } from '../../../../src/durable/store/entity-store.ts';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
-import { blockOf } from '../../../readme/blocks.ts';
+import { blockInComments } from '../../../docs/comments.ts';
 import { describePostgres } from '../../../support/postgres-server.ts';
 import { usePostgres } from './lab.ts';
 
@@ -65,9 +65,10 @@ describePostgres('pages of due entities', () => {
     expect((await pages(11)).map(({ key }) => [key])).toEqual(await lab.sql(database, all));
   });
 
-  test('do not sort a shard with the index of docs/limits.md', async () => {
+  test('do not sort a shard with the index that `postgresStore` recommends', async () => {
     const { database, pages, readRows } = await filled('5', 2);
-    await lab.sql(database, blockOf('docs/limits.md', 'create index concurrently'));
+    const store = 'src/durable/store/postgres/postgres-store.ts';
+    await lab.sql(database, blockInComments(store, 'create index concurrently'));
     expect(await pages(3)).toHaveLength(3 * PAGE);
     expect(await readRows()).toSatisfy((rows) => rows >= 3 * PAGE && rows < 6 * PAGE);
   });

@@ -1,11 +1,13 @@
-/** The commands and recipes of docs/postgres.md. Neighbouring files test its other claims. */
-import { cpSync, readFileSync } from 'node:fs';
+/** The commands of docs/production/databases.md, and of the doc comments of `postgresStore`. */
+import { cpSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
 import { timeoutForSizeMs } from '../../../../src/durable/store/storable.ts';
 import { DURABLE } from '../../../../src/limits/durable.ts';
+import { blockInComments, commentsOf } from '../../../docs/comments.ts';
+import { replaced } from '../../../docs/load-source.ts';
 import { blockOf } from '../../../readme/blocks.ts';
-import { runProgram } from '../../../readme/run-program.ts';
+import { runFiles } from '../../../readme/run-program.ts';
 import { freePort } from '../../../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../../../support/postgres-server.ts';
 import { newRecord } from '../contract.ts';
@@ -13,8 +15,11 @@ import { LIFE, read, SHARD, usePostgres } from './lab.ts';
 
 const root = new URL('../../../../', import.meta.url);
 
-test('the page states the limits of the store', () => {
-  const page = readFileSync(new URL('docs/postgres.md', root), 'utf8').replace(/\s+/g, ' ');
+const STORE = 'src/durable/store/postgres/postgres-store.ts';
+
+test('the doc comments state the limits of the store', () => {
+  const files = [STORE, 'src/durable/store/postgres/client.ts'];
+  const page = files.map(commentsOf).join().replace(/\s+/g, ' ');
   const { connectTimeoutMs, maxBodyBytes, slowStatementMs, upgradePauseMs } = DURABLE;
   expect(page).toContain(`the store allows ${connectTimeoutMs / 1_000} s`);
   expect(page).toContain(`up to ${maxBodyBytes / 2 ** 20} MiB each`);
@@ -23,7 +28,7 @@ test('the page states the limits of the store', () => {
   expect([slowStatementMs, upgradePauseMs]).toEqual([5_000, 1_000]);
 });
 
-describePostgres('docs/postgres.md', () => {
+describePostgres('docs/production/databases.md', () => {
   const lab = usePostgres();
   const storeIn = (options: object) => postgresStore(lab.pool(options), { schema: 'chartmesh' });
   const shell = (script: string, { database }: { readonly database: string }) =>
@@ -34,24 +39,25 @@ describePostgres('docs/postgres.md', () => {
     const { host } = lab.server.options;
     cpSync(new URL('sql', root), `${host}/node_modules/chartmesh/sql`, { recursive: true });
     await lab.sql({}, 'create role shop login');
-    await shell(blockOf('docs/postgres.md', 'grant usage'), database);
+    await shell(blockOf('docs/production/databases.md', 'grant usage'), database);
     const address = `postgres://shop@/${database.database}?host=${host}`;
-    const program = runProgram(`process.env.DATABASE_URL = '${address}';
-      ${blockOf('docs/postgres.md', 'postgresStore(')}
-      import { Cluster } from 'chartmesh';
-      import { entities } from 'chartmesh/durable';
+    const start = blockOf('docs/production/databases.md', 'postgresStore(');
+    const options = `host: '127.0.0.1', port: ${await freePort()}, $&`;
+    const source = `${replaced(start, 'stopOnSignals', options)}
+      import { defineKind, entities } from 'chartmesh/durable';
       import { createMachine } from 'xstate';
-      await Cluster.start({ nodeName: 'a', host: '127.0.0.1', port: ${await freePort()} });
-      const machine = createMachine({ on: { touch: { actions: () => {} } } });
-      await entities(Cluster, { name: 'orders', machine, store }).get('a').ask({ type: 'touch' });
-      await Cluster.stop();`);
+      const kind = defineKind({ name: 'orders', machine: createMachine({}) });
+      await entities(Cluster, kind).create('a');
+      await Cluster.stop();`;
+    const env = { ...process.env, DATABASE_URL: address };
+    const program = runFiles({ 'main.ts': source }, 'main.ts', { env });
     expect(await program.exit(), program.log).toBe(0);
     expect(await lab.sql(database, 'select key from chartmesh.chartmesh_entity')).toEqual([['a']]);
   });
 
   test('has a backup, whose restore brings back the entities with all their work', async () => {
     const database = await lab.database();
-    const commands = blockOf('docs/postgres.md', 'pg_restore');
+    const commands = blockOf('docs/production/databases.md', 'pg_restore');
     const [dump = '', restore = ''] = commands.split('\n');
     const before = await lab.owned(storeIn(database));
     const sent = [{ ...SHARD, key: 'b', once: null, body: Buffer.from('hello') }];
@@ -80,9 +86,11 @@ describePostgres('docs/postgres.md', () => {
     const record = newRecord(LIFE, 'a');
     await (await lab.owned(database)).write(record);
     await lab.sql(database, `grant all on all tables in schema public to ${user}`);
-    await lab.sql(database, blockOf('docs/postgres.md', 'set schema chartmesh'));
+    await lab.sql(database, blockInComments(STORE, 'set schema chartmesh'));
     await lab.sql(database, `grant usage on schema chartmesh to ${user}`);
-    const [dump = '', restore = ''] = blockOf('docs/postgres.md', 'pg_restore').split('\n');
+    const [dump = '', restore = ''] = blockOf('docs/production/databases.md', 'pg_restore').split(
+      '\n',
+    );
     await shell(dump, database);
     const empty = await PostgresServer.start();
     lab.atEnd(() => empty.stop());
@@ -109,7 +117,7 @@ describePostgres('docs/postgres.md', () => {
   });
 
   test.each([
-    ['on the id of a message', 1, () => blockOf('docs/postgres.md', 'select setval')],
+    ['on the id of a message', 1, () => blockInComments(STORE, 'select setval')],
     ['between the ids of messages', 2, (hint: string) => hint.split('tables: ')[1] ?? ''],
   ])('a sequence that is %s is refused until it is set', async (_, next, remedyOf) => {
     const database = await lab.database();

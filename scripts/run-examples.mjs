@@ -1,21 +1,22 @@
-// Runs every examples/*.ts to its end. `npm run examples -- name` runs the examples with this text
-// in their name. An example takes no arguments, starts everything needed, and ends by itself with
-// exit code 0.
+// Runs each single-file example to its end. `npm run examples -- text` runs those with this text in
+// their folder or name. An example takes no arguments, starts everything needed, and ends by itself
+// with exit code 0.
 import '../campaigns/support/loopback-guard.cjs';
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { run } from '../campaigns/support/child-process.mjs';
 
 const LIMIT_MS = 60_000;
+const PARTS = ['cluster', 'actors', 'keyed-requests', 'entities'];
 
 /** Examples with a need for a user, each with the reason. */
 const LEFT_OUT = new Map([]);
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const wanted = process.argv[2] ?? '';
-const names = readdirSync('examples')
-  .filter((name) => name.endsWith('.ts') && name.includes(wanted))
-  .sort();
+const names = PARTS.flatMap((part) =>
+  readdirSync(`examples/${part}`).map((name) => `${part}/${name}`),
+).filter((name) => name.endsWith('.ts') && name.includes(wanted));
 
 for (const name of names) {
   const reason = LEFT_OUT.get(name);

@@ -226,8 +226,8 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   'the Next.js example': async (options) => payment(await nextOrder(), options),
   'the NestJS guide': async (options) =>
     payment(await machineIn(blockOf('docs/guides/nestjs.md', '// src/order.kind.ts')), options),
-  'examples/orders.ts': async (options) => {
-    const program = sourceOf('examples/orders.ts');
+  'examples/entities/orders.ts': async (options) => {
+    const program = sourceOf('examples/entities/orders.ts');
     const imports = "import { fromPromise, setup } from 'xstate';\nconst DELIVERY_MS = 2_500;\n";
     const machine = await machineIn(
       imports + program.slice(program.indexOf('const order =')),
@@ -241,8 +241,11 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   'the recipe for own tables': (options) =>
     paidOnce('docs/recipes/own-tables.md', 'const sold', options),
   'the invoices of feeds.md': (options) => paidOnce('docs/feeds.md', 'const sold', options),
-  'examples/tenants.ts': async (options) => {
-    const program = sourceOf('examples/tenants.ts').replace(/^import [^;]*\/sharding.*;$/gm, '');
+  'examples/keyed-requests/tenants.ts': async (options) => {
+    const program = sourceOf('examples/keyed-requests/tenants.ts').replace(
+      /^import [^;]*\/sharding.*;$/gm,
+      '',
+    );
     return total(await machineIn(program, 'tenant'), 'deposit', options, 'balance');
   },
   'the approval recipe': async (options) => {
@@ -262,8 +265,10 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
   'the Kubernetes example': async (options) =>
     total(await machineIn(sourceOf('examples/kubernetes/shop.mjs'), 'order'), 'pay', options),
-  'examples/subscriptions.ts': async (options) => {
-    const kind = kindOf(await machineIn(sourceOf('examples/subscriptions.ts'), 'subscription'));
+  'examples/entities/subscriptions.ts': async (options) => {
+    const kind = kindOf(
+      await machineIn(sourceOf('examples/entities/subscriptions.ts'), 'subscription'),
+    );
     return explore(
       {
         kinds: [kind],

@@ -197,6 +197,6 @@ describeNats('the page on NATS', () => {
 
 test('docs/actors.md types a context as the example does, which compiles', () => {
   const types = backticked(read('docs/actors.md')).filter((text) => text.startsWith('types: '));
-  const example = read('examples/remote-counter.ts');
+  const example = read('examples/actors/remote-counter.ts');
   expect(types.map((text) => example.includes(`${text},\n`))).toEqual([true]);
 });

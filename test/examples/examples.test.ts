@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
 import { hasNatsServer } from '../support/nats-server.ts';
@@ -6,6 +7,10 @@ import { Program } from '../support/program.ts';
 import { WITHOUT_SQLITE } from '../support/without-sqlite.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
+
+const FILES = ['cluster', 'actors', 'keyed-requests', 'entities'].flatMap((part) =>
+  readdirSync(`${root}examples/${part}`).map((name) => `${part}/${name}`),
+);
 
 /** Node.js 22 warns of its SQLite. */
 const QUIET = ['--disable-warning=ExperimentalWarning'];
@@ -148,7 +153,12 @@ test.for(Object.entries(EXPECTED))(
   async ([name, lines], { skip }) => {
     if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
     const env = name === 'orders' ? { ...process.env, ...WITHOUT_SQLITE } : process.env;
-    const args = [...QUIET, '--import', 'tsx', `examples/${name}.ts`];
+    const args = [
+      ...QUIET,
+      '--import',
+      'tsx',
+      `examples/${FILES.find((file) => file.endsWith(`/${name}.ts`))}`,
+    ];
     const example = new Program(args, { cwd: root, env });
     onTestFinished(() => example.dispose());
     const code = await example.exit();
@@ -161,6 +171,8 @@ test.for(Object.entries(EXPECTED))(
 );
 
 test('no example is without a test', () => {
-  const names = readdirSync(`${root}examples`).filter((name) => name.endsWith('.ts'));
+  const names = [...FILES, ...readdirSync(`${root}examples`)]
+    .filter((file) => file.endsWith('.ts'))
+    .map((file) => basename(file));
   expect(names.sort()).toEqual(Object.keys(EXPECTED).map((name) => `${name}.ts`));
 });

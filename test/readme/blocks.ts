@@ -12,10 +12,13 @@ const pagesIn = (folder: string, recursive: boolean) =>
     .filter((name) => name.endsWith('.md'))
     .map((name) => `${folder}${name}`);
 
-/** The pages at the root and in docs/, without the generated reference. */
-export const PAGES = [...pagesIn('', false), ...pagesIn('docs/', true)].filter(
-  (page) => !page.startsWith('docs/reference/'),
-);
+const MAPS = ['', 'src/', 'examples/', 'bench/', 'campaigns/'];
+
+/** The pages at the root, the maps of its folders, and docs/ without the generated reference. */
+export const PAGES = [
+  ...MAPS.flatMap((folder) => pagesIn(folder, false)),
+  ...pagesIn('docs/', true),
+].filter((page) => !page.startsWith('docs/reference/'));
 
 export function fencesOf(page: string): readonly Fence[] {
   return fences(readFileSync(new URL(page, root), 'utf8'));

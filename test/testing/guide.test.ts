@@ -15,7 +15,7 @@ const blocks = everyBlockOf('docs/testing.md', 'ts');
 
 describe('the testing guide', () => {
   it('shows only programs that run', () => {
-    const known = ['test/testing/guide.test.ts', 'examples/simulated-partition.ts']
+    const known = ['test/testing/guide.test.ts', 'examples/cluster/simulated-partition.ts']
       .map(read)
       .join();
     const shown = blocks.map((block) => block.replace(/^import .*\n/gm, ''));

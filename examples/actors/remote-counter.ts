@@ -3,7 +3,7 @@
 import { AskError, createCluster, type MessageOf, type Ref, type ReplyTo, reply } from 'chartmesh';
 import { firstValueFrom } from 'rxjs';
 import { assign, createActor, sendTo, setup } from 'xstate';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const counter = setup({
   types: {

@@ -4,7 +4,7 @@ import { PrometheusExporter } from '@opentelemetry/exporter-prometheus';
 import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { Cluster } from 'chartmesh';
 import { telemetry } from 'chartmesh/telemetry';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 // A service uses a fixed port, 9464 by default, and an address that Prometheus reaches.
 const port = await freePort();

@@ -16,7 +16,7 @@ import {
 } from 'chartmesh/durable';
 import { firstValueFrom, lastValueFrom, map, ReplaySubject, Subject, tap } from 'rxjs';
 import { fromPromise, setup } from 'xstate';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 interface Payment {
   readonly key: string | undefined;

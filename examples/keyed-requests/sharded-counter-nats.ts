@@ -13,7 +13,7 @@ import {
   on,
   shardsForNode,
 } from 'chartmesh/sharding';
-import { findNatsServer } from './support/nats-server.ts';
+import { findNatsServer } from '../support/nats-server.ts';
 
 const NUM_SHARDS = 64;
 const NODE_IDS = ['node-1', 'node-2', 'node-3'];

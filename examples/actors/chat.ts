@@ -3,7 +3,7 @@
 import { createCluster } from 'chartmesh';
 import { filter, firstValueFrom } from 'rxjs';
 import { setup } from 'xstate';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 interface Said {
   readonly type: 'said';

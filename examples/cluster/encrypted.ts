@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createCluster, NodeId, type TlsOptions } from 'chartmesh';
 import { firstValueFrom } from 'rxjs';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'chartmesh-example-'));
 const file = (name: string) => join(directory, name);

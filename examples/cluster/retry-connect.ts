@@ -8,7 +8,7 @@ import {
   type RetryPolicy,
   retryPolicy,
 } from 'chartmesh';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 async function connectWithRetry(
   cluster: LocalCluster,

@@ -2,7 +2,7 @@
 
 import { createCluster } from 'chartmesh';
 import type { InspectionEvent } from 'xstate';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const states = new Map<string, string>();
 

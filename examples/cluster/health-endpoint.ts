@@ -2,7 +2,7 @@
 // serve, then 200. The same handler fits Express and Fastify.
 import { createServer } from 'node:http';
 import { Cluster, healthHandler } from 'chartmesh';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const http = createServer(healthHandler(Cluster));
 const httpPort = await freePort();

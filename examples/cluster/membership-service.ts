@@ -1,7 +1,7 @@
 // A service that is a node: it follows the membership, and says goodbye when it is told to end.
 import { once } from 'node:events';
 import { Cluster, createCluster } from 'chartmesh';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 // Callbacks may be set before `start`; each `on...` returns the function that removes it again.
 Cluster.onStatusChange((status) => console.log(`status: ${status}`));

@@ -2,7 +2,7 @@
 
 import { createCluster } from 'chartmesh';
 import { filter, firstValueFrom } from 'rxjs';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const WORKERS_PER_NODE = 2;
 const JOBS = 12;

@@ -2,7 +2,7 @@
 
 import { createCluster } from 'chartmesh';
 import { filter, firstValueFrom } from 'rxjs';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const [a, b, c] = [createCluster(), createCluster(), createCluster()];
 const common = { host: '127.0.0.1', clusterSecret: 'all nodes of a cluster share one secret' };

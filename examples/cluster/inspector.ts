@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createWebSocketInspector, type StatelyInspectionEvent } from '@statelyai/inspect';
 import { createCluster } from 'chartmesh';
 import { WebSocketServer } from 'ws';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 // ---- Stands for the inspector's user interface.
 const uiPort = await freePort();

@@ -13,7 +13,7 @@ import {
   ShardingError,
 } from 'chartmesh/sharding';
 import { filter, firstValueFrom } from 'rxjs';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 const numShards = 64;
 const keys = Array.from({ length: 40 }, (_, index) => `tenant-${index}`);

@@ -3,7 +3,7 @@
 import { createCluster } from 'chartmesh';
 import { firstValueFrom } from 'rxjs';
 import { type AnyActorRef, sendTo, setup } from 'xstate';
-import { freePort } from './support/free-port.ts';
+import { freePort } from '../support/free-port.ts';
 
 interface Ball {
   readonly type: 'ball';

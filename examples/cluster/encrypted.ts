@@ -13,7 +13,7 @@ const file = (name: string) => join(directory, name);
 const openssl = (...args: string[]) => execFileSync('openssl', args, { stdio: 'pipe' });
 const NEW_KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-noenc'];
 
-// ---- In real life this happens elsewhere, and a node gets three files: see docs/tls.md.
+// ---- In real life this happens elsewhere, and a node gets three files: see docs/cluster/tls.md.
 const authority = ['-keyout', file('ca.key'), '-out', file('ca.crt'), '-subj', '/CN=example CA'];
 openssl('req', '-x509', ...NEW_KEY, ...authority);
 

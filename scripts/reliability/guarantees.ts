@@ -122,7 +122,7 @@ so the latency includes waiting for a CPU.`,
   {
     title: 'Membership converges',
     text: `Nodes that can reach each other end up with exactly one session, and a failed node is
-[reported as down](../failure-detection.md). All nodes of these campaigns share one machine. When many
+[reported as down](../cluster/failures.md). All nodes of these campaigns share one machine. When many
 start at once and saturate its cores, live nodes may be reported as down and then up again.`,
     campaigns: {
       simulation: {

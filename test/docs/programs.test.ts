@@ -7,7 +7,6 @@ import { DURABLE } from '../../src/limits/durable.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
-import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
@@ -43,12 +42,6 @@ test.each([
   ],
   ['docs/lists.md', 'o-1 paid 1\n', blockOf('docs/lists.md', 'o-1 paid 1')],
   ['docs/lists.md', 'cups tea\n', blockOf('docs/lists.md', 'cups tea')],
-  ['docs/actors.md', '2\n', blockOf('docs/actors.md', 'Cluster.start(')],
-  [
-    'docs/sharding.md',
-    "{ key: 'tenant-1', sum: 5 }\n",
-    blockOf('docs/sharding.md', 'Cluster.start('),
-  ],
 ])('the program of %s prints its result and ends', async (_, printed, source) => {
   expect(await output(source)).toBe(printed);
 });
@@ -184,19 +177,4 @@ test('docs/durable.md has every option of a kind, with its default', () => {
     keepAwake: 'none',
   };
   expect(rows.slice(-Object.keys(options).length)).toEqual(Object.entries(options));
-});
-
-describeNats('the page on NATS', () => {
-  test('has a program that prints its result and ends', async () => {
-    const source = blockOf('docs/nats.md', 'natsTransport(');
-    const server = await NatsServer.start();
-    onTestFinished(() => server.kill());
-    expect(await output(source.replace('127.0.0.1:4222', server.url))).toBe('hello\n');
-  });
-});
-
-test('docs/actors.md types a context as the example does, which compiles', () => {
-  const types = backticked(read('docs/actors.md')).filter((text) => text.startsWith('types: '));
-  const example = read('examples/actors/remote-counter.ts');
-  expect(types.map((text) => example.includes(`${text},\n`))).toEqual([true]);
 });

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/tls.md. Nodes connect with the certificates, and renew them. */
+/** Runs the commands of docs/cluster/tls.md. Nodes connect with the certificates, and renew them. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,13 +11,13 @@ import { freePort } from '../support/free-port.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { Program } from '../support/program.ts';
 
-test('the certificates of docs/tls.md, made as it says, let two nodes connect', async () => {
+test('the certificates of docs/cluster/tls.md, made as it says, let two nodes connect', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'chartmesh-docs-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const run = (script: string) =>
     execFileSync('sh', ['-e', '-c', script], { cwd: directory, stdio: 'pipe' });
-  const node = blockOf('docs/tls.md', '-keyout orders.key');
-  run(blockOf('docs/tls.md', '-keyout ca.key'));
+  const node = blockOf('docs/cluster/tls.md', '-keyout orders.key');
+  run(blockOf('docs/cluster/tls.md', '-keyout ca.key'));
   run(node);
   run(node.replaceAll('orders', 'billing'));
 
@@ -57,7 +57,7 @@ const AFTER = `
   console.log('started');
 `;
 
-test('the program of docs/tls.md survives half-written certificates, and exits with its node', async () => {
+test('the program of docs/cluster/tls.md survives half-written certificates, and exits with its node', async () => {
   const root = fileURLToPath(new URL('../../', import.meta.url));
   // Inside the checkout, so that 'chartmesh' is this package.
   mkdirSync(`${root}.tmp`, { recursive: true });
@@ -71,12 +71,13 @@ test('the program of docs/tls.md survives half-written certificates, and exits w
   write('orders.key', before.key);
   write('orders.crt', before.cert);
 
-  const start = blockOf('docs/tls.md', 'Cluster.start(');
-  const renew = blockOf('docs/tls.md', 'Cluster.setTls(');
-  const program = [start, BEFORE, renew, AFTER]
+  const program = [BEFORE, blockOf('docs/cluster/tls.md', '// certified.ts'), AFTER]
     .join('\n')
     .replaceAll('/etc/chartmesh/', `${folder}/`)
-    .replace("nodeName: 'orders',", `nodeName: 'orders', port: ${await freePort()},`)
+    .replace(
+      "nodeName: 'orders',",
+      `nodeName: 'orders', host: '127.0.0.1', port: ${await freePort()},`,
+    )
     .replace('3_600_000', '5');
   write('orders.mjs', program);
   const orders = new Program([`${folder}/orders.mjs`]);
@@ -84,9 +85,9 @@ test('the program of docs/tls.md survives half-written certificates, and exits w
   await orders.until(/taken/);
 
   write('orders.key', after.key);
-  await orders.until(/the former certificates stay .*tls\.cert does not belong to tls\.key/);
+  await orders.until(/keeping the old certificates: .*tls\.cert does not belong to tls\.key/);
   rmSync(`${folder}/orders.crt`);
-  await orders.until(/the former certificates stay .*ENOENT/);
+  await orders.until(/keeping the old certificates: .*ENOENT/);
   write('orders.crt', after.cert);
   await orders.until(/ENOENT[\s\S]*taken/);
 

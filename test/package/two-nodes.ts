@@ -1,7 +1,8 @@
-/** The first program of docs/membership.md, as two processes of a project with the package installed. */
+/** The first program of docs/cluster/membership.md, as two processes of an installed project. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
+import { replaced } from '../docs/load-source.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program, type ProgramOptions } from '../support/program.ts';
@@ -14,7 +15,10 @@ export async function expectNodesMeet(
   nodeOptions: readonly string[] = [],
   runtime: ProgramOptions = {},
 ): Promise<void> {
-  writeFileSync(join(folder, FILE), blockOf('docs/membership.md', 'const [nodeName'));
+  // `stopOnSignals` would exit the process, and so hide a handle that keeps it alive.
+  const member = blockOf('docs/cluster/membership.md', '// member.ts');
+  const source = replaced(member, 'stopOnSignals: true,', '');
+  writeFileSync(join(folder, FILE), `process.once('SIGINT', () => Cluster.stop());\n${source}`);
 
   const env = {
     ...process.env,

@@ -7,13 +7,13 @@ import { everyBlockOf } from '../readme/blocks.ts';
 import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { createProject } from './project.ts';
 
-const page = readFileSync(new URL('../../docs/coming-from.md', import.meta.url), 'utf8');
+const page = readFileSync(new URL('../../docs/start/coming-from.md', import.meta.url), 'utf8');
 
-test('docs/coming-from.md shows code that compiles and runs', () => {
+test('docs/start/coming-from.md shows code that compiles and runs', () => {
   const project = createProject();
   onTestFinished(() => project.remove());
   project.write('package.json', JSON.stringify({ name: 'program', type: 'module' }));
-  const blocks = everyBlockOf('docs/coming-from.md', 'ts');
+  const blocks = everyBlockOf('docs/start/coming-from.md', 'ts');
   blocks.forEach((code, index) => {
     project.write(`block-${index}.ts`, code);
   });
@@ -28,7 +28,7 @@ test('docs/coming-from.md shows code that compiles and runs', () => {
 const ours = (heading: string) =>
   tableRows(section(page, heading)).flatMap(([, text = '']) => backticked(text));
 
-test('docs/coming-from.md names only classes that exist', () => {
+test('docs/start/coming-from.md names only classes that exist', () => {
   const named = ['noex', 'distribute', 'clstr-go'].flatMap(ours);
   const errors = named.filter((name) => name.endsWith('Error'));
   expect(errors.length).toBeGreaterThan(8);
@@ -36,7 +36,7 @@ test('docs/coming-from.md names only classes that exist', () => {
   expect(errors.filter((name) => !(name in exported))).toEqual([]);
 });
 
-test('docs/coming-from.md names only calls that exist', () => {
+test('docs/start/coming-from.md names only calls that exist', () => {
   const called = (heading: string) =>
     ours(heading).flatMap((code) => /^(\w+)(?:<.*>)?\(/.exec(code)?.[1] ?? []);
   const [ofCluster, ofSharding] = [called('distribute'), called('clstr-go')];

@@ -1,4 +1,4 @@
-/** Creates certificates for tests, with the `openssl` commands of docs/tls.md. */
+/** Creates certificates for tests, with the `openssl` commands of docs/cluster/tls.md. */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

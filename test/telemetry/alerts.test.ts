@@ -97,9 +97,10 @@ test('a message for a misspelt kind counts as an unserved entity', { tags: 'slow
   await expect.poll(scrape).toContain('chartmesh_entity_unserved{entity="odrers"} 1');
 });
 
-test.each(['docs/observability.md', 'test/telemetry/alert-cases.yml'])(
+test.each(['docs/production/runbook.md', 'test/telemetry/alert-cases.yml'])(
   '%s has each alert',
-  (file) => expect(alertsIn(readFileSync(pathOf(file), 'utf8'))).toEqual(alertsIn(rules)),
+  (file) =>
+    expect(alertsIn(readFileSync(pathOf(file), 'utf8')).sort()).toEqual(alertsIn(rules).sort()),
 );
 
 const promtool = [pathOf('.tmp/prometheus/usr/bin'), ...(process.env.PATH ?? '').split(':')]

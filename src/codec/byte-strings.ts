@@ -1,11 +1,11 @@
 /**
- * Copies byte strings out of a chunk. Each gets memory of its own, so that a receiver may keep or
- * transfer it without touching another message.
+ * Copies byte strings out of a chunk. Each gets its own buffer, so that a receiver may keep or
+ * transfer it without affecting another message.
  */
 
-/** A loop copies fewer bytes faster than a call of the system does. */
+/** Up to this length, a JavaScript loop copies faster than a native call. */
 const SHORT_BYTES = 32;
-/** From this size on, zeroing takes longer than getting the memory. */
+/** From this size on, zeroing a buffer takes longer than allocating it. */
 const LARGE_BYTES = 2_048;
 
 export function copyOf(source: Buffer, from: number, length: number): Uint8Array {
@@ -16,8 +16,8 @@ export function copyOf(source: Buffer, from: number, length: number): Uint8Array
 }
 
 /**
- * New memory of its own. The caller overwrites all of it: it may hold old bytes of this process,
- * because zeroing large memory takes as long as a copy.
+ * Allocates a buffer that may be uninitialised, because zeroing a large one takes as long as a
+ * copy. The caller must overwrite all of it, or old data of this process would leak.
  */
 export function unfilledBytes(length: number): Uint8Array {
   if (length < LARGE_BYTES) return new Uint8Array(length);

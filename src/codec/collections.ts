@@ -1,14 +1,14 @@
 /**
- * Builds sets and maps of values chosen by a peer. V8 finds numbers in a set by a public hash (the
- * hash of texts has a secret). With colliding numbers each insertion takes as long as all earlier
- * ones together, and 65,000 numbers take seconds. Which numbers collide depends on the version of
- * V8, so the time of the insertions decides.
+ * Builds sets and maps from a peer's values, with a defence against hash flooding. V8 hashes
+ * numbers without a secret seed, unlike strings. With colliding numbers, each insertion takes as
+ * long as all earlier ones together, and 65,000 numbers take seconds. Which numbers collide depends
+ * on the version of V8, so the attack is detected by the time that insertions take.
  */
 import { FIXED } from '../limits.ts';
 import { MalformedError } from './malformed.ts';
 import { isNumbered } from './numbered-keys.ts';
 
-/** The insertions between two looks at the clock. A record holds at most 250 times as many. */
+/** The insertions between two clock reads. A record holds about 250 times as many at most. */
 const STEP = 256;
 /** The time allowed for `STEP` insertions, on a slow and busy machine. */
 const FAIR_STEP_MS = 0.25;
@@ -48,7 +48,7 @@ export class Collections {
     while (isWatched && i + STEP < count) {
       const startedAt = this.#now();
       for (const end = i + STEP; i < end; i += 1) put(i);
-      // A pause of the whole process is no fault of the peer, and counts as a short one.
+      // Cap each step's time, since a pause of the whole process is not the peer's fault.
       const tookMs = Math.min(this.#now() - startedAt, FIXED.maxCollectingMs / 5);
       this.#excessMs = Math.max(0, this.#excessMs + tookMs - FAIR_STEP_MS);
       if (this.#excessMs > FIXED.maxCollectingMs) {
@@ -59,7 +59,7 @@ export class Collections {
   }
 }
 
-/** In some versions of V8 the hash of a text of digits is the number itself. */
+/** Strings of digits count too: some versions of V8 use their numeric value as the hash. */
 function isNumber(value: unknown): boolean {
   if (typeof value === 'string') return isNumbered(value);
   return typeof value === 'number' || typeof value === 'bigint';

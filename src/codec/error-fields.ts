@@ -34,16 +34,16 @@ export const ERROR_CLASSES = [
   AggregateError,
 ] as const;
 
-/** Deeper data in a field of an error is taken for a cycle, as in a request and its response. */
+/** Data in an error's field that is nested deeper is assumed to be cyclic, like an HTTP request. */
 const MAX_FIELD_DEPTH = 16;
 
-/** The names of the fields that an error had before it was stored, and that were no plain data. */
+/** For an error read from a store: the names of the fields that were dropped as not plain data. */
 export const leftOutFields = new WeakMap<Error, readonly string[]>();
 
 /**
- * What a store keeps behind `ErrorFields`: the own fields that are plain data, the built-in class,
- * and the names of the other fields. Nothing for an error without all these. Earlier releases pass
- * over these parts.
+ * What a store keeps after `ErrorFields`: the own fields that are plain data, the built-in class,
+ * and the names of the other fields. It is empty for an error that has none of these. Earlier
+ * releases skip these parts.
  */
 export function storedErrorParts(error: Error): readonly unknown[] {
   const fields = Object.fromEntries(plainFieldsOf(error));
@@ -53,13 +53,15 @@ export function storedErrorParts(error: Error): readonly unknown[] {
   return [fields, builtIn?.name, [...new Set(names)].filter((key) => !Object.hasOwn(fields, key))];
 }
 
-/** Errors of libraries hold sockets and functions, which must not keep an error from its store. */
+/**
+ * The storable fields. Libraries' errors hold sockets and functions, which must not fail a write.
+ */
 export function plainFieldsOf(error: Error): readonly (readonly [string, unknown])[] {
   const plain = new Set<object>();
   return ownFieldsOf(error).filter(([, value]) => isPlainData(value, 0, plain));
 }
 
-/** The fields that `ErrorFields` lacks. Getters do not run. */
+/** The error's own data properties that `ErrorFields` lacks. Getters are not invoked. */
 function ownFieldsOf(error: Error): readonly (readonly [string, unknown])[] {
   const known = ['name', 'message', 'stack', 'cause', '__proto__'];
   if (errorFields(error).code !== undefined) known.push('code');
@@ -69,7 +71,9 @@ function ownFieldsOf(error: Error): readonly (readonly [string, unknown])[] {
     .map(([key, { value }]) => [key, value]);
 }
 
-/** `plain` has the objects that have passed, so that a shared one is looked at once. */
+/**
+ * `plain` holds the objects that have already passed, so that a shared one is checked only once.
+ */
 function isPlainData(value: unknown, depth: number, plain: Set<object>): boolean {
   if (typeof value === 'function' || typeof value === 'symbol') return false;
   if (typeof value !== 'object' || value === null || plain.has(value)) return true;

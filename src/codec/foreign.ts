@@ -8,20 +8,20 @@ export interface Foreign {
 
 /** The codes of the MessagePack extensions. */
 export const EXT = {
-  /** In the form of msgpackr. */
+  /** Encoded as msgpackr does. */
   undefined: 0,
   /** Alternating keys and values. */
   map: 1,
   set: 2,
   /** Name, message, code, cause. */
   error: 3,
-  /** A BigInt above 64 bits, as hexadecimal text. */
+  /** A BigInt above 64 bits, as a hexadecimal string. */
   bigint: 4,
-  /** The parts of an object of the caller. */
+  /** An object that `Foreign` has converted to parts. */
   foreign: 5,
   /** An invalid date. */
   noDate: 6,
-  /** A text with half of a surrogate pair, as UTF-16. Needs `FEATURE.brokenText`. */
+  /** A string with a lone surrogate, as UTF-16. Needs `FEATURE.brokenText`. */
   brokenText: 7,
   /** The timestamp of MessagePack itself: seconds and nanoseconds. */
   timestamp: 0xff,

@@ -1,2 +1,2 @@
-/** The bytes of a peer are no valid value. */
+/** Thrown when received bytes are not a valid value. */
 export class MalformedError extends Error {}

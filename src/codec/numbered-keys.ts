@@ -1,23 +1,23 @@
 /**
- * Objects with numbers as keys, such as ids of users. V8 stores their values in a list with a slot
- * for every number up to the highest key and half as many more: 12 KB for `{"1023": 0}`, and a peer
- * could send thousands of such objects in one message. `JSON.parse` turns them into dictionaries,
- * and so does `holdNumbers`.
+ * A defence against objects with integer keys, such as user ids. V8 stores their values in an array
+ * with 1.5 slots for every integer up to the highest key: 12 KB for `{"1023": 0}`, and a peer could
+ * send thousands of those in one message. `forceDictionaryMode` switches such an object to
+ * dictionary mode, as `JSON.parse` does.
  */
 
-/** The highest index of a list. No list can hold this index together with lower ones. */
+/** The highest array index. Storing it forces V8 to switch the object to dictionary mode. */
 const HIGHEST = 2 ** 32 - 2;
 const ZERO = 0x30;
 const NINE = 0x39;
 
-/** Whether a key may be such a number. Keys below 10 need little room. */
+/** Whether a key may be an integer. Single digits are exempt, since they need little memory. */
 export function isNumbered(key: string): boolean {
   const first = key.charCodeAt(0);
   return first <= NINE && first >= ZERO && key.length > 1;
 }
 
 /** Turns the object into a dictionary, whose size depends only on the number of its values. */
-export function holdNumbers(record: Record<number, unknown>): void {
+export function forceDictionaryMode(record: Record<number, unknown>): void {
   record[HIGHEST] = 0;
   delete record[HIGHEST];
 }

@@ -25,13 +25,13 @@ export function payloadFault(
 }
 
 type Plain = Readonly<Record<string, unknown>>;
-/** A value with the step which leads to it. */
+/** A nested value, with the path segment that leads to it. */
 export type Part = readonly [step: string, value: unknown];
 
 class Search {
   readonly #foreign: Foreign;
   readonly #takesBrokenText: boolean;
-  /** The value itself, and as many values inside as the writer accepts. At 0 there are too many. */
+  /** How many more values may be visited: the writer's limit, plus one for the root value. */
   #left: number;
 
   constructor(foreign: Foreign, takesBrokenText: boolean, maxValues: number) {
@@ -61,7 +61,7 @@ class Search {
     if (inside === null) {
       return this.#foreign.toParts(value) === null ? fault(nameOf(value)) : null;
     }
-    // A list with too many items is wrong by its length. This saves a look at millions of items.
+    // A collection that is too long fails by its length, which saves visiting millions of items.
     if (sizeOf(value) > this.#left) this.#left = 0;
     return this.#among(inside, path, [...above, value]);
   }
@@ -104,7 +104,7 @@ function sizeOf(value: object): number {
   return isError(value) ? ERROR_FIELDS : 0;
 }
 
-/** The values inside the value. Null for an object which only the caller may know. */
+/** The values nested in a value. Null for an object that only `Foreign` may know. */
 export function partsOf(value: object, above: readonly object[]): Iterable<Part> | null {
   if (Array.isArray(value)) return items(value, '');
   if (isBytes(value) || isDate(value)) return [];
@@ -139,7 +139,7 @@ function* errorParts(error: Error, above: readonly object[]): Iterable<Part> {
   if (!isError(cause) || causes < MAX_CAUSES) yield ['.cause', cause];
 }
 
-/** The step from a record to one of its fields. */
+/** The path segment for a field of an object. */
 export function stepTo(key: string): string {
   return /^[\p{L}_$][\p{L}\p{N}_$]*$/u.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 }

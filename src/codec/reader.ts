@@ -1,6 +1,6 @@
 /**
- * Reads MessagePack in one pass over untrusted bytes. The reader finds a forbidden value while it
- * reads. Until then it builds values, but all lists and maps of a record together are limited.
+ * Decodes untrusted MessagePack in one pass. It validates while it builds values, so all arrays and
+ * maps of a record share one limit, which bounds the memory used before an error is found.
  */
 import { FIXED } from '../limits.ts';
 import type { Bytes } from '../ports.ts';
@@ -9,7 +9,7 @@ import { lengthOf } from './bytes.ts';
 import { Collections } from './collections.ts';
 import { EXT, type Foreign } from './foreign.ts';
 import { MalformedError } from './malformed.ts';
-import { holdNumbers, isNumbered } from './numbered-keys.ts';
+import { forceDictionaryMode, isNumbered } from './numbered-keys.ts';
 import { errorOf, storedErrorOf, wideInteger } from './special.ts';
 import { checkKey, keyAt, textAt } from './texts.ts';
 
@@ -26,10 +26,10 @@ export class Reader {
   #view: DataView = NO_VIEW;
   #at = 0;
   #end = 0;
-  /** The pieces of a record that comes in pieces, and how many of them `#bytes` has been. */
+  /** The pieces of a record that is not contiguous, and how many of them have been begun. */
   #pieces: readonly Uint8Array[] = NO_PIECES;
   #begun = 0;
-  /** The bytes of the pieces behind `#bytes`. */
+  /** The number of bytes in the pieces after `#bytes`. */
   #restBytes = 0;
   /** The number of values still allowed. A list or a map claims all its values at its start. */
   #left = 0;
@@ -45,8 +45,8 @@ export class Reader {
   }
 
   /**
-   * Values are copies, with one exception: a piece that is no `Buffer`, fills its memory and is
-   * exactly a byte string becomes that value.
+   * Begins a record. Decoded values are copies, with one exception: a piece that is exactly one
+   * byte string, spans its whole `ArrayBuffer` and is no `Buffer` is returned as it is.
    */
   begin(bytes: Bytes): void {
     this.#restBytes = 0;
@@ -63,7 +63,9 @@ export class Reader {
     this.#collections.begin();
   }
 
-  /** As `begin`, for bytes of a store: with any number of values, and errors with fields. */
+  /**
+   * Like `begin`, for stored bytes, which may hold any number of values, and errors with fields.
+   */
   beginStored(bytes: Uint8Array): void {
     this.begin(bytes);
     // Each value takes at least one byte.
@@ -84,7 +86,7 @@ export class Reader {
     return this.#unreadBytes() === 0;
   }
 
-  /** Not a getter: V8 leaves its optimized code for each private getter. */
+  /** A method, because V8 leaves optimized code for each call of a private getter. */
   #unreadBytes(): number {
     return this.#end - this.#at + this.#restBytes;
   }
@@ -94,12 +96,12 @@ export class Reader {
     const piece = this.#pieces[this.#begun] ?? NOTHING;
     this.#begun += 1;
     this.#restBytes -= piece.length;
-    // The reader stays, and should not hold the memory.
+    // Drop the pieces, since the reader is long-lived and would keep them in memory.
     if (this.#restBytes === 0) this.#pieces = NO_PIECES;
     return piece;
   }
 
-  /** Copies the remaining bytes into one piece, for a value that lies in several. */
+  /** Concatenates the remaining pieces, for a value that spans several of them. */
   #join(): void {
     const rest = this.#pieces.slice(this.#begun);
     this.#read(Buffer.concat([this.#bytes.subarray(this.#at), ...rest]));
@@ -107,7 +109,7 @@ export class Reader {
     this.#restBytes = 0;
   }
 
-  /** Reads an integer from 0 on. */
+  /** Reads a non-negative integer. */
   number(): number {
     // Most numbers take one byte.
     const token = this.#at < this.#end ? (this.#bytes[this.#at] ?? 0) : 0x80;
@@ -212,12 +214,12 @@ export class Reader {
   #map(length: number, depth: number): Mutable {
     this.#enter(2 * length, depth);
     const record: Mutable = {};
-    let isHolding = false;
+    let isDictionary = false;
     for (let i = 0; i < length; i += 1) {
       const key = this.#key(depth);
-      if (!isHolding && isNumbered(key)) {
-        isHolding = true;
-        holdNumbers(record);
+      if (!isDictionary && isNumbered(key)) {
+        isDictionary = true;
+        forceDictionaryMode(record);
       }
       record[key] = this.#value(depth + 1);
     }
@@ -340,7 +342,7 @@ export class Reader {
     return byte;
   }
 
-  /** Passes over the next `length` bytes, and returns their start. */
+  /** Skips the next `length` bytes, and returns their offset. */
   #skip(length: number): number {
     if (this.#at + length > this.#end && this.#restBytes > 0) this.#join();
     const from = this.#at;

@@ -15,7 +15,7 @@ export const isMap = (value: object): value is ReadonlyMap<unknown, unknown> =>
 export const isSet = (value: object): value is ReadonlySet<unknown> =>
   value instanceof Set || types.isSet(value);
 
-/** Any object with a method `then` is a promise for `await`. */
+/** Whether `await` would treat the object as a promise. */
 export const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof value === 'object' &&
   value !== null &&

@@ -1,6 +1,8 @@
 import { FIXED } from '../limits.ts';
 
-/** Thrown for a value which cannot be sent. `payload-fault.ts` finds the path and the reason. */
+/**
+ * Thrown for a value that cannot be serialized. `payload-fault.ts` finds the path and the reason.
+ */
 export const REFUSED = Symbol('refused');
 
 /** The highest number of nested containers in one message. */

@@ -6,11 +6,11 @@ import { isBytes } from './realm.ts';
 import { MAX_PAYLOAD_DEPTH } from './refusal.ts';
 import type { SizeLimits } from './writer.ts';
 
-/** A part is named while it holds this share of the whole. */
+/** The reported path descends into a part as long as that holds this share of the whole. */
 const LARGE_SHARE = 0.25;
-/** Measuring a smaller object again is quicker than remembering its size. */
+/** Only sizes from this one up are cached, since measuring a smaller object again is faster. */
 const REMEMBERED_SIZE = 256;
-/** A longer list counts by its length alone: it may be a billion holes. */
+/** A longer array is measured by its length alone, since it may be a billion holes. */
 const MAX_WALKED_ITEMS = 2 ** 24;
 
 export function sizeFault(
@@ -18,19 +18,19 @@ export function sizeFault(
   limits: SizeLimits,
   exceeded: keyof SizeLimits,
 ): PayloadFault {
-  const scale = new Scale(exceeded === 'maxBytes');
-  const whole = scale.sizeOf(value);
+  const estimator = new SizeEstimator(exceeded === 'maxBytes');
+  const whole = estimator.sizeOf(value);
   const above: object[] = [];
   let [path, part, size] = ['', value, whole];
   while (typeof part === 'object' && part !== null && !above.includes(part)) {
-    const largest = scale.largestIn(part);
+    const largest = estimator.largestIn(part);
     if (largest === null || largest.size < LARGE_SHARE * whole) break;
     above.push(part);
     [path, part, size] = [join(path, largest.step), largest.value, largest.size];
   }
   const limit = limits[exceeded];
   const unit = exceeded === 'maxBytes' ? 'bytes' : 'values';
-  // The sizes leave out a few bytes of each header, and the parts of references.
+  // The estimate omits some header bytes and references, so it may be below the limit.
   const all = textOf(Math.max(whole, limit + 1));
   const reason = `is too large: it holds about ${textOf(size)} of ${all} ${unit}, and the limit is ${textOf(limit)}`;
   return { path, reason };
@@ -41,7 +41,7 @@ function textOf(size: number): string {
 }
 
 /** Measures bytes or values. An object counts as often as it occurs, but is walked once. */
-class Scale {
+class SizeEstimator {
   readonly #countsBytes: boolean;
   readonly #sizes = new Map<object, number>();
   readonly #above: object[] = [];
@@ -72,7 +72,9 @@ class Scale {
     return largest;
   }
 
-  /** Lists and records need no steps here, which would take most of the time. */
+  /**
+   * Arrays and objects bypass `stepsOf`, since building their paths would take most of the time.
+   */
   #sizeInside(value: object): number {
     let size = 0;
     if (Array.isArray(value)) {

@@ -1,19 +1,20 @@
 /**
- * Memory for messages in transit, shared by all links. A slab is reused once its records have no
- * reader. A copy costs less than new buffers: V8 marks the whole heap after some megabytes of them.
+ * A pool of buffers, called slabs, for the messages of all links. A slab is reference-counted, and
+ * reused once nothing reads its records. Reuse matters because V8 marks the whole heap after every
+ * few megabytes of new buffers.
  */
 
 const MAX_FREE_BYTES = 8_388_608;
 const MAX_FREE_SLABS = 128;
 
-/** The slabs without a holder, the last used one at the end. */
+/** The free slabs, with the most recently used one last. */
 const free: Slab[] = [];
 let freeBytes = 0;
 
 export class Slab {
   readonly bytes: Buffer;
   readonly view: DataView;
-  /** The writer, and each record that may still be read. */
+  /** The reference count: the writer, and each record that may still be read. */
   #holders = 1;
 
   private constructor(length: number) {
@@ -42,8 +43,8 @@ export class Slab {
   }
 
   /**
-   * Each holder calls this at most once. After the last call the bytes change. Without a call, the
-   * garbage collector takes the slab.
+   * Drops one reference. After the last one the slab is reused, and its bytes change. A slab that
+   * is never released is left to the garbage collector.
    */
   release(): void {
     this.#holders -= 1;
@@ -51,7 +52,7 @@ export class Slab {
     if (this.#holders > 0 || length > MAX_FREE_BYTES) return;
     free.push(this);
     freeBytes += length;
-    // The oldest slabs go, since they may have sizes that no message needs any more.
+    // Evict the oldest slabs, since they may have sizes that no message needs any more.
     while (free.length > MAX_FREE_SLABS || freeBytes > MAX_FREE_BYTES) {
       freeBytes -= free.shift()?.bytes.length ?? 0;
     }

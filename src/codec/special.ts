@@ -20,7 +20,7 @@ export function errorOf([name, message, code, cause]: readonly unknown[]): Error
   return code === undefined ? error : Object.assign(error, { code });
 }
 
-/** An error of a store, which may have its own fields and its built-in class behind its parts. */
+/** Rebuilds a stored error, including the fields and the class from `storedErrorParts`. */
 export function storedErrorOf(parts: readonly unknown[]): Error {
   const error = errorOf(parts);
   const [fields, className, leftOut] = parts.slice(ERROR_FIELDS);

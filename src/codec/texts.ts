@@ -1,7 +1,7 @@
-/** Texts and keys out of bytes. The last texts are cached, since keys, types and states repeat. */
+/** Decodes strings and keys. Recent short ones are cached, since keys, types and states repeat. */
 import { MalformedError } from './malformed.ts';
 
-/** Shorter ASCII texts are built here, which is faster than a call of the system. */
+/** ASCII strings up to this length are built in JavaScript, which is faster than a native call. */
 const SHORT_TEXT = 24;
 const SCRATCH: number[][] = Array.from({ length: SHORT_TEXT + 1 }, (_, n) => new Array(n).fill(0));
 
@@ -11,10 +11,10 @@ interface SlicingBuffer extends Buffer {
 }
 
 /**
- * The last short texts with their bytes, which are compared four at a time. There are 1,024 slots
- * with 9 words each: the length, the last word, and the words before it of up to 32 bytes.
+ * A cache of recent short strings with their bytes, which are compared four at a time. It has 1,024
+ * slots of 9 words each: the length, the last word, and the preceding words of up to 32 bytes.
  *
- * These numbers are literals, because the build makes variables of constants, which are slower.
+ * These numbers are literals, because the build turns constants into variables, which are slower.
  */
 class RecentTexts {
   readonly #texts: string[] = new Array(1_024).fill('');
@@ -38,7 +38,7 @@ class RecentTexts {
       first = view.getUint8(from) | (view.getUint8(from + (length >> 1)) << 8);
       last = view.getUint8(lastAt + 3);
     }
-    // The highest 10 bits of the product.
+    // Multiplicative hashing: the slot is the top 10 bits of the product.
     const slot = Math.imul((Math.imul(first, 31) + last + length) | 0, 0x9e37_79b1 | 0) >>> 22;
     const start = 9 * slot;
     if (words[start] === length && words[start + 1] === last && words[start + 2] === first) {
@@ -57,7 +57,7 @@ class RecentTexts {
     return text;
   }
 
-  /** A text replaces the previous one in its slot. A remembered key needs no further check. */
+  /** Overwrites a slot. Keys are validated here, so that a cache hit needs no check. */
   #remember(slot: number, text: string): string {
     this.#texts[slot] = this.#areKeys ? checkKey(text) : text;
     return text;

@@ -23,7 +23,7 @@ export interface WalkOptions {
   readonly visitsMapKeys?: boolean;
   /** Copies the fields whose keys are symbols, too, without visiting them. */
   readonly keepsSymbolKeys?: boolean;
-  /** Saves the search for cycles. The walk then follows a cycle until `maxDepth` cuts it. */
+  /** Skips cycle detection. The walk then follows a cycle until `maxDepth` cuts it. */
   readonly followsCycles?: boolean;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Writes values as MessagePack, in one walk which checks, converts and writes directly into the
- * record to be signed. msgpackr would take twice as long in all.
+ * Encodes values as MessagePack, in one pass that validates, converts and writes directly into the
+ * record to be signed. With msgpackr, the same work would take twice as long.
  */
 import { isError } from '../errors/short-text.ts';
 import { FIXED } from '../limits.ts';
@@ -10,21 +10,21 @@ import { isBytes, isDate, isMap, isPlainPrototype, isSet } from './realm.ts';
 import { RecordMemory } from './record-memory.ts';
 import { MAX_CAUSES, MAX_PAYLOAD_DEPTH, REFUSED } from './refusal.ts';
 
-/** A loop writes texts up to this length faster than a call of the system does. */
+/** Up to this length, a JavaScript loop writes a string faster than a native call. */
 const SHORT_TEXT = 48;
-/** The bits that ASCII does not use, for two characters of 16 bits in one number. */
+/** A mask of the non-ASCII bits of two UTF-16 code units that are packed into one integer. */
 const NOT_ASCII = ~0x7f_007f;
 const MAX_INT64 = 2n ** 63n;
 const EXT_HEADER_BYTES = 6;
 
-/** The writer asks for a few bytes more than it fills. */
+/** The slack in the byte limit, since `ensure` is asked for a few more bytes than are written. */
 const SPARE_BYTES = 64;
-/** More than any value has, and still a small integer for V8. */
+/** Larger than any value, and still a small integer (Smi) in V8. */
 export const NO_LIMIT = 2 ** 30 - 1;
 
 const TOO_LONG = Symbol('too long');
 
-/** The most that one value may hold. */
+/** The limits for the size of one value. */
 export interface SizeLimits {
   readonly maxValues: number;
   readonly maxBytes: number;
@@ -34,11 +34,11 @@ type Plain = Readonly<Record<string, unknown>>;
 
 export class Writer extends RecordMemory {
   readonly #foreign: Foreign;
-  /** The reader takes texts with half of a surrogate pair. */
+  /** Whether the receiver can decode strings with lone surrogates. */
   readonly takesBrokenText: boolean;
   #values = 0;
   #maxValues: number = FIXED.maxPayloadValues;
-  /** The length at which the record outgrows the limit of a stored value. */
+  /** The record length at which the current stored value exceeds its limit. */
   #maxLength = NO_LIMIT;
   #isStored = false;
 
@@ -48,7 +48,7 @@ export class Writer extends RecordMemory {
     this.takesBrokenText = takesBrokenText;
   }
 
-  /** Writes an integer from 0 on. */
+  /** Writes a non-negative integer. */
   number(value: number): void {
     this.ensure(9);
     this.#number(value);
@@ -82,7 +82,7 @@ export class Writer extends RecordMemory {
     }
   }
 
-  /** Looks at the limit of bytes only when the memory has to grow, which costs messages nothing. */
+  /** Checks the byte limit only when the buffer has to grow, which keeps it off the hot path. */
   protected override ensure(bytes: number): void {
     if (this.at + bytes <= this.bytes.length) return;
     if (this.#isStored && this.length + bytes - SPARE_BYTES > this.#maxLength) throw TOO_LONG;
@@ -156,13 +156,13 @@ export class Writer extends RecordMemory {
   }
 
   #longText(value: string): void {
-    // With room for the worst case, the text need not be measured first.
+    // If the worst case fits, the string need not be measured first.
     const hasRoom = this.at + 5 + 3 * value.length <= this.bytes.length;
     const guess = hasRoom ? value.length : Buffer.byteLength(value);
     if (!hasRoom) this.ensure(guess + 5);
     const from = this.at + textHeaderBytes(guess);
     const length = this.bytes.write(value, from);
-    // Only ASCII takes one byte for each character.
+    // Only a string that is not ASCII, and so has more bytes than characters, can be ill-formed.
     if (length > value.length && !value.isWellFormed()) return this.#brokenText(value);
     const to = this.at + textHeaderBytes(length);
     if (to > from) this.bytes.copyWithin(to, from, from + length);
@@ -173,7 +173,7 @@ export class Writer extends RecordMemory {
     this.at += length;
   }
 
-  /** UTF-8 has no form for half of a surrogate pair. */
+  /** Writes a string with a lone surrogate as UTF-16, since UTF-8 cannot encode it. */
   #brokenText(value: string): void {
     if (!this.takesBrokenText) throw REFUSED;
     this.#extension(EXT.brokenText, 0, () => this.put(Buffer.from(value, 'utf16le')));
@@ -217,7 +217,7 @@ export class Writer extends RecordMemory {
     }
   }
 
-  /** Makes room for a longer header: one byte can count only fifteen keys. */
+  /** Makes room for a longer map header, since the one-byte form counts only up to 15 keys. */
   #widen(header: number): void {
     this.ensure(4 + 16);
     const at = this.start + header;

@@ -1,13 +1,13 @@
 /**
- * Converts control messages to bytes and back. msgpackr writes them, since this node made the
- * values. The reader of user messages reads them, since a hostile peer may have made the bytes.
+ * Converts control messages to bytes and back. msgpackr encodes them, since this node made the
+ * values. The bounded `Reader` decodes them, since a hostile peer may have made the bytes.
  */
 // This entry of msgpackr loads neither the optional native addon nor streams. Neither is used.
 import { Packr } from 'msgpackr/pack';
 import { MalformedError } from '../codec/malformed.ts';
 import { Reader } from '../codec/reader.ts';
 
-/** Without record structures, which a reader would have to remember. */
+/** Record structures are off, since they would make the decoder stateful. */
 const packr = new Packr({
   useRecords: false,
   mapsAsObjects: true,

@@ -24,12 +24,12 @@ export function isId(value: unknown): value is string {
   return typeof value === 'string' && Buffer.byteLength(value) <= FIXED.maxNodeIdBytes;
 }
 
-/** Raw bytes on the wire are hex digits in the program. */
+/** Whether the value is a byte string of this length. The program holds such fields as hex. */
 export function isRaw(value: unknown, bytes: number): value is Uint8Array {
   return value instanceof Uint8Array && value.length === bytes;
 }
 
-/** Shared by all calls of `toHex`: a view of a small array costs more than the digits. */
+/** A buffer for all calls of `toHex`, since wrapping a small array costs more than encoding it. */
 const scratch = Buffer.alloc(UID_BYTES);
 
 export function toHex(raw: Uint8Array): string {
@@ -41,7 +41,7 @@ export function fromHex(digits: string): Uint8Array {
   return Buffer.from(digits, 'hex');
 }
 
-/** Whole milliseconds take half the bytes of a fraction, which no reader needs. */
+/** Rounds a duration, since an integer takes half the bytes of a float. */
 export function wholeMs(ms: number): number {
   return Math.round(ms);
 }

@@ -48,14 +48,13 @@ export type ControlMessage =
   | { readonly type: 'pong'; readonly nonce: number }
   | { readonly type: 'leave'; readonly incarnation: number }
   | { readonly type: 'leaveAck' }
-  /** A node claims this about the receiver. */
+  /** Gossip claims that the receiver is dead, or has another run. The receiver may refute it. */
   | { readonly type: 'accused'; readonly uid: string; readonly incarnation: number }
   | { readonly type: 'bye' }
   /** The receiver did not answer at its advertised address. */
   | { readonly type: 'unreachable'; readonly address: string; readonly failure: string }
   /**
-   * Asks when the receiver last had contact with this run of a node, before silence counts as a
-   * death.
+   * Asks when the receiver last heard from this run of a node, before the sender declares it dead.
    */
   | { readonly type: 'contactAsked'; readonly id: string; readonly uid: string }
   /** The answer to `contactAsked`; `ageMs` is -1 without a session with this run. */

@@ -17,7 +17,7 @@ export const DATA = {
   reply: 3,
   fail: 4,
   cancel: 5,
-  /** The number of earlier messages. Sent after a change of links, so that a gap shows. */
+  /** The number of messages sent so far. It is sent after a change of links, to reveal losses. */
   tally: 6,
 } as const;
 
@@ -33,7 +33,9 @@ export interface DataSink {
   tallied(count: number): void;
 }
 
-/** Numbers of asks grow beyond 32 bits, and two small integers are shorter than a large one. */
+/**
+ * Ask numbers exceed 32 bits, so they are written as two integers, which is shorter than a float.
+ */
 const ASK_UNIT = 65_536;
 
 export function writeAsk(writer: Writer, ask: number): void {
@@ -43,7 +45,7 @@ export function writeAsk(writer: Writer, ask: number): void {
   writer.number((ask - low) / ASK_UNIT);
 }
 
-/** A message without a payload. */
+/** Writes a `tally` message, which has no payload. */
 export function writeTally(writer: Writer, count: number): void {
   writer.number(DATA.tally);
   writeAsk(writer, count);
@@ -56,7 +58,7 @@ function readAsk(reader: Reader): number {
   return high * ASK_UNIT + low;
 }
 
-/** Passes each message to the sink, in order. Returns null, or the fault of the record. */
+/** Passes each message to the sink, in order. Returns null, or why the record is malformed. */
 export function readData(body: Bytes, reader: Reader, sink: DataSink): string | null {
   reader.begin(body);
   try {

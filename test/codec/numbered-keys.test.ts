@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { holdNumbers, isNumbered } from '../../src/codec/numbered-keys.ts';
+import { forceDictionaryMode, isNumbered } from '../../src/codec/numbered-keys.ts';
 import { Reader } from '../../src/codec/reader.ts';
 
 test.each([
@@ -13,9 +13,9 @@ test.each([
   expect(isNumbered(key)).toBe(expected);
 });
 
-test('`holdNumbers` leaves no extra key in an object, and keeps its key order', () => {
+test('`forceDictionaryMode` leaves no extra key in an object, and keeps its key order', () => {
   const record: Record<string, unknown> = { b: 1, a: 2 };
-  holdNumbers(record);
+  forceDictionaryMode(record);
   expect(record).toEqual({ b: 1, a: 2 });
   Object.assign(record, { 4294967294: 'x', 1023: 'y', c: 3 });
   expect(Object.entries(record)).toEqual([

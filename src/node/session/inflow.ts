@@ -3,24 +3,25 @@ import { cut } from '../../codec/bytes.ts';
 import { FIXED } from '../../limits.ts';
 import type { Bytes } from '../../ports.ts';
 import { FRAME } from '../../wire/framing/frame.ts';
-import { Gathering } from '../../wire/framing/gathering.ts';
+import { GrowingBuffer } from '../../wire/framing/growing-buffer.ts';
 
-/** In MessagePack, this byte and a u32 length stand before a byte string of 64 KiB or more. */
+/** MessagePack's `bin 32` marker. With a u32 length, it precedes byte strings of 64 KiB or more. */
 const LONG_BYTE_STRING = 0xc6;
-/** The start of a message, in which a long byte string is looked for. */
+/** How many bytes at the start of a message are searched for a long byte string. */
 const SEARCHED_BYTES = 1_024;
 const NOTHING = new Uint8Array(0);
 
 type Fault = 'too_large' | 'too_small';
 
 /**
- * Reads messages from data frames. A message larger than one record comes in parts. If it begins
- * with a long byte string, these bytes go straight into the array that the receiver gets.
+ * Reassembles messages from data frames. A message larger than one record comes in parts. If a long
+ * byte string starts near its beginning, that is written straight into the receiver's array, which
+ * saves a copy.
  */
 export class Inflow {
   readonly #maxBytes: number;
   /** The parts so far, without the long byte string. */
-  readonly #around = new Gathering();
+  readonly #around = new GrowingBuffer();
   #long: Uint8Array = NOTHING;
   #longAt = 0;
   #filledBytes = 0;
@@ -58,13 +59,13 @@ export class Inflow {
     }
   }
 
-  /** Begins a frame `part` or `last` whose start goes to `add`. After a fault nothing is begun. */
+  /** Begins a `part` or `last` frame, whose first bytes go to `add`. Returns a fault, or null. */
   begin(type: number, bodyBytes: number): Fault | null {
     // All parts except the last fill a record. Otherwise empty parts could pile up.
     if (type === FRAME.part && bodyBytes < FIXED.maxRecordBytes) return 'too_small';
     const bytes = this.#around.length + this.#filledBytes;
     if (bytes + bodyBytes > this.#maxBytes) return 'too_large';
-    // Five bytes in a frame `last` must not reserve the memory of a whole message.
+    // Search only a first `part`, or five bytes in a `last` frame could reserve a whole message.
     this.#unsearchedBytes = bytes === 0 && type === FRAME.part ? SEARCHED_BYTES : 0;
     this.#lastFour = 0;
     this.#isBegun = true;
@@ -80,8 +81,8 @@ export class Inflow {
   }
 
   /**
-   * Guesses the place of a long byte string, and returns the number of bytes taken before it. A
-   * wrong guess only costs a copy, since the reader takes a message that is cut anywhere.
+   * Guesses where a long byte string starts, and returns the number of bytes consumed before it. A
+   * wrong guess only costs a copy, since the reader accepts a message that is split anywhere.
    */
   #search(piece: Uint8Array): number {
     let at = 0;
@@ -106,7 +107,7 @@ export class Inflow {
   #pieces(): Bytes {
     const around = this.#around.bytes;
     if (this.#long === NOTHING) return around;
-    // The unfilled end holds old bytes of this process.
+    // Cut off the unfilled end, which holds uninitialised memory.
     const long = cut(this.#long, 0, this.#filledBytes);
     if (this.#longAt === around.length) return [around, long];
     return [around.subarray(0, this.#longAt), long, around.subarray(this.#longAt)];

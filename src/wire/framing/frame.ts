@@ -3,7 +3,7 @@
  * bytes: the body and, on a signed record, its tag.
  */
 import { cut } from '../../codec/bytes.ts';
-import { Gathering } from './gathering.ts';
+import { GrowingBuffer } from './growing-buffer.ts';
 
 export const HEADER_BYTES = 5;
 
@@ -22,11 +22,11 @@ export const FRAME = {
   last: 20,
 } as const;
 
-/** `tls`: the peer speaks TLS. The first bytes of TLS would be an absurd length. */
+/** `tls` means that the peer speaks TLS, whose first bytes read as an absurd length. */
 export type FrameError = 'too_large' | 'unknown_type' | 'tls';
 
 const KNOWN_TYPES: ReadonlySet<number> = new Set(Object.values(FRAME));
-/** Shared by all readers which have seen only whole frames. */
+/** A shared placeholder, so that a reader allocates a header only when a frame is split. */
 const NOTHING = new Uint8Array(0);
 
 export function frame(type: number, body: Uint8Array): Uint8Array {
@@ -47,7 +47,7 @@ export function writeHeader(into: Uint8Array, at: number, length: number, type: 
 /** The body is valid only during the call. Returns false to stop reading. */
 export type OnFrame = (type: number, body: Uint8Array) => boolean;
 
-/** Takes the start of an incomplete frame as it arrives, which saves copying it together. */
+/** Consumes the start of an incomplete frame as it arrives, which saves buffering it. */
 export interface Shortcut {
   /** Returns how many bytes of this frame it takes. `OnFrame` gets only the rest as the body. */
   claim(type: number, length: number): number;
@@ -55,15 +55,15 @@ export interface Shortcut {
   take(piece: Uint8Array): void;
 }
 
-/** Reads frames from chunks, and keeps no chunk. Incomplete frames go to a copy or shortcut. */
+/** Reads frames from chunks, and retains no chunk. An incomplete frame is copied or streamed. */
 export class FrameReader {
-  /** The highest length of a frame. Raised after the proof of the peer. */
+  /** The maximum length of a frame. It is raised once the peer has authenticated. */
   limitBytes: number;
   shortcut: Shortcut | null = null;
   /** The header of an incomplete frame. */
   #header: Uint8Array = NOTHING;
   #headerBytes = 0;
-  readonly #body = new Gathering();
+  readonly #body = new GrowingBuffer();
   /** The shortcut gets the next `#claimedBytes` of a frame, and `#body` gets `#restBytes`. */
   #claimedBytes = 0;
   #restBytes = 0;
@@ -80,8 +80,8 @@ export class FrameReader {
   }
 
   /**
-   * Calls `onFrame` for each complete frame, in order. Reading ends for good when `onFrame` returns
-   * false, or on an error: the rest of the stream has no meaning.
+   * Calls `onFrame` for each complete frame, in order. Reading stops permanently when `onFrame`
+   * returns false, or on an error, since the stream cannot be resynchronised.
    */
   push(chunk: Uint8Array, onFrame: OnFrame): FrameError | null {
     let at = 0;
@@ -89,26 +89,26 @@ export class FrameReader {
       at =
         this.#headerBytes === 0
           ? this.#readWhole(chunk, at, onFrame)
-          : this.#goOn(chunk, at, onFrame);
+          : this.#readPartial(chunk, at, onFrame);
     }
     return this.#error;
   }
 
-  /** Reads a frame which lies completely in the chunk, or keeps the rest of the chunk. */
+  /** Reads a frame without a copy if the chunk holds all of it, and otherwise buffers its start. */
   #readWhole(chunk: Uint8Array, at: number, onFrame: OnFrame): number {
     const left = chunk.length - at;
-    if (left < HEADER_BYTES) return this.#goOn(chunk, at, onFrame);
+    if (left < HEADER_BYTES) return this.#readPartial(chunk, at, onFrame);
     const length = readLength(chunk, at);
     const type = chunk[at + 4] ?? 0;
     if (!this.#isFine(length, type)) return chunk.length;
     const end = at + HEADER_BYTES + length;
-    if (end > chunk.length) return this.#goOn(chunk, at, onFrame);
+    if (end > chunk.length) return this.#readPartial(chunk, at, onFrame);
     this.#hasStopped = !onFrame(type, chunk.subarray(at + HEADER_BYTES, end));
     return end;
   }
 
-  /** Goes on with an incomplete frame, header first. */
-  #goOn(chunk: Uint8Array, at: number, onFrame: OnFrame): number {
+  /** Continues an incomplete frame, header first. */
+  #readPartial(chunk: Uint8Array, at: number, onFrame: OnFrame): number {
     let from = this.#headerBytes < HEADER_BYTES ? this.#readHeader(chunk, at) : at;
     if (this.#headerBytes < HEADER_BYTES) return from;
     const taken = Math.min(this.#claimedBytes, chunk.length - from);

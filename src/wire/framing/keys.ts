@@ -7,7 +7,7 @@ const LABEL = 'chartmesh/1 ';
 const DIALER = Buffer.from('dialer');
 const ACCEPTOR = Buffer.from('acceptor');
 const NOTHING = new Uint8Array(0);
-/** The number of the first block. A block is as long as a key, so no second block is needed. */
+/** HKDF's counter for the first block. One block is as long as a key, so no second is needed. */
 const FIRST_BLOCK = Uint8Array.of(1);
 
 export interface Transcript {
@@ -59,7 +59,7 @@ export class KeySchedule {
   }
 }
 
-/** The next key. The step cannot be reversed, so a stolen key opens no earlier record. */
+/** Ratchets a key. The step is one-way, so a stolen key reveals no earlier key. */
 export function nextKey(key: Uint8Array): Uint8Array {
   return expand(extract(NOTHING, key), Buffer.from(`${LABEL}rekey`), NOTHING);
 }
@@ -68,7 +68,7 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
-/** HKDF (RFC 5869) in two steps: Node.js would repeat the first step, which serves all keys. */
+/** HKDF (RFC 5869) in its two steps, since Node.js's `hkdf` would extract again for each key. */
 function extract(salt: Uint8Array, ...material: readonly Uint8Array[]): Uint8Array {
   return mac(salt, ...material);
 }
@@ -77,7 +77,7 @@ function expand(root: Uint8Array, label: Uint8Array, context: Uint8Array): Uint8
   return mac(root, label, context, FIRST_BLOCK);
 }
 
-/** Puts the length before the part, so two different lists of parts never look the same. */
+/** Adds a length prefix, so that two different lists of parts never encode to the same bytes. */
 function prefixed(part: Uint8Array): readonly Uint8Array[] {
   const length = Buffer.allocUnsafe(4);
   length.writeUInt32BE(part.length, 0);

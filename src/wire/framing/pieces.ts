@@ -1,7 +1,7 @@
-/** A large message travels in pieces. The last piece is part of the message that ends them. */
+/** Splits a large message into pieces, and reassembles it. The last piece completes the message. */
 import { kept } from '../../codec/byte-strings.ts';
 
-/** Calls `send` for all pieces but the last, each with its offset. Gives the last piece. */
+/** Calls `send` for all pieces but the last, each with its offset. Returns the last piece. */
 export function sendAhead(
   bytes: Uint8Array,
   maxPieceBytes: number,
@@ -14,9 +14,9 @@ export function sendAhead(
   return { at, last: at === 0 ? bytes : bytes.subarray(at) };
 }
 
-/** Keeping a piece costs about so much beside its bytes. */
+/** The approximate memory overhead of keeping one piece. */
 const PIECE_COST_BYTES = 128;
-/** Pieces that may be of any size, even empty. */
+/** The number of pieces that are always allowed, however small they are. */
 const FREE_PIECES = 64;
 
 /** Assembles one message at a time. Pieces arrive in order, but a lost link may leave gaps. */
@@ -68,7 +68,7 @@ export class Pieces {
   }
 }
 
-/** Not `Buffer.concat`: users are given plain arrays that share their memory with nothing. */
+/** Avoids `Buffer.concat`, because users must get a plain array that shares no pooled memory. */
 function joined(pieces: readonly Uint8Array[], length: number): Uint8Array {
   const whole = new Uint8Array(length);
   let at = 0;

@@ -15,7 +15,7 @@ const PREFIX_BYTES = SEQUENCE_BYTES + HEADER_BYTES;
 /** Bytes to leave free before a body for `sealInPlace`. */
 export const RECORD_HEAD_BYTES = PREFIX_BYTES;
 
-/** The key of one direction, and its successors. */
+/** The key of one direction of a session, which `ratchet` replaces by the next. */
 class Chain {
   #key: Uint8Array;
   #macKey: MacKey;
@@ -57,8 +57,8 @@ export class Sealer {
   }
 
   /**
-   * Signs a body with `RECORD_HEAD_BYTES` free before it and `TAG_BYTES` after it. Returns the
-   * frame. The sequence number stands before the frame, so all signed bytes are one piece.
+   * Signs a body that has `RECORD_HEAD_BYTES` free before it and `TAG_BYTES` after it, and returns
+   * the frame. The sequence number is written before the frame, so the signed bytes are contiguous.
    */
   sealInPlace(type: number, padded: Buffer): Uint8Array {
     const end = padded.length - TAG_BYTES;
@@ -74,7 +74,7 @@ export class Sealer {
     return padded.subarray(SEQUENCE_BYTES);
   }
 
-  /** Signs a body where it lies, without free bytes around it. Returns the pieces of the frame. */
+  /** Signs an unpadded body without copying it. Returns the pieces of the frame. */
   sealApart(type: number, body: Uint8Array): readonly Uint8Array[] {
     const around = Buffer.allocUnsafe(PREFIX_BYTES + TAG_BYTES);
     const head = around.subarray(SEQUENCE_BYTES, PREFIX_BYTES);
@@ -111,7 +111,9 @@ export class Opener {
     return this.#chain ? TAG_BYTES : 0;
   }
 
-  /** Begins a record whose start goes to `add`. `open` gets the rest, and verifies all of it. */
+  /**
+   * Begins a record whose first bytes go to `add`. `open` gets the rest, and verifies the whole.
+   */
   begin(type: number, length: number): void {
     this.#begun = this.#chain?.macKey.begin().update(this.#prefixOf(type, length)) ?? null;
   }
@@ -144,7 +146,7 @@ export class Opener {
   }
 }
 
-/** Keys change long before a sequence number exceeds the exact integers. */
+/** Writes a big-endian u64. Keys are replaced long before the number exceeds the safe integers. */
 function writeSequence(into: Uint8Array, sequence: number): void {
   const high = Math.floor(sequence / 2 ** 32);
   for (let i = 0; i < 4; i += 1) {

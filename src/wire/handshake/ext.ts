@@ -6,7 +6,7 @@ import { FIXED } from '../../limits.ts';
 import { FieldError, type FieldReader, type FieldWriter } from './handshake-fields.ts';
 
 export const EXT_TAG = {
-  /** The dialer only asks which node answers. The acceptor publishes nothing. */
+  /** The dialer only asks which node answers. The acceptor opens no session. */
   probe: 1,
   /** The new session replaces the session between the same two runs. */
   renew: 2,

@@ -20,7 +20,7 @@ export interface Hello {
   readonly nonce: Uint8Array;
   readonly publicKey: Uint8Array;
   readonly identity: Identity;
-  /** A node id, `name@`, or an empty text. */
+  /** A node id, `name@`, or an empty string. */
   readonly expectedPeer: string;
   readonly ext: Ext;
 }
@@ -113,7 +113,7 @@ export function decodeChallenge(body: Uint8Array): Challenge | null {
   }));
 }
 
-/** Null if the bytes are no such message. */
+/** Parses a greeting. Returns null if the bytes are malformed. */
 function parsed<T>(body: Uint8Array, read: (reader: FieldReader) => T): T | null {
   if (!startsWithMagic(body)) return null;
   const reader = new FieldReader(body, MAGIC.length);

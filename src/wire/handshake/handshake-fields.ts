@@ -1,10 +1,12 @@
-/** Fixed fields for messages before the proof: no bytes of a stranger reach a general decoder. */
+/**
+ * Fixed fields for handshake messages, so that no unauthenticated bytes reach a general decoder.
+ */
 import { FIXED } from '../../limits.ts';
 
-/** The buffer of all writers, larger than the longest message. */
+/** The buffer that all writers share. It is larger than the longest message. */
 const room = Buffer.alloc(2 * FIXED.maxPreAuthFrameBytes);
 
-/** Write all fields of a message in one go, before another writer begins. */
+/** Write all fields of a message before creating another writer, since they share a buffer. */
 export class FieldWriter {
   #end = 0;
 
@@ -56,7 +58,7 @@ export class FieldError {
   }
 }
 
-/** The highest upper half of an integer which a double holds exactly. */
+/** The largest upper 32 bits of a u64 that is still a safe integer. */
 const MAX_HIGH = 2 ** 21 - 1;
 const PRINTABLE = /^[\x21-\x7e]*$/;
 
@@ -119,7 +121,7 @@ export class FieldReader {
     return length;
   }
 
-  /** Returns the start of a field with this length. */
+  /** Advances over a field of this length, and returns its offset. */
   #take(length: number): number {
     const start = this.#at;
     if (start + length > this.#bytes.length) throw new FieldError('a field is cut off');

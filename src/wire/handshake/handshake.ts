@@ -110,8 +110,8 @@ export class DialerHandshake {
   }
 
   /**
-   * Computes the keys; false for an invalid key of the peer. Many dials end before, as the node
-   * that answers is known or not wanted, and this step costs more than the rest of such a dial.
+   * Computes the keys. Returns false if the peer's key is invalid. This is a separate step, because
+   * it is the most expensive one, and many dials end earlier at a known or unwanted node.
    */
   agree(): boolean {
     if (this.#agreed || !this.#challenge) return this.#agreed !== null;
@@ -216,7 +216,7 @@ export class AcceptorHandshake {
     const chosen = choose(this.#config, hello);
     if (!chosen.ok) return refused(chosen.failure);
     const send = this.#challenge(hello, chosen.terms);
-    // Hashed only when a proof arrives: most strangers never send one.
+    // Keep the frames unhashed until a proof arrives, since in a flood most peers never send one.
     this.#greeted = { hello, frames: [frame(type, body), send], terms: chosen.terms };
     const { identity, expectedPeer, ext } = hello;
     const probe = ext.has(EXT_TAG.probe);
@@ -284,7 +284,7 @@ export class AcceptorHandshake {
   }
 }
 
-/** The dialer refuses a certificate in the handshake, since TLS would lose the reason. */
+/** Whether the dialer has refused this node's certificate. TLS itself would lose the reason. */
 function isMistrust(type: number, body: Uint8Array): boolean {
   return type === FRAME.reject && rejectedFor(body) === 'certificate';
 }

@@ -49,7 +49,7 @@ function rejectFrame(failure: HandshakeFailure): Uint8Array {
   return frame(FRAME.reject, Uint8Array.of(CODES[failure]));
 }
 
-/** The code of a later release, or a missing code, means `protocol`. */
+/** Decodes the hint of a refusal. An unknown or missing code is read as `protocol`. */
 export function rejectedFor(body: Uint8Array): HandshakeFailure {
   return (body.length === 1 && FAILURES.get(body[0] ?? 0)) || 'protocol';
 }
@@ -80,7 +80,7 @@ export function silently(failure: HandshakeFailure): Refused {
 
 export const STATUS = {
   ok: 0,
-  /** Both nodes dialled at once, and the second link continues. */
+  /** Both nodes dialled at once, and the other link has won. */
   lostSimultaneous: 1,
   /** A live session with this run exists. */
   duplicate: 2,
@@ -102,7 +102,7 @@ export interface HandshakeAnswer {
 
 const ANSWER_BYTES = 9;
 
-/** The first part of H4. The proof covers it and follows. */
+/** Encodes the first part of H4. The proof that covers it comes after it. */
 export function encodeAnswer({ status, knownIncarnation }: HandshakeAnswer): Uint8Array {
   return new FieldWriter().u8(status).u64(knownIncarnation).bytes();
 }

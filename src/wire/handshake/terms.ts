@@ -12,7 +12,7 @@ const SUITE = { plaintext: 0, hmac: 1 } as const;
 
 /** One bit for each ability that older releases do not have. */
 export const FEATURE = {
-  /** Reads texts with half of a surrogate pair. */
+  /** Decodes strings with lone surrogates. */
   brokenText: 1,
   /** Distinguishes guests from members. */
   guests: 2,
@@ -69,7 +69,7 @@ export function choose(
   return { ok: true, terms: { wire, suite, features: common(config.features, hello.features) } };
 }
 
-/** The fault of the choice of the acceptor, found by the dialer. */
+/** Validates the acceptor's choice on the dialer. Returns null if it matches the offer. */
 export function faultOf(
   config: TermsConfig,
   chosen: Pick<Challenge, 'wire' | 'suite' | 'features'>,

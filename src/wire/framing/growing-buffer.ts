@@ -4,10 +4,10 @@ const LEAST_BYTES = 512;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Copies bytes together into a slab. Beyond `LEAST_BYTES` the slab is at most about twice as large
- * as the bytes, so a claimed length alone reserves no memory.
+ * A growing buffer in a slab. Beyond `LEAST_BYTES`, the slab is at most about twice as large as its
+ * content, so a length that a peer merely claims reserves no memory.
  */
-export class Gathering {
+export class GrowingBuffer {
   #slab: Slab | null = null;
   #length = 0;
 
@@ -20,7 +20,7 @@ export class Gathering {
     return this.#slab?.bytes.subarray(0, this.#length) ?? NOTHING;
   }
 
-  /** `maxBytes` is the limit of the whole. */
+  /** Appends a piece. `maxBytes` is the most that the buffer will ever hold. */
   add(piece: Uint8Array, maxBytes: number): void {
     if (piece.length === 0) return;
     const length = this.#length + piece.length;

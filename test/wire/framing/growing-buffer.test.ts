@@ -1,24 +1,24 @@
 import { expect, test } from 'vitest';
 import { Slab } from '../../../src/codec/slabs.ts';
-import { Gathering } from '../../../src/wire/framing/gathering.ts';
+import { GrowingBuffer } from '../../../src/wire/framing/growing-buffer.ts';
 
 test.each([
   [1, 1_048_576, 640],
   [3_000, 1_048_576, 5_120],
   [66_000, 70_000, 87_500],
 ])('%i bytes of at most %i reserve at most %i', (bytes, maxBytes, reserved) => {
-  const gathering = new Gathering();
-  gathering.add(new Uint8Array(bytes), maxBytes);
-  expect(gathering.bytes.buffer.byteLength).toBeLessThanOrEqual(reserved);
+  const buffer = new GrowingBuffer();
+  buffer.add(new Uint8Array(bytes), maxBytes);
+  expect(buffer.bytes.buffer.byteLength).toBeLessThanOrEqual(reserved);
 });
 
 test('a buffer is reused after the bytes have outgrown it, and after `clear`', () => {
-  const gathering = new Gathering();
+  const buffer = new GrowingBuffer();
   const [first, second] = [1_024, 3_072].map((bytes) => {
-    gathering.add(new Uint8Array(bytes), 4_096);
-    return gathering.bytes.buffer;
+    buffer.add(new Uint8Array(bytes), 4_096);
+    return buffer.bytes.buffer;
   });
   expect(Slab.take(1_024).bytes.buffer).toBe(first);
-  gathering.clear();
+  buffer.clear();
   expect(Slab.take(4_096).bytes.buffer).toBe(second);
 });

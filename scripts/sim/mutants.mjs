@@ -70,8 +70,8 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/heartbeat-loop.ts',
-        'else this.#clock.afterPoll(() => this.#look(spokenAt));\n  }\n\n  #beat',
-        'else this.#look(spokenAt);\n  }\n\n  #beat',
+        'else this.#clock.afterPoll(() => this.#sweepAfterPoll(sentAt));\n  }\n\n  #beat',
+        'else this.#sweepAfterPoll(sentAt);\n  }\n\n  #beat',
       ),
     ],
   },
@@ -136,7 +136,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/view/members.ts',
-        'this.outlive(incarnation);\n    this.#owner.refuted();',
+        'this.raiseIncarnationAbove(incarnation);\n    this.#owner.refuted();',
         'this.#owner.refuted();',
       ),
     ],
@@ -146,7 +146,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/handshake/dialer.ts',
-        'if (status === STATUS.stale) members.outlive(accepted.knownIncarnation);',
+        'if (status === STATUS.stale) members.raiseIncarnationAbove(accepted.knownIncarnation);',
         '',
       ),
     ],
@@ -354,7 +354,11 @@ export const MUTANTS = [
   {
     name: 'gossip: a mismatch of view digests does not trigger a sync',
     edits: [
-      edit('src/node/view/gossip-exchange.ts', 'if (!members.begins(session)) return;', 'return;'),
+      edit(
+        'src/node/view/gossip-exchange.ts',
+        'if (!members.initiates(session)) return;',
+        'return;',
+      ),
     ],
   },
   {
@@ -499,7 +503,7 @@ export const MUTANTS = [
     edits: [
       edit(
         'src/node/dialling/rotation.ts',
-        'if (!members.begins(session)) return;',
+        'if (!members.initiates(session)) return;',
         "if (members) return this.parts.sessionLifecycle.retire(session, 'secret_retired');",
       ),
     ],

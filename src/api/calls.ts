@@ -89,7 +89,7 @@ export class Calls {
       return false;
     }
     return new Promise((resolve) => {
-      sessionLifecycle.afterLastWords(session, () => {
+      sessionLifecycle.afterDrain(session, () => {
         // Look the session up again: another link may have replaced it. If the node was lost
         // meanwhile, tell its chart to stop redialling.
         const present = sessions.with(id);

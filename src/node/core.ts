@@ -56,7 +56,7 @@ export interface Core extends NodeParts {
   stop(): void;
 }
 
-/** Functions given to a part run after the start, so they may use parts created further below. */
+/** Callbacks run only after the start, so they may refer to parts that are created further down. */
 export function createCore(input: CoreInput): Core {
   const { boundHost, config, createDataPlane, lifecycle, owner, ports, secrets, self } = input;
   const { clock } = ports;
@@ -78,7 +78,7 @@ export function createCore(input: CoreInput): Core {
     isKept: (id) => sessions.with(id) !== undefined || seeds.isSeed(id),
     forgotten: (id, isReaped) => {
       forget(id);
-      // The node may be dialled again, even after a hang-up.
+      // Once its tombstone has expired, a node that was hung up on may be dialled again.
       if (isReaped) sessionLifecycle.resumeDialling(id);
     },
   });
@@ -140,7 +140,7 @@ export function createCore(input: CoreInput): Core {
   const heartbeatLoop = new HeartbeatLoop(parts);
 
   function opened(session: Session): void {
-    // Answers about the replaced link say nothing about the new one.
+    // Witnesses' answers about the replaced link say nothing about the new one.
     corroboration.conclude(session.peerId, session.peerUid);
     corroboration.askAgain(session);
     const isBetweenNodes = !session.isGuest && !config.isGuest;
@@ -155,7 +155,7 @@ export function createCore(input: CoreInput): Core {
     if (guestLinks) clock.endOfTurn(() => guestLinks.sweep(clock.now()));
   }
 
-  /** The view has no entry of this node any more. */
+  /** Removes a node from all parts, after the view has dropped it. */
   function forget(id: NodeId): void {
     dialAddresses.forget(id);
     peers.forget(id);
@@ -169,7 +169,7 @@ export function createCore(input: CoreInput): Core {
     ...parts,
     start: () => {
       heartbeatLoop.start();
-      // Later, since the user may stop the node during the warning.
+      // Deferred, since a listener for the warning may stop the node.
       clock.endOfTurn(() => addressAlarm.listening());
     },
     stop: () => {

@@ -1,4 +1,6 @@
-/** Stands between the charts and the user, and delays the nodeUp of a flapping node. */
+/**
+ * Flap damping: passes ups and downs from the charts to the user, and delays a flapping node's up.
+ */
 import type { NodeId } from '../membership/node-id.ts';
 import type { NodeDownReason, NodeInfo } from '../membership/node-info.ts';
 import type { Timer } from '../ports.ts';
@@ -24,12 +26,12 @@ export interface Flapping {
 export const STEADY: Flapping = { at: [], holdMs: 0 };
 
 const FLAP_WINDOW_MS = 60_000;
-/** Normal ups and downs within the window: two quick restarts and one more. */
+/** The ups and downs within the window that are still normal: two quick restarts, and one more. */
 const MAX_TRANSITIONS = 5;
 const FIRST_HOLD_MS = 1_000;
 const MAX_HOLD_MS = 60_000;
 
-/** Adds an up or a down. The delay doubles with each up, and ends with the flapping. */
+/** Records an up or a down. The delay doubles with each up, and is reset when the flapping ends. */
 export function flapped(before: Flapping, now: number, isUp: boolean): Flapping {
   const recent = before.at.filter((at) => now - at < FLAP_WINDOW_MS);
   const at = [...recent, now].slice(-(MAX_TRANSITIONS + 1));
@@ -60,7 +62,7 @@ export class Damper extends Part<Parts> {
     event({ type: 'node.held', nodeId: id, holdMs });
   }
 
-  /** After a delayed nodeUp the user gets no nodeDown either. */
+  /** Reports a node as down, unless its nodeUp is still delayed: then the user sees neither. */
   down(id: NodeId, reason: NodeDownReason): void {
     this.#note(id, false);
     const timer = this.#held.get(id);
@@ -69,7 +71,7 @@ export class Damper extends Part<Parts> {
     this.#held.delete(id);
   }
 
-  /** Forgets nodes after a long steady time. */
+  /** Forgets the nodes that have been steady for a whole window. */
   sweep(now: number): void {
     for (const [id, flapping] of this.#flapping) {
       if (isSteady(flapping, now)) this.#flapping.delete(id);

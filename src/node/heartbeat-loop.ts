@@ -1,9 +1,9 @@
 /**
- * Sends heartbeats and notices silence, with one timer per node.
+ * Sends heartbeats and detects silent peers, with one timer per node.
  *
- * The timer fires at the earliest deadline, and at most one tick ahead. Silence is never judged in
- * the turn of the timer. After a pause, timers run before sockets are read, so the verdict waits
- * for one poll. A late timer first credits its delay to every session.
+ * The timer fires at the earliest deadline, and at least once per sweep interval. After a pause of
+ * this process, timers run before sockets are read, so silence is judged only after an I/O poll. A
+ * late timer first credits its delay to every session.
  */
 
 import {
@@ -27,10 +27,12 @@ export type HeartbeatParts = Pick<
   | ('corroboration' | 'members' | 'pings' | 'renewals' | 'sessionLifecycle')
 >;
 
-/** Real timers are not more precise. */
+/** The shortest delay of the timer. Real timers are no more precise than this. */
 const MIN_SWEEP_MS = 1;
-/** After this many long turns, a process without any break judges its sessions all the same. */
-const MAX_LOOKS = 4;
+/**
+ * The most I/O polls that a sweep waits for, so that an overloaded process still detects failures.
+ */
+const MAX_POLLS = 4;
 
 export class HeartbeatLoop extends Part<HeartbeatParts> {
   readonly #clock = this.parts.clock;
@@ -54,7 +56,9 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     this.#clock.clearTimeout(this.#timer);
   }
 
-  /** This node had to refute its own death, since its peers received nothing from it. */
+  /**
+   * Worsens the health score: peers took this node for dead, so it may be the one that is failing.
+   */
   refuted(): void {
     this.#setHealth(troubled(this.#health));
   }
@@ -70,12 +74,12 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     const now = this.#clock.now();
     const wasPaused = this.#creditIfPaused(now - this.#dueAt);
     if (now >= this.#beatAt) this.#beat(now, wasPaused);
-    // Heartbeats to hundreds of peers take time. This is work, not a delay of the next step.
-    const spokenAt = this.#clock.now();
-    const mustLook = this.#creditIfPaused(spokenAt - now) || wasPaused;
-    // Mostly no session is near a verdict, so no read has to come first.
-    if (!mustLook && this.#isQuiet(spokenAt)) this.#sleep(spokenAt);
-    else this.#clock.afterPoll(() => this.#look(spokenAt));
+    // Heartbeats to hundreds of peers take time, so measure the next step's delay from here.
+    const sentAt = this.#clock.now();
+    const mustPoll = this.#creditIfPaused(sentAt - now) || wasPaused;
+    // Usually no session is near a deadline, and the I/O poll can be skipped.
+    if (!mustPoll && this.#isQuiet(sentAt)) this.#sleep(sentAt);
+    else this.#clock.afterPoll(() => this.#sweepAfterPoll(sentAt));
   }
 
   #beat(now: number, wasPaused: boolean): void {
@@ -85,7 +89,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     for (const session of probe ? sessions.ofNodes : []) {
       pings.send(session, config.silenceLimitMs, (ms) => ms !== null && probe?.heartbeat(ms));
     }
-    // A pause is no interval without trouble, and its trouble counts for the next interval.
+    // An interval with a pause does not improve the score. The pause counts for the next interval.
     if (!wasPaused) this.#setHealth(intervalPassed(this.#health));
     // Heartbeats missed in a pause are not sent later.
     this.#beatAt += this.#intervalMs * Math.ceil((now - this.#beatAt + 1) / this.#intervalMs);
@@ -93,22 +97,26 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
 
   #isQuiet(now: number): boolean {
     return this.parts.sessions.all.every(
-      (session) => !session.isOpen || this.#isWell(session, now),
+      (session) => !session.isOpen || this.#isHealthy(session, now),
     );
   }
 
-  #isWell(session: Session, now: number): boolean {
-    // Only if the next tick always comes before the deadline of a healthy session.
+  #isHealthy(session: Session, now: number): boolean {
+    // The shortcut is safe only if the next sweep comes well before a healthy session's deadline.
     if (this.#tickMs > this.parts.config.silenceLimitMs / 3) return false;
     return session.liveness.isPlainlyFresh(now) && session.isIdle(now);
   }
 
-  /** The data readable at `askedAt` has been read. After a long turn, newer data may still wait. */
-  #look(askedAt: number, looks = 1): void {
+  /**
+   * Sweeps after an I/O poll. If the poll itself was slow, newer data may be unread, so it polls
+   * again.
+   */
+  #sweepAfterPoll(askedAt: number, polls = 1): void {
     if (!this.#isRunning) return;
     const now = this.#clock.now();
     const wasPaused = this.#creditIfPaused(now - askedAt);
-    if (wasPaused && looks < MAX_LOOKS) this.#clock.afterPoll(() => this.#look(now, looks + 1));
+    if (wasPaused && polls < MAX_POLLS)
+      this.#clock.afterPoll(() => this.#sweepAfterPoll(now, polls + 1));
     else this.#sweep();
   }
 
@@ -141,7 +149,7 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     this.#timer = this.#clock.setTimeout(() => this.#wake(), this.#dueAt - now);
   }
 
-  /** Work that may wait for the next tick. */
+  /** Runs the periodic work of the other parts. */
   #maintain(now: number): void {
     const { damper, dialAddresses, exchange, guestLinks, renewals, rotation, seeds } = this.parts;
     seeds.sweep();
@@ -153,11 +161,11 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     damper.sweep(now);
   }
 
-  /** Returns the time of the next judgement of this session. */
+  /** Judges a session's silence, acts on the verdict, and returns when to judge it next. */
   #judge(session: Session, now: number): number {
     const { config, corroboration, peers, sessionLifecycle } = this.parts;
     const { liveness, peerId, peerUid } = session;
-    if (this.#isWell(session, now)) return Number.POSITIVE_INFINITY;
+    if (this.#isHealthy(session, now)) return Number.POSITIVE_INFINITY;
     const verdict = liveness.judge(now, this.#health.score);
     if (verdict === 'over') {
       sessionLifecycle.lose(session, 'silent', { type: 'silence.over' });
@@ -182,18 +190,19 @@ export class HeartbeatLoop extends Part<HeartbeatParts> {
     const { config, peers, pings, sessions } = this.parts;
     pings.send(session, config.silenceLimitMs, () => {});
     peers.send(session.peerId, { type: 'silence.suspect' });
-    // Guests go without a word, which says nothing about this node.
+    // Guests often vanish without a goodbye, so their silence says nothing about this node's
+    // health.
     if (session.isGuest) return;
     const open = sessions.ofNodes.filter(({ isOpen }) => isOpen);
     this.#setHealth(fellSilent(this.#health, open.length));
   }
 
-  /** The last third of the wait begins. This is the time to ask other nodes. */
+  /** Asks other nodes about the peer, when the last third of the silence limit begins. */
   #doubt(session: Session): void {
     const { corroboration, members, renewals } = this.parts;
     if (session.isGuest) return;
     corroboration.inquire(session.peerId, session.peerUid);
-    // Perhaps only this link fails: one lost packet can block a link for longer than T.
-    if (members.begins(session)) renewals.begin(session);
+    // Also try a new link: one lost packet can block a TCP connection beyond the silence limit.
+    if (members.initiates(session)) renewals.begin(session);
   }
 }

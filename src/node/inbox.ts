@@ -23,8 +23,8 @@ type Parts = Pick<
 
 type Of<T extends ControlMessage['type']> = Extract<ControlMessage, { readonly type: T }>;
 
-/** About members and their addresses. A guest has no say in them. */
-const OF_MEMBERS: ReadonlySet<ControlMessage['type']> = new Set([
+/** The messages about members and their addresses, which are ignored if a guest sends them. */
+const MEMBERS_ONLY: ReadonlySet<ControlMessage['type']> = new Set([
   ...(['accused', 'answersAt', 'contact', 'moved', 'unreachable'] as const),
 ]);
 
@@ -32,9 +32,9 @@ const OF_MEMBERS: ReadonlySet<ControlMessage['type']> = new Set([
 export function receive(parts: Parts, session: Session, message: ControlMessage): void {
   const { corroboration, dialAddresses, exchange, members, pendingPeers, pings } = parts;
   const { sessionLifecycle, sessions } = parts;
-  // A replaced session may still deliver messages. They no longer count.
+  // Ignore the control messages that still arrive over a replaced session.
   if (sessions.with(session.peerId) !== session) return;
-  if (session.isGuest && OF_MEMBERS.has(message.type)) return;
+  if (session.isGuest && MEMBERS_ONLY.has(message.type)) return;
   switch (message.type) {
     case 'hello':
       return greeted(parts, session, message);
@@ -81,7 +81,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
   const { exchange, members, nodes, sessionLifecycle } = parts;
   if (session.isGuest) return sessionLifecycle.greeted(session);
   nodes.receiveVitals(session, hello);
-  if (hello.knownIncarnation > 0) members.outlive(hello.knownIncarnation);
+  if (hello.knownIncarnation > 0) members.raiseIncarnationAbove(hello.knownIncarnation);
   sessionLifecycle.greeted(session);
   const { entries } = hello;
   exchange.receive(session, { after: '', upTo: null, pull: false, entries });
@@ -100,7 +100,7 @@ function receiveHeartbeat(parts: Parts, session: Session, heartbeat: Of<'heartbe
 
 /** A peer dialled the advertised address of this node, and this node did not answer there. */
 function unreachable(parts: Parts, { address, failure }: Of<'unreachable'>): void {
-  // The address is written to logs, where any other text could look like lines of this node.
+  // Validate the address, since it goes into logs, where arbitrary text could forge lines.
   const observed = readAddress(address);
   if (typeof observed === 'string') return;
   const reason = isConnectReason(failure) ? failure : 'unreachable';

@@ -12,12 +12,14 @@ import { accept } from './handshake/acceptor.ts';
 import { SecretRing } from './handshake/secrets.ts';
 import type { NodeParts } from './parts.ts';
 
-/** Finds the host to advertise for a bind address. Calls `done` once, at once or later. */
+/** Finds the host to advertise for a bind address. Calls `done` once, possibly synchronously. */
 export type Advertise = (config: NodeConfig, done: (host: string) => void) => void;
 
 export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'self'> {
   readonly advertise: Advertise;
-  /** The incarnations of a Cluster object must grow, even if the wall clock goes back. */
+  /**
+   * A lower bound for the incarnation, which must grow across starts even if the clock goes back.
+   */
   readonly minIncarnation: number;
 }
 

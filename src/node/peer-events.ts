@@ -15,7 +15,7 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
       event({ type: 'node.up', nodeId });
       return damper.up(nodeId);
     case 'down': {
-      // The links end because this node stops. No peer is lost.
+      // The link has ended because this node is stopping, so do not report the peer as lost.
       if (sessionLifecycle.isLeaving) return;
       const { reason } = emitted;
       lost(parts, nodeId, reason);
@@ -35,19 +35,21 @@ export function peerEmitted(parts: Parts, nodeId: NodeId, emitted: PeerEmitted):
 }
 
 /**
- * A broken link says nothing about a peer that other nodes still reach. Those nodes are asked only
- * during silence. Otherwise a link ends because the peer's process has ended, or says so.
+ * Updates the view after a peer went down here. It is not marked as `down` if witnesses still reach
+ * it, since only the link has failed then. Witnesses are asked only during silence: a link that
+ * closes usually means that the peer's process has ended.
  */
 function lost(parts: Parts, id: NodeId, reason: NodeDownReason): void {
   const { config, members, corroboration, event, sessionLifecycle } = parts;
   const uid = members.view.get(id)?.uid ?? '';
   const witnesses = corroboration.conclude(id, uid);
-  // The peer is alive as far as this node knows. From here on its peers have to confirm this.
+  // After a hang-up the peer counts as alive, as long as other nodes confirm that.
   if (sessionLifecycle.isHungUp(id)) return members.unmet(id);
   if (reason === 'graceful_shutdown') members.lost(id, 'left');
   else if (witnesses.length === 0 && !config.isGuest) members.lost(id, 'down');
   else {
-    // A guest reports no losses to other nodes, and its home node knows whether the peer is gone.
+    // Keep the peer alive in the view: witnesses reach it, or this guest leaves the verdict to
+    // nodes.
     members.unmet(id);
     if (witnesses.length > 0) event({ type: 'link.fault', nodeId: id, witnesses });
   }

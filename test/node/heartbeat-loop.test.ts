@@ -58,7 +58,7 @@ function loop(phase = 0) {
       peers: { send: (_, { type }) => note(type.replace('silence.', '')) },
       corroboration: { inquire: () => note('doubtful'), conclude: () => [] },
       sessionLifecycle: { lose: end('silent'), cut: end('stalled') },
-      members: { begins: () => false },
+      members: { initiates: () => false },
       pings: { send: () => true },
       renewals: { begin: nothing, sweep: nothing },
       seeds: { sweep: nothing },

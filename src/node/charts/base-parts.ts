@@ -7,7 +7,7 @@ import type { Lifecycle } from './lifecycle.ts';
 import type { NodeConfig, Warning } from './node-config.ts';
 import type { Peers } from './peers.ts';
 
-/** The parts from which every class of a node picks. Each folder above adds its own parts. */
+/** The parts that every class of a node can pick from. Each higher folder adds its own. */
 export interface BaseParts extends Ports {
   readonly config: NodeConfig;
   readonly lifecycle: Lifecycle;
@@ -18,6 +18,6 @@ export interface BaseParts extends Ports {
   readonly event: (event: ClusterEvent) => void;
   /** Prints each warning, and reports it as an event. */
   readonly warn: (warnings: readonly Warning[]) => void;
-  /** The list of nodes, or the `NodeInfo` of one of them, has changed. */
+  /** Call this when the list of nodes, or the `NodeInfo` of one of them, has changed. */
   readonly changed: () => void;
 }

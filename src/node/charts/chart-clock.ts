@@ -3,7 +3,7 @@ import type { Clock } from '../../ports.ts';
 export interface ChartClock {
   setTimeout(fire: (...args: unknown[]) => void, delayMs: number): unknown;
   clearTimeout(timer: unknown): void;
-  /** The date, for `cron`. */
+  /** The wall-clock time in milliseconds since 1970, for `cron`. */
   now(): number;
 }
 

@@ -36,7 +36,10 @@ export interface Effects {
 
 export type Lifecycle = ActorRefFrom<typeof clusterMachine>;
 
-/** By the system of a root actor. All nodes share the charts, since building them takes a while. */
+/**
+ * The effects of each node, by its actor system. All nodes share the charts, which are slow to
+ * build.
+ */
 const EFFECTS = new WeakMap<object, () => Effects>();
 
 function effectsOf(system: object): Effects {
@@ -97,7 +100,7 @@ export function startOptions(config: NodeConfig, random: Random): StartOptions {
   const { joinTimeoutMs, leaveTimeoutMs, silenceLimitMs } = config;
   const backoff = backoffOf(config, random);
   const seeds = config.seeds.map(({ text }) => ({ seed: text, silenceLimitMs, backoff }));
-  // A guest mostly stays with the node that it dials first: each seed gets its share of guests.
+  // A guest usually stays with the first node it dials, so a random start spreads the guests.
   const first = config.isGuest ? Math.floor(random.float() * seeds.length) : 0;
   const order = [...seeds.slice(first), ...seeds.slice(0, first)];
   return { seeds: order, hasStore: config.store !== null, joinTimeoutMs, leaveTimeoutMs };

@@ -3,7 +3,7 @@ import type { Seed } from '../../membership/address.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore } from '../../ports.ts';
 
-/** The configuration of a node, checked and complete. */
+/** The validated configuration of a node, with all defaults applied. */
 export interface NodeConfig {
   readonly nodeName: string;
   /** The address to bind to, without brackets. */
@@ -16,40 +16,40 @@ export interface NodeConfig {
   /** Undefined: the port that is bound. */
   readonly advertisePort: number | undefined;
   readonly seeds: readonly Seed[];
-  /** Lists further nodes. Null without the option. */
+  /** The store through which this node discovers others. Null without the option. */
   readonly store: ClusterStore | null;
   /** What carries the links: TCP, the store, or the store where TCP fails. */
   readonly links: 'tcp' | 'auto' | 'store';
-  /** Whether the name ends with digits of the uid, since other processes may have this address. */
+  /** Whether digits of the uid are appended to the name, since processes may share this address. */
   readonly hasNameSuffix: boolean;
   readonly clusterName: string;
-  /** In UTF-8; the first secret signs. An empty list: any node may join. */
+  /** The secrets as UTF-8. The first one signs. If the list is empty, any node may join. */
   readonly secrets: readonly Uint8Array[];
   readonly heartbeatIntervalMs: number;
   readonly heartbeatMissThreshold: number;
-  /** T: a node is down after this much silence. */
+  /** The silence after which a peer counts as down, called T in comments. */
   readonly silenceLimitMs: number;
   readonly reconnectBaseDelayMs: number;
   readonly reconnectMaxDelayMs: number;
   readonly joinTimeoutMs: number;
   readonly leaveTimeoutMs: number;
-  /** The node is a guest: it listens nowhere, dials nodes as needed, and is no member. */
+  /** Whether this is a guest, which does not listen, dials nodes on demand, and is no member. */
   readonly isGuest: boolean;
   /** Whether guests may start, stop, name and link actors of this node. */
   readonly guestsMayManage: boolean;
   readonly leaseMs: number;
   readonly entityCacheBytes?: number | undefined;
   readonly environment?: string | undefined;
-  /** Whether the node delays the nodeUp of a peer that comes and goes. */
+  /** Whether the node delays the nodeUp of a flapping peer. */
   readonly flapDamping: boolean;
-  /** Null: a fixed time of silence decides that a peer is down. */
+  /** The phi accrual failure detector. If null, the fixed `silenceLimitMs` applies. */
   readonly phiAccrual: PhiOptions | null;
   /** Whether received bytes are reported to the port `collector`. */
   readonly collectGarbage: boolean;
   readonly limits: Limits;
 }
 
-/** For the operator of the node. */
+/** A warning for the operator of the node. */
 export interface Warning {
   readonly code: string;
   readonly message: string;

@@ -1,4 +1,6 @@
-/** The peer charts: children of the lifecycle chart, one per node worth a session. */
+/**
+ * The peer charts: children of the lifecycle chart, one for each node that is dialled or connected.
+ */
 import type { ActorRefFrom } from 'xstate';
 import { peerActorId } from '../../machines/cluster.ts';
 import type { PeerEmitted, PeerEvent, peerMachine } from '../../machines/peer.ts';
@@ -53,7 +55,7 @@ export class Peers extends Part<Parts> {
     return actor;
   }
 
-  /** While the node closes, its charts have ended before the last messages of peers arrive. */
+  /** Sends an event to a peer's chart. Drops it if the chart has ended, as while the node stops. */
   send(id: NodeId, event: PeerEvent): void {
     const actor = this.#actors.get(id);
     if (actor && isActive(actor)) actor.send(event);
@@ -64,7 +66,7 @@ export class Peers extends Part<Parts> {
     this.parts.lifecycle.send({ type: 'peer.forgotten', peer: id });
   }
 
-  /** The name of the outer state. Read for each peer after each change, so without a search. */
+  /** The chart's top-level state. Avoids `matches`, as it is read for each peer on each change. */
   statusOf(id: NodeId): NodeStatus {
     const state = this.#actors.get(id)?.getSnapshot().value;
     if (state === undefined || 'disconnected' in state) return 'disconnected';

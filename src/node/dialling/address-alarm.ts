@@ -1,4 +1,6 @@
-/** Warns when other machines cannot dial this node: each kind once per start, with a remedy. */
+/**
+ * Warns when other machines cannot dial this node. Each kind of warning is given once per start.
+ */
 import { formatAddress, isLoopback } from '../../membership/address.ts';
 import { bracketed } from '../../membership/host.ts';
 import type { SocketAddress } from '../../ports.ts';
@@ -14,25 +16,25 @@ export interface AddressAlarmParts {
 
 export class AddressAlarm extends Part<AddressAlarmParts> {
   readonly #reported = new Set<string>();
-  /** Whether the node listens on a loopback address, and no proxy is configured before it. */
+  /** Whether the node listens on a loopback address, and advertises no proxy in front of it. */
   readonly #isHidden =
     isLoopback(this.parts.boundHost) && this.parts.config.advertiseHost === undefined;
 
-  /** The node has begun to listen. Debian, for example, gives a machine's own name to 127.0.1.1. */
+  /** Warns if the host resolved to loopback, as a machine's own name does on Debian (127.0.1.1). */
   listening(): void {
     const { config, boundHost } = this.parts;
     if (!this.#isHidden || isLoopback(config.host)) return;
     this.#warn('bound', `${config.host} is the loopback address ${boundHost} on this machine`);
   }
 
-  /** A dial to another machine has failed. Perhaps both nodes listen on loopback addresses. */
+  /** Warns after a failed dial to another machine, if this node listens only on loopback. */
   dialFailed({ host, port }: SocketAddress): void {
     if (!this.#isHidden || isLoopback(host)) return;
     const there = formatAddress({ host, port });
     this.#warn('bound', `this node listens on ${this.parts.boundHost} and dials ${there}`);
   }
 
-  /** A peer has tried to dial this node at its advertised address. */
+  /** Warns that a peer could not reach this node at its advertised address. */
   unreachable(advertised: string, failure: string): void {
     this.#warn(
       'advertised',

@@ -1,10 +1,10 @@
 /**
  * Checks whether a new peer answers at its advertised address.
  *
- * A node dials the address once, with a probe which leaves no connection, when the peer has
- * connected or has come from another host than before. Without an answer the node tries the address
- * from which the peer has come, and reports it to the peer. If the peer cannot use that address
- * either, the operators of both nodes get an event.
+ * When a peer has connected for the first time, or from another host than before, this node probes
+ * the address once, without opening a session. If nothing answers, it probes the address that the
+ * peer came from, and proposes that one to the peer. If that fails too, or the peer does not adopt
+ * it, both nodes emit an event.
  */
 import { type ConnectReason, mostInformative } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
@@ -40,7 +40,7 @@ export class DialBack extends Part<Parts> {
   readonly #checks = new Map<NodeId, Check>();
   readonly #origins = new Map<NodeId, Origin>();
 
-  /** Plans a check if the session leaves open whether others can dial the peer. */
+  /** Schedules a check, unless the session already shows that other nodes can dial the peer. */
   opened(session: Session): void {
     const { peerId, peerUid: uid } = session;
     const { host } = seenAt(session);
@@ -106,7 +106,9 @@ export class DialBack extends Part<Parts> {
     });
   }
 
-  /** Restarts the check later: a timeout under load proves nothing. False after too many delays. */
+  /**
+   * Postpones the check, since a timeout under load proves nothing. False after too many delays.
+   */
   #mayDelay(check: Check): boolean {
     if (check.delays >= FIXED.maxDialBackDelays) return false;
     check.delays += 1;
@@ -114,7 +116,9 @@ export class DialBack extends Part<Parts> {
     return true;
   }
 
-  /** Calls `done` with null if the peer answers at the address, and never after its session. */
+  /**
+   * Calls `done` with null if the peer answers at the address, and not at all if the session ends.
+   */
   #probe(check: Check, target: SocketAddress, done: (failure: ConnectReason | null) => void): void {
     const { config, dialling } = this.parts;
     const { resolver, dial } = dialling.reachPorts;
@@ -123,7 +127,7 @@ export class DialBack extends Part<Parts> {
     let isBusy = false;
     const noting: Dial = (request, answered) =>
       dial(request, (result) => {
-        // The kernel of a busy machine accepts links, and its node has no time for them.
+        // A timeout after the TCP connect suggests a busy peer: its kernel accepts, but it lags.
         const isSlow = !result.ok && result.failure === 'timeout' && result.isLinked === true;
         isBusy ||= isSlow || (!result.ok && result.failure === 'busy');
         answered(result);
@@ -134,8 +138,8 @@ export class DialBack extends Part<Parts> {
         target,
         expectedPeer: peerId,
         purpose: 'probe',
-        // The peer has just connected over the same network. An address where TCP takes as long as
-        // a whole handshake is useless, and the operators should learn of it soon.
+        // Use a shorter connect timeout: the peer has just connected over the same network, so an
+        // address this slow is useless, and the operators should learn of it soon.
         connectTimeoutMs: config.limits.handshakeTimeoutMs,
         slots: dialling.slots.again,
         isWanted: () => session.isOpen,
@@ -152,8 +156,8 @@ export class DialBack extends Part<Parts> {
   }
 
   /**
-   * Reports to the peer at which address it answers. If it takes the address, its news arrives
-   * before the pong.
+   * Proposes to the peer the address at which it answered. A ping follows: if the peer adopts the
+   * address, its `moved` message arrives before the pong.
    */
   #propose(check: Check, address: string, failure: ConnectReason): void {
     const { config, dialAddresses, pings } = this.parts;

@@ -1,16 +1,16 @@
-/** One of this many turns goes to yielding dials, which might otherwise wait for ever. */
+/** One slot in this many goes to a low-priority dial, which could otherwise starve. */
 const TURNS_PER_YIELDING = 8;
 
-/** Limits the number of unanswered dials. Further dials wait for their turn. */
+/** Limits the number of concurrent dials. Further dials queue for a slot. */
 export class DialSlots {
   /**
-   * How long a dial keeps its slot without a TCP answer. Undefined: until the dial ends. Hundreds
-   * of absent nodes are dialled again and again, and must not delay living nodes.
+   * How long a dial keeps its slot without a TCP answer; if undefined, until the dial ends.
+   * Hundreds of dead nodes may be redialled again and again, and must not delay dials to live ones.
    */
   readonly connectTurnMs: number | undefined;
   readonly #max: () => number;
   readonly #waiting = new Set<() => void>();
-  /** Dials that let the others go first. */
+  /** The queue of low-priority dials. */
   readonly #yielding = new Set<() => void>();
   #turns = 0;
   #taken = 0;
@@ -23,8 +23,8 @@ export class DialSlots {
   }
 
   /**
-   * Calls `go` now or later. Both the argument of `go` and the returned function give up the slot
-   * or the wait. They may be called more than once.
+   * Calls `go` once a slot is free, possibly at once. Both the argument of `go` and the returned
+   * function release the slot, or leave the queue. They may be called more than once.
    */
   take(go: (giveBack: () => void) => void, yields = false): () => void {
     const queue = yields ? this.#yielding : this.#waiting;
@@ -54,7 +54,7 @@ export class DialSlots {
   }
 
   #handOn(): void {
-    // A loop, since recursion would fail when thousands of waiting dials end in their turn.
+    // Loop instead of recursing: thousands of queued dials may each release their slot at once.
     if (this.#isHandingOn) return;
     this.#isHandingOn = true;
     try {

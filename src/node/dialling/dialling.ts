@@ -22,7 +22,7 @@ type Parts = Pick<
   | ('members' | 'reporter' | 'resolver' | 'sessionLifecycle' | 'sessions' | 'warn')
 >;
 
-/** No node has answered. */
+/** The failures in which no node has answered. */
 const SILENT: ReadonlySet<ConnectReason> = new Set(['refused', 'timeout', 'unreachable']);
 
 /** The parts for everything that dials. */
@@ -34,11 +34,11 @@ export interface DialParts extends HandshakeParts {
 
 export class Dialling {
   readonly reachPorts: ReachPorts;
-  /** For dials repeated by peer charts and seeds until a node answers. */
-  readonly againPorts: ReachPorts;
+  /** The ports for the retries of peer charts and seeds, which share dials to the same address. */
+  readonly retryPorts: ReachPorts;
   /**
-   * Repeated dials and dials after hearsay never delay the dials of a user. Names known only by
-   * hearsay may be invented, and never delay the dials to nodes that this node has met.
+   * Separate pools of dial slots, so that retries never delay a user's calls. Nodes known only by
+   * gossip have a third pool, since their names may be invented.
    */
   readonly slots: Readonly<Record<'again' | 'calls' | 'hearsay', DialSlots>>;
   readonly #parts: Parts;
@@ -56,12 +56,12 @@ export class Dialling {
     const dialOnce: Dial = (request, done) => this.#dial(request, done);
     this.reachPorts = { resolver, dial: this.#greeted(dialOnce) };
     const shared = new SharedDials({ ...parts, dial: dialOnce });
-    this.againPorts = { resolver, dial: this.#greeted(shared.dial.bind(shared)) };
+    this.retryPorts = { resolver, dial: this.#greeted(shared.dial.bind(shared)) };
   }
 
   /**
    * Whether the address certainly belongs to this node. A configured address may be another node's,
-   * and so may the address in the id once this node answers elsewhere. The handshake decides.
+   * and so may the address in the id after this node has moved. Then the handshake decides.
    */
   isOwn(address: SocketAddress): boolean {
     const { config, dialAddresses, members } = this.#parts;
@@ -73,24 +73,24 @@ export class Dialling {
 
   dialPeer(id: NodeId, report: (event: PeerEvent) => void): () => void {
     const { config, dialAddresses, members } = this.#parts;
-    // `GuestLinks` dials for a guest.
+    // A guest's charts never dial: `GuestLinks` does that.
     if (config.isGuest) return this.later(() => report({ type: 'hangup' }));
     if (!members.isWorthDialling(id)) {
       return this.later(() => report({ type: 'dial.failed', failure: 'unreachable' }));
     }
     return reachFirst(
-      this.againPorts,
+      this.retryPorts,
       dialAddresses.of(id),
       {
         expectedPeer: id,
         purpose: 'join',
-        slots: members.isStranger(id) ? this.slots.hearsay : this.slots.again,
+        slots: members.isNeverMet(id) ? this.slots.hearsay : this.slots.again,
         yields: !dialsFirst(members.self.id, id),
         isOwn: (address) => this.isOwn(address),
-        // Several nodes may be forgotten at once. The slot of one must not go to the next of them.
+        // Check again when a slot is free, since the node may have been forgotten meanwhile.
         isWanted: () => members.view.get(id) !== undefined,
       },
-      // A success has reached the chart as `session`, which ended this dial.
+      // Report only failures. A success has already reached the chart as the event `session`.
       ({ met, failures }) => {
         const failure = mostInformative(failures) ?? 'unreachable';
         if (met.length === 0) report({ type: 'dial.failed', failure });
@@ -99,8 +99,8 @@ export class Dialling {
   }
 
   /**
-   * A joining dial succeeds at the first heartbeat of the session, which another handshake may have
-   * opened. The dial fails if the session ends before, or misses the time limit of a handshake.
+   * Wraps a dial, so that a join succeeds only at the first heartbeat of the session, which another
+   * handshake may have opened. It fails if the session ends first, or on a handshake timeout.
    */
   #greeted(dialOnce: Dial): Dial {
     const { clock, config, sessionLifecycle, sessions } = this.#parts;
@@ -109,7 +109,7 @@ export class Dialling {
         const isMet = result.ok || result.failure === 'already_connected';
         const { peer } = result;
         if (request.purpose !== 'join' || !isMet || !peer) return done(result);
-        // No node was met, and no heartbeat will come.
+        // The peer was hung up on, so there is no session and no heartbeat will come.
         if (!result.ok && sessionLifecycle.isHungUp(peer)) return done({ ...result, peer: null });
         const finish = (isGreeted: boolean) => {
           abort();
@@ -128,7 +128,7 @@ export class Dialling {
     };
   }
 
-  /** Every result comes later, also one that is known at once. */
+  /** Defers a result that is known at once, so that callbacks are always asynchronous. */
   later(callback: () => void): () => void {
     const { clock } = this.#parts;
     const timer = clock.setTimeout(callback, 0);
@@ -144,12 +144,12 @@ export class Dialling {
     const expectedUid = request.expectedUid ?? this.#knownUidOf(request);
     return dial(admission, { ...request, expectedUid }, (result) => {
       if (result.ok && isStoreAddress(request.endpoint.host)) this.#warnOfFallback(request);
-      // The dialler of a listed node knows whether that node lives, and reports the failure itself.
+      // Discovery through the store knows whether the node is alive, and reports failures itself.
       if (result.ok || request.expectedUid !== undefined) return done(result);
       const isOtherNode = result.failure === 'wrong_peer';
-      // A seed with a name may share its address with nodes of different names.
+      // In a search another node is no error: a named seed may share its address with others.
       const isUnwanted = request.isSearch && isOtherNode;
-      // The port of a dead node is the first free one for any other application.
+      // Nor is another program at a dead node's address: anything may have taken the free port.
       const isReused = expectedUid !== undefined && (isOtherNode || result.peer === null);
       if (request.purpose === 'join' && !isUnwanted && !isReused) {
         const { dialled, expectedPeer, isCall } = request;
@@ -168,15 +168,15 @@ export class Dialling {
     const message =
       `the link to ${expectedPeer} goes through the store, because TCP has failed (${earlierFailure}). ` +
       "Such links are slower, and load the database. Open the port, or set links: 'store' if there is no private network";
-    // Later, since the user may stop the node during the warning.
+    // Deferred, since a listener for the warning may stop the node.
     this.#parts.clock.endOfTurn(() =>
       this.#parts.warn([{ code: 'CHARTMESH_STORE_FALLBACK', message }]),
     );
   }
 
   /**
-   * Nodes with a store have the same ids in all applications, so only the known run of a node is
-   * dialled again. Its next run finds this node in the store.
+   * The only run that a redial may meet. With a store, nodes of unrelated applications can have the
+   * same id. A restarted peer is not missed, because it finds this node in the store.
    */
   #knownUidOf({ expectedPeer, purpose }: DialRequest): string | undefined {
     const { config, members } = this.#parts;

@@ -1,6 +1,6 @@
 /**
- * The links of a guest. One link stays, to the node that announces all others to the guest. Each
- * further link is made for a message, and closed when nothing uses it.
+ * The links of a guest. The link to its home node stays open. Every other link is opened for a
+ * message, and closed when it is idle.
  */
 import { FIXED } from '../../limits.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -22,13 +22,15 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
   readonly #usedAt = new WeakMap<Session, number>();
   /** These listeners are called whenever a dial ends. */
   readonly #waiting = new Set<(id: NodeId) => void>();
-  /** When the dial of a node failed, or took too long. */
+  /** The nodes that could not be reached, with the time at which their dial failed or timed out. */
   readonly #missed = new Map<NodeId, number>();
   /** Nodes that were dialled since the last link was lost. */
   readonly #tried = new Set<NodeId>();
-  /** The nodes of the last links. They may stand still, so others are dialled first. */
+  /**
+   * The nodes that the guest was last linked to. They may be hanging, so others are tried first.
+   */
   #lost: readonly NodeId[] = [];
-  /** The rounds in which no node was reached, and the time of the next one. */
+  /** The number of rounds of dials in which no node was reached, and the time of the next round. */
   #rounds = 0;
   #nextAt = 0;
 
@@ -51,7 +53,7 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     this.#dials.set(id, abort);
   }
 
-  openAll(done: () => void, ids: readonly NodeId[] = this.#promising()): void {
+  openAll(done: () => void, ids: readonly NodeId[] = this.#likelyReachable()): void {
     const { clock } = this.parts;
     for (const id of ids) this.open(id);
     const left = new Set(ids.filter((id) => this.#dials.has(id)));
@@ -74,19 +76,19 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
   }
 
   reachable(): readonly NodeId[] {
-    const promising = this.#promising();
-    return promising.length > 0 ? promising : this.#alive();
+    const likelyReachable = this.#likelyReachable();
+    return likelyReachable.length > 0 ? likelyReachable : this.#alive();
   }
 
-  /** Without the nodes that could not be reached lately. */
-  #promising(): readonly NodeId[] {
+  /** The live nodes, except those that could not be reached recently. */
+  #likelyReachable(): readonly NodeId[] {
     const { sessions } = this.parts;
     return this.#alive().filter((id) => !this.#missed.has(id) || sessions.with(id));
   }
 
   closeUnused(): void {
     const { clock, dataPlane, sessions } = this.parts;
-    // The messages of the guest itself, until now, are no use.
+    // Reset the usage marks, so that earlier messages keep no link open.
     for (const { peerId } of sessions.ofNodes) dataPlane.guest?.uses(peerId);
     this.sweep(clock.now(), 0);
   }
@@ -122,7 +124,7 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     }
   }
 
-  /** Finds another node after the last link was lost. The seeds are dialled beside it. */
+  /** Dials another node after the last link was lost. The seed charts dial at the same time. */
   #seek(now: number): void {
     const { config, dataPlane, random } = this.parts;
     if (this.#dials.size > 0 || now < this.#nextAt) return;
@@ -140,7 +142,7 @@ export class GuestLinks extends Part<Parts> implements LinkMaker {
     this.#rounds += 1;
   }
 
-  /** A node that cannot be reached is tried again after a while. */
+  /** Dials all unlinked live nodes, at most once per `reconnectBaseDelayMs`. */
   #openMissing(now: number): void {
     if (now < this.#nextAt) return;
     this.#nextAt = now + this.parts.config.reconnectBaseDelayMs;

@@ -1,6 +1,7 @@
 /**
- * Nodes known by hearsay, before their chart and first dial. Small groups keep a long list from
- * taking a whole turn. A node without urgency has some time to dial first, and probably does.
+ * Nodes known only by gossip that have no chart yet. They are handled in small batches, so that a
+ * long list does not block the event loop. Unless this node is joining, it first waits for the
+ * other node to dial, which it usually does.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import { hearsayDelays } from '../../membership/precedence.ts';
@@ -13,7 +14,7 @@ type Parts = Pick<
   'clock' | 'config' | 'members' | 'peers' | 'random' | 'sessionLifecycle' | 'sessions'
 >;
 
-/** The number of dials at once. Further charts would only wait. */
+/** The nodes handled per tick. More charts would only queue for a dial slot. */
 const PER_TURN = 8;
 
 /** `announced`: the node may still dial first. `due`: its time is up. `urgent`: this node joins. */
@@ -21,7 +22,7 @@ type Stage = 'announced' | 'due' | 'urgent';
 
 export class PendingPeers extends Part<Parts> {
   readonly #waiting = new Map<NodeId, Stage>();
-  /** Nodes which may still dial first. Never more than the known nodes. */
+  /** The timers of the nodes that may still dial first. There is at most one per known node. */
   readonly #expected = new Map<NodeId, Timer>();
   #isPlanned = false;
 
@@ -36,7 +37,7 @@ export class PendingPeers extends Part<Parts> {
     for (const id of [...this.#waiting.keys(), ...this.#expected.keys()]) this.forget(id);
   }
 
-  /** The node has connected, or is no longer known. */
+  /** Removes a node that has connected, or is no longer known. */
   forget(id: NodeId): void {
     this.#waiting.delete(id);
     this.parts.clock.clearTimeout(this.#expected.get(id));
@@ -47,7 +48,7 @@ export class PendingPeers extends Part<Parts> {
     this.#waiting.set(id, stage);
     if (this.#isPlanned) return;
     this.#isPlanned = true;
-    // After a pause many timers fire in a row, with an end of a turn after each.
+    // After a process pause many timers fire in a row. Waiting for the I/O poll batches them.
     if (stage === 'due') this.parts.clock.afterPoll(() => this.#run());
     else this.parts.clock.endOfTurn(() => this.#run());
   }

@@ -7,7 +7,7 @@ import type { Ports, SocketAddress } from '../../ports.ts';
 import type { DialRequest, DialResult } from '../handshake/dialer.ts';
 import type { DialSlots } from './dial-slots.ts';
 
-/** Calls `done` once and later, unless the returned function is called before. */
+/** Calls `done` once, asynchronously, unless the returned function has aborted the dial. */
 export type Dial = (request: DialRequest, done: (result: DialResult) => void) => () => void;
 
 export interface ReachPorts {
@@ -18,13 +18,13 @@ export interface ReachPorts {
 export interface ReachRequest
   extends Omit<DialRequest, 'connectTurnMs' | 'dialled' | 'endpoint' | 'yielded'> {
   readonly target: SocketAddress;
-  /** The queue for a turn. Null: dial at once. */
+  /** The pool from which each dial takes a slot. If null, dials start at once. */
   readonly slots: DialSlots | null;
-  /** Lets other dials go first, since this one is probably not needed. */
+  /** Gives the dial low priority, since it is probably not needed. */
   readonly yields?: boolean;
   /** Whether an address is known to lead back to this node. */
   readonly isOwn?: (address: SocketAddress) => boolean;
-  /** Called when the turn comes, since the target may have left meanwhile. */
+  /** Checked when a slot is free, since the target may have left meanwhile. */
   readonly isWanted?: () => boolean;
 }
 

@@ -1,4 +1,4 @@
-/** Moves a session to a new link, unnoticed by users. A session has one renewal at a time. */
+/** Moves a session to a new link without any event for users, one renewal per session at a time. */
 
 import { STORE_LINKS } from '../../limits.ts';
 import { isStoreAddress } from '../../membership/address.ts';
@@ -42,7 +42,7 @@ export class Renewals extends Part<Parts> {
     this.#underWay.set(session, abort);
   }
 
-  /** The session has ended without a replacement. */
+  /** Aborts the renewal of a session that has ended without a replacement. */
   drop(session: Session): void {
     this.#underWay.get(session)?.();
     this.#underWay.delete(session);

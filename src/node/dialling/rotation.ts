@@ -1,7 +1,7 @@
 /**
- * Changes secrets without a `down`. Sessions proven by an older secret are renewed within the grace
- * time, by the node with the smaller id. Sessions whose secret is no longer accepted are closed at
- * the end of the grace time.
+ * Rotates secrets without a nodeDown. A session that was authenticated with an older secret is
+ * renewed within the grace period, by the node with the smaller id. A session whose secret is no
+ * longer accepted is closed at the end of that period.
  */
 
 import { Part } from '../charts/part.ts';
@@ -13,10 +13,10 @@ import type { Renewals } from './renewals.ts';
 /** Renewals are spread over this share of the remaining time. The rest is for retries. */
 const RENEWAL_SHARE = 0.5;
 
-/** The least time between two tries, as a share of the grace time. */
+/** The minimum delay between two attempts, as a share of the grace period. */
 const RETRY_SHARE = 0.05;
 
-/** Sessions that could not be renewed are closed during this last share of the grace time. */
+/** Sessions that could not be renewed are closed during this last share of the grace period. */
 const CLOSING_SHARE = 0.1;
 
 type RotationParts = Pick<
@@ -55,7 +55,7 @@ export class Rotation extends Part<RotationParts> {
     }
   }
 
-  /** This includes a session whose secret was retired during its handshake. */
+  /** When to close a session with a retired secret, even one retired during its handshake. */
   #closingTime(session: Session, now: number): number {
     const { config, random, secrets } = this.parts;
     if (secrets.accepts(session.secretId)) {
@@ -70,7 +70,7 @@ export class Rotation extends Part<RotationParts> {
 
   #renewIfDue(session: Session, now: number): void {
     const { config, members, random, renewals } = this.parts;
-    if (!members.begins(session)) return;
+    if (!members.initiates(session)) return;
     const renewAt = this.#renewAt.get(session);
     if (renewAt !== undefined && now < renewAt) return;
     if (renewAt !== undefined) renewals.begin(session);

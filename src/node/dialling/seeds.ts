@@ -29,17 +29,17 @@ const WITHOUT_OWN_WARNING: ReadonlySet<ConnectReason> = new Set([
   'busy',
 ]);
 
-/** The failure of a round that has met only nodes after a hang-up. */
+/** The failure of a round that has reached only nodes that were hung up on. */
 const HUNG_UP: ConnectReason = 'already_connected';
 
 export class Seeds extends Part<Parts> {
   readonly #seeds = new Map(this.parts.config.seeds.map((seed) => [seed.text, seed]));
   /** When to warn that this node is alone. Null after the warning, or after meeting a node. */
   #aloneAtMs: number | null = this.parts.clock.now() + FIXED.aloneAfterMs;
-  /** The sessions at the last sweep. Null when a seed chart has got news since. */
+  /** The sessions at the last sweep. Null if a seed chart has received an event since. */
   #swept: readonly Session[] | null = null;
 
-  /** Of the last round at each seed that leads to no other node. */
+  /** The last failure of each seed that does not lead to another node. */
   get failures(): readonly ConnectReason[] {
     const texts = [...this.#seeds.keys()];
     return texts.flatMap((text) => this.#actor(text)?.getSnapshot().context.lastFailure ?? []);
@@ -51,7 +51,7 @@ export class Seeds extends Part<Parts> {
     return texts.some((text) => text === id || this.#nodesOf(text).includes(id));
   }
 
-  /** `context`: of the chart, at the begin of the round. */
+  /** Dials all addresses of a seed once. Takes the chart's context at the start of the round. */
   tryRound(
     { lastFailure, nodes, seed: text }: SeedContext,
     sendToChart: (event: SeedEvent) => void,
@@ -67,11 +67,11 @@ export class Seeds extends Part<Parts> {
     // The node of the seed may have connected since the last sweep.
     const linked = this.#linkOfGuest ?? nodes.find((id) => this.#isConnected(id));
     if (linked) return dialling.later(() => report({ type: 'round.met', nodes: [linked] }));
-    // All first dials are made at once. Their number is the number of seeds in the configuration.
+    // The first round needs no slot: the configured seeds bound the number of its dials.
     const slots = isFirst ? null : dialling.slots.again;
     const isOwn = (address: SocketAddress) => dialling.isOwn(address);
-    return reach(dialling.againPorts, { ...joining(seed), slots, isOwn }, ({ failures, met }) => {
-      // A node answers that was hung up on. This is no outage.
+    return reach(dialling.retryPorts, { ...joining(seed), slots, isOwn }, ({ failures, met }) => {
+      // Reaching a node that was hung up on is no outage.
       const isHungUp = met.length === 0 && failures.includes(HUNG_UP);
       const failure = isHungUp ? HUNG_UP : (mostInformative(failures) ?? 'self');
       // An outage is reported once.
@@ -87,7 +87,9 @@ export class Seeds extends Part<Parts> {
     });
   }
 
-  /** A misspelt host, for example, fails for ever, and looks like a node that has yet to start. */
+  /**
+   * Warns once if no node was ever met. A misspelt host looks like a node that has yet to start.
+   */
   #warnIfAlone(text: string, failure: ConnectReason, met: readonly NodeId[]): void {
     const { clock, warn } = this.parts;
     if (this.#aloneAtMs === null || clock.now() < this.#aloneAtMs) return;
@@ -106,7 +108,7 @@ export class Seeds extends Part<Parts> {
   /** Sends `found` or `lost` to the charts of seeds whose nodes have connected or gone. */
   sweep(): void {
     const { sessions } = this.parts;
-    // Runs several times a second, and mostly nothing has changed.
+    // Exit early: this runs several times a second, and usually nothing has changed.
     if (sessions.all === this.#swept) return;
     this.#swept = sessions.all;
     if (sessions.ofNodes.length > 0) this.#aloneAtMs = null;
@@ -132,7 +134,7 @@ export class Seeds extends Part<Parts> {
   search(text: string, report: (event: SeedEvent) => void): () => void {
     const { clock, config } = this.parts;
     const seed = this.#seeds.get(text);
-    // Nodes bring parted clusters together. Searches of many guests would only cost them.
+    // Guests do not search. Only nodes can merge separate groups, so it would only add load.
     if (!seed || config.isGuest) return () => {};
     let attempt = 0;
     let abort = () => {};
@@ -145,7 +147,7 @@ export class Seeds extends Part<Parts> {
           return wait();
         }
         abort = this.#searchOnce(seed, (found) => {
-          // Further nodes may have joined with the found node, so the delays begin anew.
+          // More nodes may have joined along with the one found, so reset the backoff.
           attempt = found.length > 0 ? 0 : attempt + 1;
           wait();
           if (found.length === 0) return;
@@ -161,8 +163,8 @@ export class Seeds extends Part<Parts> {
   }
 
   /**
-   * Grows from `reconnectBaseDelayMs` to `reconnectMaxDelayMs`, and with the cluster: a group of
-   * any size searches equally often, and finds a group of any size equally soon.
+   * The delay grows from `reconnectBaseDelayMs` to `reconnectMaxDelayMs`, and with the number of
+   * nodes. A group of any size then searches equally often in total.
    */
   #searchDelayMs(attempt: number): number {
     const { config, random, sessions } = this.parts;
@@ -188,8 +190,9 @@ export class Seeds extends Part<Parts> {
   }
 
   /**
-   * Whether a connected node advertises the address, so no unknown node answers there. Several
-   * nodes may advertise the address of their balancer, and then this node probably does so, too.
+   * Whether a connected node advertises the address, so that searching there is pointless. The
+   * exception is this node's own address, which may be a load balancer that several nodes
+   * advertise.
    */
   #isOfMember({ host, port }: SocketAddress): boolean {
     const { members, sessions } = this.parts;
@@ -198,7 +201,7 @@ export class Seeds extends Part<Parts> {
     return sessions.all.some(({ peerId }) => peerId.endsWith(ending));
   }
 
-  /** Any link is enough for a guest, which learns the other nodes over it. */
+  /** A node that this guest is linked to. Any link satisfies all seeds of a guest. */
   get #linkOfGuest(): NodeId | undefined {
     const { config, sessions } = this.parts;
     return config.isGuest ? sessions.ofNodes[0]?.peerId : undefined;

@@ -1,8 +1,8 @@
 /**
- * Shares one dial among all callers which want the same address at the same time.
+ * Shares one dial among all callers that want the same address at the same time.
  *
- * Two charts dial a node listed as a seed: its own chart and the chart of the seed. After an
- * outage, each of its peers would dial it twice, just when it is busiest.
+ * A node that is also a seed is dialled by two charts: its peer chart and the seed chart. Without
+ * sharing, each peer would dial it twice after an outage, just when it is busiest.
  */
 import { formatAddress } from '../../membership/address.ts';
 import { isExpected } from '../../membership/admission.ts';
@@ -18,10 +18,10 @@ type Parts = Pick<BaseParts, 'clock' | 'sessions'> & { readonly dial: Dial };
 type Waiter = (result: DialResult | null) => void;
 
 export class SharedDials extends Part<Parts> {
-  /** By address and dialled name, since a session remembers this name. */
+  /** The dials in progress, by address and dialled name, since a session remembers that name. */
   readonly #underWay = new Map<string, Set<Waiter>>();
 
-  /** Calls `done` once and later. The returned function aborts for this caller only. */
+  /** Calls `done` once, asynchronously. The returned function aborts for this caller only. */
   dial(request: DialRequest, done: (result: DialResult) => void): () => void {
     const key = `${formatAddress(request.endpoint)} ${request.dialled}`;
     const waiters = this.#underWay.get(key);
@@ -58,7 +58,7 @@ export class SharedDials extends Part<Parts> {
     request.yielded?.();
     const { clock } = this.parts;
     let abort = () => {};
-    // Always later: a stopping node gives up its dials one by one, and must start no new dial.
+    // Deferred, because a stopping node aborts its dials one by one, and must not start a new one.
     const waiter: Waiter = (result) => {
       const timer = clock.setTimeout(() => {
         if (result !== null && isAnswer(result, request)) done(result);
@@ -73,7 +73,7 @@ export class SharedDials extends Part<Parts> {
     };
   }
 
-  /** The result of a dial given up because the peer connected first. */
+  /** The result for the waiters of a dial that was aborted because the peer connected first. */
   #otherwise({ expectedPeer }: DialRequest): DialResult | null {
     const peer = this.parts.sessions.with(expectedPeer as NodeId)?.peerId;
     if (!peer) return null;
@@ -82,7 +82,7 @@ export class SharedDials extends Part<Parts> {
   }
 }
 
-/** Whether a caller that expects another node would have got the same result. */
+/** Whether the result of a shared dial also holds for a caller that may expect another node. */
 function isAnswer(result: DialResult, { expectedPeer }: DialRequest): boolean {
   if (result.ok || result.failure === 'already_connected') {
     return result.peer !== null && isExpected(result.peer, expectedPeer);

@@ -1,36 +1,38 @@
 /**
- * Limits the handshakes of strangers, who have proven nothing yet.
+ * Limits inbound handshakes, whose peers are not authenticated yet, with a token bucket and slots.
  *
- * In a flood, addresses with many failures lose their slots first, then slow handshakes. A
- * member's address always finds a slot, and a new address unless the flood uses new addresses.
+ * In a flood, addresses with many failures lose their slots first, then slow handshakes. A member's
+ * address always finds a slot. So does a new address, unless the flood uses new addresses too.
  */
 import type { Limits } from '../../limits.ts';
 import type { Clock } from '../../ports.ts';
 
-/** The number of remembered networks with a proof. The oldest is forgotten first. */
+/** The most networks remembered as authenticated. The oldest is forgotten first. */
 const MAX_KNOWN = 1_024;
 
 export interface HandshakeSlot {
   readonly host: string;
   readonly since: number;
-  /** Called when a new handshake needs the slot. Call `leave` at once. */
+  /** Called to evict this handshake when a new one needs its slot. It must call `leave` at once. */
   yields: () => void;
 }
 
 export class AcceptLimiter {
   readonly #clock: Clock;
   readonly #limits: Limits;
-  /** In order of arrival. The limiter may ask the handshakes in `#unproven` to yield. */
+  /** The pending handshakes, in order of arrival. Those also in `#unproven` may be evicted. */
   readonly #pending = new Set<HandshakeSlot>();
   readonly #unproven = new Set<HandshakeSlot>();
   readonly #pendingOf = new Map<string, number>();
-  /** Failed handshakes by network, the latest last, so forgiven failures are at the front. */
+  /** Failed handshakes by network. The latest come last, so expired entries are at the front. */
   readonly #failing = new Map<string, { readonly failures: number; readonly at: number }>();
-  /** Networks from which a member has proven itself. Further members may share the network. */
+  /** The networks from which a member has authenticated. Other members may share them. */
   readonly #known = new Set<string>();
   #tokens: number;
   #filledAt: number;
-  /** A failed handshake of a stranger costs a second token, which the next refills pay. */
+  /**
+   * Token debt: a failed handshake from an unknown network costs a second token, paid on refill.
+   */
   #owed = 0;
 
   constructor(clock: Clock, limits: Limits) {
@@ -55,12 +57,16 @@ export class AcceptLimiter {
     return slot;
   }
 
-  /** The peer has the secret. Its handshake keeps the slot, and its address counts as known. */
+  /**
+   * Records that the peer has authenticated. It can no longer be evicted, and its network is known.
+   */
   proven(slot: HandshakeSlot): void {
     if (this.#unproven.delete(slot)) this.#trust(slot.host);
   }
 
-  /** Gives the slot back. Without a proof this counts as a failure of the address. */
+  /**
+   * Releases the slot. If the peer has not authenticated, that counts as a failure of its address.
+   */
   leave(slot: HandshakeSlot): void {
     if (!this.#pending.delete(slot)) return;
     if (this.#unproven.delete(slot)) this.#failed(slot.host);
@@ -69,12 +75,12 @@ export class AcceptLimiter {
     else this.#pendingOf.delete(slot.host);
   }
 
-  /** A member is at this address, either dialled or accepted. */
+  /** Trusts the address of a peer with which a session was opened, in either direction. */
   met(address: string): void {
     this.#trust(networkOf(address));
   }
 
-  /** Failing addresses leave half of the burst free. New addresses leave a quarter to members. */
+  /** The tokens that an address must leave: half the burst if it fails, a quarter if it is new. */
   #reserved(host: string, failures: number): number {
     const { acceptBurst } = this.#limits;
     if (failures > 0) return acceptBurst / 2;
@@ -90,7 +96,7 @@ export class AcceptLimiter {
     return this.#pending.size < maxPendingHandshakes || this.#makeRoom(() => true);
   }
 
-  /** Takes the slot of the oldest handshake, if it is older than an honest one would be. */
+  /** Evicts the oldest matching handshake, if it has taken longer than an honest one would. */
   #makeRoom(fits: (host: string) => boolean): boolean {
     const latest = this.#clock.now() - this.#limits.yieldAfterMs;
     for (const pending of this.#unproven) {
@@ -106,7 +112,7 @@ export class AcceptLimiter {
     const now = this.#clock.now();
     const gained = ((now - this.#filledAt) / 1_000) * this.#limits.acceptsPerSecond;
     const { acceptBurst } = this.#limits;
-    // The quarter for members never pays, and half of the refill is left for new addresses.
+    // Never pay debt from the members' quarter, and leave half of the refill to new addresses.
     const spare = Math.max(0, this.#tokens + gained - acceptBurst / 4);
     const paid = Math.min(this.#owed, gained / 2, spare);
     this.#owed -= paid;
@@ -114,7 +120,7 @@ export class AcceptLimiter {
     this.#filledAt = now;
   }
 
-  /** The failed handshakes which are not forgiven yet. */
+  /** The failure count of a network, which decays over time. */
   #failures(network: string): number {
     const { failures, at } = this.#failing.get(network) ?? { failures: 0, at: 0 };
     const seconds = (this.#clock.now() - at) / 1_000;
@@ -141,7 +147,7 @@ export class AcceptLimiter {
   }
 }
 
-/** The first half of an IPv6 address, since one owner can use all 2^64 addresses of a network. */
+/** The key for rate limits: an IPv4 address, or an IPv6 /64, since one owner has all of that. */
 function networkOf(host: string): string {
   if (!host.includes(':')) return host;
   const [head = '', tail] = host.split('::');

@@ -1,4 +1,4 @@
-/** The accepting side of one handshake. Before the proof it can only close its own link. */
+/** The accepting side of one handshake. An unauthenticated peer can affect only its own link. */
 import type { ConnectReason } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import { formatAddress } from '../../membership/address.ts';
@@ -14,22 +14,22 @@ import type { Admission, OpenAcceptance } from './admission.ts';
 import type { Contender } from './arbiter.ts';
 import { HandshakeTimer, timeoutsOn } from './handshake-timer.ts';
 import {
-  distrustOf,
+  certificateProblem,
   greetingProblem,
   proofProblem,
   SECRET_REPLACED,
-  vouchProblem,
+  trustProblem,
 } from './vouching.ts';
 
 type Status = keyof typeof STATUS;
 
-/** Only these refusals are reported. The rest belong to normal work, and the dialer knows them. */
+/** The refusals that are reported. The others are routine, and the dialer is informed of them. */
 const REPORTED: Partial<Record<Status, ConnectReason>> = {
   nameConflict: 'name_conflict',
   wrongPeer: 'wrong_peer',
 };
 
-/** Accepts the link of a stranger, or resets it if there are too many. */
+/** Begins the handshake on an inbound link, or resets the link if there are too many. */
 export function accept(host: Admission, link: Link): void {
   const { counters, faults, reporter } = host.parts;
   const slot = faults.strikes('accept') ? null : host.acceptLimiter.admit(link.remote.host);
@@ -39,7 +39,7 @@ export function accept(host: Admission, link: Link): void {
   link.destroy();
 }
 
-/** Creates each object only when needed, since a flood brings many links of strangers. */
+/** One inbound handshake. It allocates lazily, since a flood creates very many of these. */
 class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   readonly role = 'accept';
   readonly #host: Admission;
@@ -53,7 +53,9 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   #psk: Uint8Array | null = null;
   #greeting = { expectedPeer: '', guest: false, probe: false, renew: false };
   #session: Session | null = null;
-  /** The number of the session with the peer when its greeting arrived, which a renewal means. */
+  /**
+   * The number of the peer's session when its greeting arrived: the one that a renewal replaces.
+   */
   #renewed: number | undefined;
 
   constructor(host: Admission, link: Link, slot: HandshakeSlot) {
@@ -105,7 +107,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     });
     const greeted = handshake.hello(type, body);
     if (!greeted.ok) {
-      const distrust = greeted.send && distrustOf(link);
+      const distrust = greeted.send && trustProblem(link);
       if (distrust) return this.#refuse('certificate', distrust, refused('certificate').send);
       if (greeted.failure === 'self') this.#host.metItself(body);
       const detail = greetingProblem(greeted.failure, handshakeConfig.psks.length > 0);
@@ -116,11 +118,12 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#peer = { ...greeted.peer, id };
     this.#renewed = this.#host.parts.sessions.with(id)?.number;
     this.#handshake = handshake;
-    const problem = vouchProblem(link, config.clusterName, id, greeted.guest);
+    const problem = certificateProblem(link, config.clusterName, id, greeted.guest);
     if (problem) return this.#refuse('certificate', problem, refused('certificate').send);
     this.#greeting = greeted;
     const { handshakeTimeoutMs, helloTimeoutMs } = timeoutsOn(link, config.limits);
-    // On a busy node a greeting may have waited longer. Counting that would waste the handshake.
+    // Cap the time spent: on a busy node the greeting may have waited unread, at no fault of the
+    // peer.
     const spentMs = Math.min(clock.now() - this.#acceptedAt, helloTimeoutMs);
     this.#awaitEnd(Math.max(0, handshakeTimeoutMs - spentMs));
     this.#phase = 'prove';
@@ -138,7 +141,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
       return this.#refuse(proved.failure, detail, proved.send);
     }
     this.#psk = proved.psk;
-    // `busy` makes the dialer try again, perhaps with the new secret. Another proof then decides.
+    // Answer `busy`, so that the dialer retries, perhaps with the new secret.
     if (!secrets.acceptsKey(proved.psk)) {
       return this.#refuse('auth', SECRET_REPLACED, refused('busy').send);
     }
@@ -162,7 +165,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     const peer = this.#peer;
     if (!peer) return;
     this.#phase = 'answering';
-    // This node has dialled the peer meanwhile. The sides would disagree on the later link.
+    // If the session has changed meanwhile, the two sides would disagree on which link is newer.
     const isOutdated = this.#host.parts.sessions.with(peer.id)?.number !== this.#renewed;
     if (this.#greeting.renew && isOutdated) return this.#answer('stale');
     const admission = this.#host.admit(peer, this.#greeting);
@@ -174,7 +177,7 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
     this.#host.challenge(peer, (isAlive) => {
       if (!this.#isUnderWay()) return;
       if (sessionLifecycle.isLeaving) return this.#answer('leaving');
-      // A dial of this node may have met the same run meanwhile: no conflict, but a spare link.
+      // This node's own dial may have met the same run meanwhile: a duplicate, not a name conflict.
       const isHere = sessions.with(peer.id)?.peerUid === peer.uid;
       if (isAlive) this.#answer(isHere ? 'duplicate' : admission.ifAlive);
       else this.#accept(peer);
@@ -191,13 +194,13 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
 
   #accept(peer: RunIdentity): void {
     const { config, exchange, secrets } = this.#host.parts;
-    // The handshake may have waited for another one, or for a sign of life.
+    // Check the secret again: the handshake may have waited for the arbiter or a liveness check.
     if (!secrets.acceptsKey(this.#psk)) return this.#answer('busy');
     const answer = this.#handshake?.answer(STATUS.ok, 0);
     if (!answer) return;
     this.#phase = 'confirm';
-    // The dialer has proven itself, and takes the session for open once it reads this. If this side
-    // gave up before the silence limit, the dialer would report a nodeDown.
+    // Extend the timeout. The dialer regards the session as open once it reads this answer, and
+    // would report a nodeDown if this side gave up before the silence limit.
     this.#awaitEnd(Math.max(config.limits.handshakeTimeoutMs, config.silenceLimitMs));
     const isFirstMeeting = isIntroduction(this.#greeting.expectedPeer);
     const open = () => {
@@ -219,7 +222,8 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
       exchange.greet(session, peer.incarnation);
       session.flush();
     };
-    // A dialer which learns the id only now shows the node as connecting before it is connected.
+    // Write separately to a dialer that only now learns this node's id, so that it shows the node
+    // as connecting before it is connected.
     if (isFirstMeeting) open();
     else this.#channel.writeTogether(open);
   }
@@ -227,7 +231,8 @@ class Acceptance implements Contender, ChannelOwner, OpenAcceptance {
   #confirmed(session: Session, { id, uid, incarnation }: RunIdentity): void {
     const { exchange, sessionLifecycle, sessions } = this.#host.parts;
     const present = sessions.with(id);
-    // This run has hung up and connected again. Data on this link is older than the new session.
+    // The peer has hung up and reconnected meanwhile, so this link is older than the current
+    // session.
     const isOutdated = present?.peerUid === uid && present.number > session.number;
     if (this.#greeting.renew && isOutdated) return session.cut();
     // The user has disconnected this node during the renewal.

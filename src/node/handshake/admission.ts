@@ -17,13 +17,13 @@ import type { HandshakeParts } from './handshake-parts.ts';
 import { secretIdOf } from './secrets.ts';
 
 /**
- * The lifetime of a shared key pair. All strangers share one, and all dials of this node another
- * one, so neither a flood nor a hundred peers at once cost many key pairs.
+ * The lifetime of a shared key pair. All inbound handshakes share one pair, and all dials another,
+ * so that neither a flood nor a hundred peers at once cost many key generations.
  */
 const SHARED_KEYS_MS = 1_000;
 
-/** The request of a proven dialer. */
-interface Wish {
+/** What an authenticated dialer has asked for in its greeting. */
+interface DialerRequest {
   readonly expectedPeer: string;
   readonly guest: boolean;
   readonly renew: boolean;
@@ -46,11 +46,11 @@ export interface NewSession
 
 /** An unfinished handshake begun by a peer. */
 export interface OpenAcceptance {
-  /** Whether this run was admitted and has sent nothing since, so it may not know that yet. */
+  /** Whether this run was admitted, and has not confirmed the session with a first record yet. */
   awaits(uid: string): boolean;
   /** Whether a guest was admitted and has not confirmed yet. */
   readonly awaitsGuest: boolean;
-  /** The node is stopping. */
+  /** Ends the handshake, because this node is stopping. */
   abort(): void;
 }
 
@@ -109,26 +109,28 @@ export class Admission {
       clusterName: config.clusterName,
       psks: secrets.psks,
       features: FEATURES,
-      // Read after the first message of the peer. TLS has been agreed by then.
+      // A getter, because TLS is only established by the time of the peer's first message.
       get channelBinding() {
         return link.channelBinding;
       },
     };
   }
 
-  /** Any peer can claim to be this node. Only a dial of this node has the nonce. */
+  /**
+   * Marks the dial that has reached this node itself. Any peer can claim that, so check the nonce.
+   */
   metItself(greeting: Uint8Array): void {
     const nonce = nonceOf(greeting);
     const dial = nonce && this.dials.get(Buffer.from(nonce).toString('hex'));
     if (dial) dial.hasMetItself = true;
   }
 
-  admit(peer: RunIdentity, { expectedPeer, guest, renew }: Wish): AdmissionVerdict {
+  admit(peer: RunIdentity, { expectedPeer, guest, renew }: DialerRequest): AdmissionVerdict {
     const { members, sessionLifecycle, sessions } = this.parts;
     const session = sessions.with(peer.id);
     if (renew && !sessionLifecycle.isLeaving) {
-      // An ended session cannot be renewed: a dial of this node may be under way, and the sides
-      // would disagree on the later session. The same holds for two renewals.
+      // Refuse to renew a session that has ended or is already being renewed. With another
+      // handshake in progress, the two sides could disagree on which session is newer.
       const isRenewed = [...this.acceptances].some((other) => other.awaits(peer.uid));
       return session?.peerUid === peer.uid && !isRenewed
         ? { kind: 'accept' }
@@ -147,7 +149,7 @@ export class Admission {
 
   #hasRoomForGuest(id: NodeId): boolean {
     const { config, members, sessions } = this.parts;
-    // The id belongs to a member.
+    // A guest may not take the id of a member.
     if (members.view.get(id)) return false;
     if (sessions.with(id)) return true;
     const coming = [...this.acceptances].filter(({ awaitsGuest }) => awaitsGuest).length;
@@ -155,8 +157,8 @@ export class Admission {
   }
 
   /**
-   * Looks for a sign of life over the session with the name of the peer. A dead session of another
-   * run is cut, and its end reported, before `done`.
+   * Checks whether the existing session with the peer's id is alive. If it is dead and belongs to
+   * another run, it is cut, and its end is reported, before `done` is called.
    */
   challenge(peer: RunIdentity, done: (isAlive: boolean) => void): void {
     const { sessionLifecycle, sessions } = this.parts;
@@ -168,7 +170,7 @@ export class Admission {
     });
   }
 
-  /** Looks for a sign of life over the session with the node. No session counts as no sign. */
+  /** Pings the node, and reports whether it is alive. Without a session it counts as dead. */
   checkLiveness(peer: NodeId, done: (isAlive: boolean) => void): void {
     const { clock, config, pings, sessions } = this.parts;
     const asked = sessions.with(peer);
@@ -178,10 +180,10 @@ export class Admission {
     const isSent = pings.send(asked, timeoutMs, (roundTripMs) => {
       const present = sessions.with(peer);
       const hasSpoken = roundTripMs !== null || asked.liveness.lastReceivedAt > askedAt;
-      // The last messages of an ended session are no sign of life.
+      // A session that has ended meanwhile counts as dead, even if its last messages arrived.
       done(present !== undefined && (hasSpoken || present !== asked));
     });
-    // Too many pings are unfinished, so the present session keeps its name.
+    // Too many pings are pending, so assume that the existing session is alive.
     if (!isSent) done(true);
   }
 
@@ -196,7 +198,7 @@ export class Admission {
         number: this.#sessionCount,
         peerId: peer.id,
         peerUid: peer.uid,
-        // The secret of the proof counts, even if the secrets have changed meanwhile.
+        // Record the secret that the handshake used, even if the secrets have changed since.
         secretId: input.keys.psk && secretIdOf(input.keys.psk),
       },
       channel,

@@ -1,21 +1,21 @@
 /**
  * Decides which handshake goes first when two nodes dial each other at once.
  *
- * The connection dialled by the node with the smaller id wins. Only this node decides, so both
- * sides agree without a question. While its own dial cannot be stopped, it lets the proof of the
- * peer wait, and answers `lost` once the dial has won. The node with the larger id never lets a
- * proof wait. The losing connection never carries data, so no data has to move.
+ * The connection dialled by the node with the smaller id wins. That node alone decides, so the two
+ * sides need no negotiation. While its own dial is committed, it parks the peer's handshake, and
+ * answers `lost` once the dial has won. The node with the larger id never parks an inbound
+ * handshake behind its dial. The losing connection never carries data, so no data has to move.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Timer } from '../../ports.ts';
 
 export interface Contender {
   readonly role: 'dial' | 'accept';
-  /** The turn of this handshake has come. A dial proves itself, and an acceptance answers. */
+  /** Lets the handshake proceed: a dial sends its proof, and an acceptance its answer. */
   go(): void;
   /** Another handshake with the same peer has become the session. */
   lost(): void;
-  /** The first handshake took too long. */
+  /** The competing handshake took too long. */
   expired(): void;
 }
 
@@ -73,7 +73,7 @@ export class Arbiter {
     this.#tidy(peer, contest);
   }
 
-  /** A dial under way has seen no proof of the peer. A proof that waited long enough goes first. */
+  /** Ends a wait. A parked acceptance is already authenticated, so it displaces stalled dials. */
   #expire(peer: NodeId, contest: Contest, contender: Contender): void {
     contest.parked.delete(contender);
     const dials = contest.committed.filter(({ role }) => role === 'dial');

@@ -1,4 +1,4 @@
-/** Adapts the speed of dialling to the time of the last handshakes. */
+/** Adapts the number of concurrent dials to the duration of recent handshakes. */
 
 import { FIXED } from '../../limits.ts';
 import { fullPace, type Pace, paced } from '../../membership/pace.ts';
@@ -22,7 +22,9 @@ export class DialPace {
     return isOld ? fullPace(this.#maxDials) : this.#pace;
   }
 
-  /** A peer has proven itself, so the measured lag is credible. */
+  /**
+   * Records the lag of a handshake. Call it only for authenticated peers, whose lag is credible.
+   */
   note(lag: number): void {
     this.#pace = paced(this.now, lag, this.#maxDials);
     this.#notedAt = this.#clock.now();

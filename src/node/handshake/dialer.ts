@@ -13,7 +13,7 @@ import type { Session } from '../session/session.ts';
 import type { Admission } from './admission.ts';
 import type { Contender } from './arbiter.ts';
 import { HandshakeTimer, timeoutsOn } from './handshake-timer.ts';
-import { greetingProblem, proofProblem, SECRET_REPLACED, vouchProblem } from './vouching.ts';
+import { certificateProblem, greetingProblem, proofProblem, SECRET_REPLACED } from './vouching.ts';
 
 /**
  * `join` ends with a session. `probe` only proves which node answers. `renew` replaces a session
@@ -29,17 +29,21 @@ export interface DialRequest {
   /** The name dialled by the user or a seed, e.g. `localhost:4369`. */
   readonly dialled: string;
   readonly purpose: DialPurpose;
-  /** The user asks for this dial, which also ends an earlier hang-up. */
+  /** True for a dial that the user has requested. It overrides an earlier hang-up. */
   readonly isCall?: boolean | undefined;
-  /** Only unknown nodes matter. A connected one need not prove itself, which saves most work. */
+  /**
+   * True in a search for unknown nodes, which ends the handshake early if the node is connected.
+   */
   readonly isSearch?: boolean | undefined;
   /** Why the previous address of the same node has failed. */
   readonly earlierFailure?: string | undefined;
-  /** The time for a TCP answer. Default: `limits.connectTimeoutMs`. */
+  /** The TCP connect timeout. Default: `limits.connectTimeoutMs`. */
   readonly connectTimeoutMs?: number | undefined;
   /** How long the dial may keep its slot without a TCP answer. Default: until its end. */
   readonly connectTurnMs?: number | undefined;
-  /** The dial has ended or had its turn, so the next may begin. May be called more than once. */
+  /**
+   * Releases the dial's slot, when it ends or has held it too long. May be called more than once.
+   */
   readonly yielded?: (() => void) | undefined;
 }
 
@@ -49,9 +53,11 @@ export type DialResult =
       readonly ok: false;
       readonly failure: ConnectReason;
       readonly detail: string;
-      /** The node which answered. Proven only if the failure implies a proof. */
+      /**
+       * The node that answered. The id is only a claim, unless the failure came after its proof.
+       */
       readonly peer: NodeId | null;
-      /** TCP has answered. */
+      /** Whether the connection was established before the failure. */
       readonly isLinked?: boolean;
     };
 
@@ -169,8 +175,9 @@ class DialAttempt implements Contender, ChannelOwner {
   }
 
   /**
-   * A node with too many handshakes resets the link before it reads anything. A node which has
-   * answered speaks the protocol, and has run into its time limit or ended.
+   * Classifies a closed link. A reset without an answer means that the peer has too many
+   * handshakes. A close after an answer means that it speaks the protocol, and has timed out or
+   * stopped.
    */
   closed(error: LinkError | null): void {
     if (error?.fault) this.#fail(error.fault, error.message);
@@ -195,7 +202,7 @@ class DialAttempt implements Contender, ChannelOwner {
     this.#lagMs = lagMs(tcpMs, clock.now() - this.#connectedAt, roundTrips);
     const challenged = this.#handshake?.challenged(type, body);
     if (!challenged?.ok) {
-      // Any program could send this hint. It counts only if this node saw its own greeting arrive.
+      // Any program could send the refusal `self`. Believe it only if the greeting did arrive here.
       const isLie = challenged?.failure === 'self' && !this.hasMetItself;
       const failure = (!isLie && challenged?.failure) || 'protocol';
       return this.#fail(failure, greetingProblem(failure, this.#hasSecret, config.isGuest));
@@ -203,7 +210,7 @@ class DialAttempt implements Contender, ChannelOwner {
     const id = NodeId.tryParse(challenged.peer.id);
     if (!id) return this.#fail('protocol', 'the other side sent an invalid node id');
     this.#peer = { ...challenged.peer, id };
-    const problem = this.#channel && vouchProblem(this.#channel.link, config.clusterName, id);
+    const problem = this.#channel && certificateProblem(this.#channel.link, config.clusterName, id);
     if (problem) {
       this.#channel?.end(refused('certificate').send);
       return this.#fail('certificate', problem);
@@ -219,7 +226,7 @@ class DialAttempt implements Contender, ChannelOwner {
     if (purpose !== 'join') {
       this.go();
     } else if (isConnected && isIntroduction(expectedPeer) && !isSearch) {
-      // Even a known node has to prove itself before the dialer believes in this address.
+      // Even a connected node must authenticate before this address is accepted as leading to it.
       this.#prove();
     } else if (isConnected || (!isCall && sessionLifecycle.isHungUp(id, challenged.peer.uid))) {
       this.lost();
@@ -239,7 +246,7 @@ class DialAttempt implements Contender, ChannelOwner {
     const held = peer && this.#host.parts.sessions.with(peer.id);
     const isOther = held && held.peerUid !== peer.uid;
     if (this.#request.purpose !== 'join' || !isOther) return this.#prove();
-    // A live session keeps its name, whichever side dials.
+    // Another run has a session under this id, and keeps the id if it is still alive.
     this.#host.checkLiveness(peer.id, (isAlive) => {
       if (!this.#isUnderWay()) return;
       if (isAlive) this.#fail('name_conflict', `another process answers as ${peer.id}`);
@@ -254,7 +261,7 @@ class DialAttempt implements Contender, ChannelOwner {
   }
 
   lost(): void {
-    // Another handshake with this node was faster. This does not prove its answer at this address.
+    // Losing proves nothing about this address, so a first meeting still authenticates the peer.
     if (this.#phase === 'arbiter' && isIntroduction(this.#request.expectedPeer)) this.go();
     else this.#fail('already_connected', 'a session with this node exists');
   }
@@ -280,7 +287,7 @@ class DialAttempt implements Contender, ChannelOwner {
       if (status === STATUS.wrongPeer) return this.#fail('wrong_peer', `${peer.id} answers there`);
       return this.#succeed(peer.id, null);
     }
-    if (status === STATUS.stale) members.outlive(accepted.knownIncarnation);
+    if (status === STATUS.stale) members.raiseIncarnationAbove(accepted.knownIncarnation);
     if (status !== STATUS.ok) {
       return this.#fail(REFUSALS.get(status) ?? 'protocol', `refused by ${peer.id}`);
     }
@@ -329,7 +336,7 @@ class DialAttempt implements Contender, ChannelOwner {
     this.#host.dials.delete(this.#nonce);
     this.#abortConnect?.();
     this.#channel?.destroy();
-    // The next dial begins at once, so this one must have ended.
+    // Release the slot only now, because the next dial starts synchronously.
     this.#request.yielded?.();
     if (this.#peer && this.#request.purpose === 'join') {
       this.#host.arbiter.leave(this.#peer.id, this, won);

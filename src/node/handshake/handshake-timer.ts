@@ -1,9 +1,9 @@
 /**
- * The time limit of a handshake. After a pause of this process, timers run before sockets are read.
- * So the handshake is given up only after all arrived data was read.
+ * The timeout of a handshake. After a pause of this process, timers run before sockets are read, so
+ * the timeout fires only once all data that has arrived was read.
  *
- * A late timer shows a machine short of processor time. The timer then waits longer: if all nodes
- * there gave up in time and began again, no handshake would ever finish.
+ * A late timer indicates a machine that is short of CPU, and extends the timeout. If all nodes on
+ * that machine timed out and retried, no handshake would ever finish.
  */
 import { FIXED, type Limits, STORE_LINKS } from '../../limits.ts';
 import { isStoreAddress } from '../../membership/address.ts';

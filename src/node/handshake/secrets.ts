@@ -10,7 +10,7 @@ export interface SecretUse {
   readonly sessions: number;
 }
 
-/** The accepted secrets in stretched form. The first signs, and all are accepted. */
+/** The accepted secrets, stretched into pre-shared keys. The first signs, and all are accepted. */
 export class SecretRing {
   readonly #keys: Keys;
   readonly #clusterName: string;
@@ -54,7 +54,7 @@ export class SecretRing {
   }
 }
 
-/** Remembered, since nearly all sessions ask for the same secret. */
+/** A cache of ids, since nearly all sessions use the same secret. */
 const ids = new WeakMap<Uint8Array, string>();
 
 /** Identifies a stretched secret without revealing it. */

@@ -16,17 +16,22 @@ export interface SessionLifecycleParts
     ViewParts,
     'clock' | 'config' | 'event' | 'members' | 'peers' | 'pings' | 'sessions'
   > {
-  /** The session is in the table, and the chart of the peer knows it. */
+  /** Called once the session is in the table, and the peer's chart knows it. */
   readonly opened: (session: Session) => void;
-  /** The session has left the table, and no other session has replaced it. */
+  /** Called when the session has left the table, and no other session has replaced it. */
   readonly gone: (session: Session) => void;
 }
 
-/** The share of the leave timeout for messages of users. The peer answers in the rest. */
-const LAST_WORDS_SHARE = 0.6;
+/**
+ * The share of the leave timeout for sending queued messages. The rest is for the peer's answer.
+ */
+const DRAIN_SHARE = 0.6;
 
 export class SessionLifecycle extends Part<SessionLifecycleParts> {
-  /** The latest `maxNodes` runs after a hang-up. They are not dialled until a side connects. */
+  /**
+   * The uids of the last `maxNodes` runs that were hung up on. They are not redialled
+   * automatically.
+   */
   readonly #hungUp = new Map<NodeId, string>();
   /** Replaced sessions that stay open until the peer has given them up, too. */
   readonly #retiring = new Set<Session>();
@@ -47,10 +52,10 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     const { sessions, members, peers, pings, event, opened } = this.parts;
     const { peerId, peerUid } = session;
     const former = sessions.with(peerId);
-    // An answer over the new link shows that the node is alive, whichever run was asked.
+    // Move the pending pings: an answer over the new link shows that the node is alive, too.
     if (former) pings.move(former, session);
-    // The peer has a new run. Its earlier run has ended, and the chart is notified of the end
-    // first.
+    // The peer has restarted. End the session of its earlier run first, so that the chart sees a
+    // down.
     if (former && former.peerUid !== peerUid) this.cut(former, 'silent');
     const replaced = sessions.with(peerId);
     this.#hungUp.delete(peerId);
@@ -66,7 +71,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
       event({ type: 'session.opened', nodeId: peerId, uid: peerUid, initiator, address });
     if (isHeld()) {
       if (peer) peer.send({ type: 'session', session: session.number });
-      // No chart closes the former link of a guest.
+      // A guest has no chart that would close its replaced link.
       else if (replaced) this.release(replaced.number);
       else event({ type: 'guest.joined', nodeId: peerId, address });
     }
@@ -74,19 +79,20 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   }
 
   /**
-   * The same run has a new link. The side that dialled knows this first. If it closed the old
-   * link now, the peer could see the end before the new link, and report a loss.
+   * Retires a session that a new link to the same run replaces. The dialer learns of the new link
+   * first, and waits for a pong on it: if it closed the old link now, the peer could report a loss.
    */
   #replace(replaced: Session, session: Session): void {
     const { clock, config, pings } = this.parts;
-    // A silent link is given up soon, since the messages of the new link wait for its end.
+    // Only a healthy link gets a long time to close, since the new link's messages wait for its
+    // end.
     const isFresh = replaced.liveness.judge(clock.now(), 0) === 'fresh';
-    replaced.isSound = session.isRenewal && (isFresh || session.secretId !== replaced.secretId);
+    replaced.wasHealthy = session.isRenewal && (isFresh || session.secretId !== replaced.secretId);
     if (session.initiator === 'local') {
       this.#retiring.add(replaced);
       const end = (roundTripMs: number | null) => {
         this.#retiring.delete(replaced);
-        replaced.isSound &&= roundTripMs !== null;
+        replaced.wasHealthy &&= roundTripMs !== null;
         replaced.retire();
       };
       if (!pings.send(session, config.silenceLimitMs, end)) end(null);
@@ -94,21 +100,21 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.#report(replaced, 'replaced');
   }
 
-  /** The first heartbeat has arrived over the session, so its peer is up. */
+  /** Marks the peer as up, when the first heartbeat has arrived over the session. */
   greeted(session: Session): void {
     this.parts.members.met(session.peerId);
     this.parts.peers.send(session.peerId, { type: 'heartbeat' });
     this.parts.sessions.greeted(session);
   }
 
-  /** Ends a session after silence, goodbye or hang-up. The chart gets `verdict`, no lost link. */
+  /** Ends a session after silence, goodbye or hang-up. The chart gets `verdict` as the reason. */
   lose(session: Session, cause: SessionCause, verdict: PeerEvent): void {
     this.#remove(session, cause, verdict);
     if (cause === 'silent') session.cut();
     else session.close();
   }
 
-  /** Ends a session. This run of the peer is not dialled again, nor `down` in the view. */
+  /** Ends a session on purpose. This run of the peer is neither redialled nor marked as `down`. */
   hangUp(session: Session): void {
     this.#hungUp.set(session.peerId, session.peerUid);
     const [oldest] = this.#hungUp.keys();
@@ -128,7 +134,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     this.ended(session, cause);
   }
 
-  /** The chart of the peer has given up the session. */
+  /** Closes a session that the peer's chart has given up. */
   release(number: number): void {
     const { sessions } = this.parts;
     const session = sessions.numbered(number);
@@ -136,7 +142,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     if (sessions.with(session.peerId) === session) {
       this.lose(session, 'released', { type: 'session.closed', session: number });
     } else {
-      // Forgets its number: a retired session reports no end.
+      // Remove the replaced session from the table here, since a retired session reports no end.
       sessions.remove(session);
       if (!this.#retiring.has(session)) session.retire();
     }
@@ -172,7 +178,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
    * once all peers have answered or gone, unless the returned function is called before.
    */
   sayGoodbye(done: () => void): () => void {
-    // A copy, since some sessions end during the goodbyes. A silent guest delays nobody.
+    // Copy the list, since sessions end during the goodbyes. The answers of guests are not awaited.
     const waiting = new Set(this.parts.sessions.ofNodes);
     const { all } = this.parts.sessions;
     this.isLeaving = true;
@@ -181,7 +187,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     };
     const isAlone = waiting.size === 0;
     for (const session of all) {
-      this.afterLastWords(session, () => {
+      this.afterDrain(session, () => {
         this.#sayLeave(session);
         session.flush();
       });
@@ -192,12 +198,12 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
     };
   }
 
-  /** The peer has answered the goodbye, or the session has ended. */
+  /** Stops waiting for a peer that has answered the goodbye, or whose session has ended. */
   acknowledged(session: Session): void {
     this.#onGoodbye?.(session);
   }
 
-  /** Closes a session outside the table. Its peer may be `up` already, and learns the reason. */
+  /** Closes an unpublished session. It says goodbye, since the peer may already regard it as up. */
   turnAway(session: Session): void {
     this.#sayLeave(session);
     session.close();
@@ -208,10 +214,10 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
   }
 
   /**
-   * Sends waiting messages of users before a goodbye, since a peer reads nothing after a goodbye.
-   * Calls `leave` once: when no message waits any more, or when the time is up.
+   * Drains the outbox before a goodbye, since a peer reads nothing after one. Calls `leave` once:
+   * when the outbox is empty, or on timeout.
    */
-  afterLastWords(session: Session, leave: () => void): void {
+  afterDrain(session: Session, leave: () => void): void {
     const { clock, config } = this.parts;
     session.flush();
     if (session.outbox.isEmpty) return leave();
@@ -222,7 +228,7 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
       clock.clearTimeout(timer);
       leave();
     };
-    const timer = clock.setTimeout(once, config.leaveTimeoutMs * LAST_WORDS_SHARE);
+    const timer = clock.setTimeout(once, config.leaveTimeoutMs * DRAIN_SHARE);
     session.outbox.whenEmpty(once);
   }
 }

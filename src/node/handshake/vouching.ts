@@ -5,7 +5,7 @@ import { certifiedName } from '../../membership/node-name.ts';
 import type { Link } from '../../ports.ts';
 
 /** The reason why the certificate of the peer does not prove the id of the peer, or null. */
-export function vouchProblem(
+export function certificateProblem(
   link: Link,
   clusterName: string,
   id: NodeId,
@@ -17,23 +17,23 @@ export function vouchProblem(
   });
 }
 
-/** No certificate names this node. */
+/** A claim that no certificate can prove. */
 const UNNAMED = { clusterName: '', nodeName: '', host: '' };
 
 /** Why the peer's certificate proves nothing, or null. An untrusted peer learns nothing else. */
-export function distrustOf(link: Link): string | null {
-  // A trusted peer has a binding on an encrypted link. Every claim is fine on a plain link.
+export function trustProblem(link: Link): string | null {
+  // An untrusted TLS link has no channel binding. Nor has a plain link, but it accepts any claim.
   return link.channelBinding === null ? link.claimProblem(() => UNNAMED) : null;
 }
 
-/** For a proof that was right when the handshake began. */
+/** The detail for a proof whose secret was still accepted when the handshake began. */
 export const SECRET_REPLACED = 'its secret was replaced during the handshake';
 
 const NOT_ACCEPTED = "the other side does not accept this node's certificate; its log says why";
 
 /**
- * The reason of a refused greeting, for the operator. Nothing is proven at this point. So `auth`
- * only means: one greeting has a secret and the other does not.
+ * Explains a refused greeting to the operator. No proof has been sent at this point, so `auth` only
+ * means that one side has a secret and the other has none.
  */
 export function greetingProblem(
   failure: ConnectReason,

@@ -1,7 +1,7 @@
 /**
- * The data which waits for one peer, in sending order. Records leave in order of arrival. A message
- * larger than a record leaves in parts, with a record after each part. Such a message delays only
- * messages to the same actor, which must not overtake it.
+ * The data that is queued for one peer. Records leave in order of arrival. A message larger than a
+ * record leaves in parts, which alternate with records. Such a message delays only the messages to
+ * the same actor, which must not overtake it.
  */
 
 import type { Slab } from '../../codec/slabs.ts';
@@ -13,31 +13,31 @@ import { Fifo } from './fifo.ts';
 import { TargetCounts } from './target-counts.ts';
 
 const ROOM_BYTES = RECORD_HEAD_BYTES + TAG_BYTES;
-/** The memory of an entry besides its bytes, or tiny entries would far exceed the queue's limit. */
+/** The overhead counted for each entry, or tiny entries would far exceed the queue's limit. */
 const ENTRY_BYTES = 256;
 
 interface BacklogItem {
   /** The body, with free bytes before it for the head of a record and after it for a tag. */
   readonly padded: Buffer;
-  /** The number of letters: messages whose sender would not learn of their loss. */
+  /** The number of one-way messages in the item. If it is dropped, they are reported as lost. */
   readonly oneWayMessages: number;
-  /** The memory that holds the body. Null for memory of its own. */
+  /** The slab that holds the body. Null if the body has its own buffer. */
   readonly slab: Slab | null;
 }
 
 interface Large extends BacklogItem {
   readonly target: number | null;
-  /** The number of records which leave before this message: all earlier ones. */
+  /** How many records must have left before this message may: all that were queued earlier. */
   readonly after: number;
   writtenBytes: number;
 }
 
-/** The next frame to sign and write: with free bytes around its body, or a part without them. */
+/** The next frame to sign and write: a padded body, or an unpadded part of a large message. */
 export interface Piece {
   readonly type: number;
   readonly bytes: Buffer;
   readonly isPadded: boolean;
-  /** To be released once the piece has left. Null while more pieces of this memory follow. */
+  /** The slab to release once the piece has left. Null while later pieces still use it. */
   readonly slab: Slab | null;
 }
 
@@ -68,7 +68,7 @@ export class Backlog {
   /** Whether a message to this target would overtake an earlier one to the same actor. */
   isAhead(target: number | null): boolean {
     if (target === null || this.#large.length === 0) return false;
-    // Messages between the nodes keep their order with messages to all actors.
+    // Service messages keep their order with the messages to all actors.
     return target === SERVICE || this.#targets.has(target) || this.#targets.has(SERVICE);
   }
 
@@ -100,7 +100,9 @@ export class Backlog {
     return { type: FRAME.data, bytes: record.padded, isPadded: true, slab: record.slab };
   }
 
-  /** Moves everything to another link in the same order. Messages sent in part start again. */
+  /**
+   * Moves everything to another link, in order. A partly sent message starts from the beginning.
+   */
   moveTo(to: Backlog): void {
     for (const { padded, oneWayMessages, slab } of this.#records.take())
       to.putRecord(padded, oneWayMessages, slab);
@@ -111,7 +113,7 @@ export class Backlog {
     this.#forget();
   }
 
-  /** Drops everything, and returns the number of letters. */
+  /** Drops everything, and returns the number of one-way messages that were dropped. */
   abandon(): number {
     const entries = [...this.#records.take(), ...this.#large.take()];
     this.#forget();

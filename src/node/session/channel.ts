@@ -19,9 +19,9 @@ export interface ChannelOwner {
    */
   frame(type: number, body: Uint8Array): boolean;
   readonly shortcut?: Shortcut;
-  /** The received bytes are invalid. Close the link. */
+  /** Called when the received bytes are invalid. The owner must close the link. */
   broken(detail: string): void;
-  /** The network takes data again. */
+  /** Called when the link can take data again. */
   drain?(): void;
   closed(error: LinkError | null): void;
 }
@@ -33,23 +33,23 @@ export interface ChannelHost {
   readonly links: LinkSet;
   /** The time the peer has to close after this side has closed. */
   readonly closeTimeoutMs: number;
-  /** Reading threw an error. This is a bug of this package, and costs only this link. */
+  /** Called when reading has thrown. That is a bug in this package, and ends only this link. */
   failed(error: unknown): void;
 }
 
-/** As long as bytes of a session still move, the close may take this many times as long. */
+/** While bytes still move, closing a session may take up to this many close timeouts. */
 const MAX_CLOSE_TIMEOUTS = 30;
 
-/** A link cut into frames. Its owner is first the handshake, then the session. */
+/** Splits a link into frames. Its owner is first the handshake, then the session. */
 export class Channel implements LinkHandlers {
   readonly link: Link;
   readonly #reader: FrameReader;
   readonly #host: ChannelHost;
   #owner: ChannelOwner;
   #linger: Timer = null;
-  /** How many more times moving bytes extend the close. Never for a stranger. */
+  /** The close timeouts that are left. An unauthenticated link gets only one. */
   #checksLeft = 1;
-  /** How long the close goes on without moving bytes, if longer than `closeTimeoutMs`. */
+  /** How long a closing link may be idle, if that is longer than `closeTimeoutMs`. */
   #graceMs = 0;
   #isHandedOver = false;
   #isClosed = false;
@@ -65,7 +65,7 @@ export class Channel implements LinkHandlers {
     link.open(this);
   }
 
-  /** This method and the next three are only for the link. */
+  /** `data`, `drain` and `closed` implement `LinkHandlers`, and only the link calls them. */
   data(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.#receivedBytes += chunk.length;
@@ -85,7 +85,7 @@ export class Channel implements LinkHandlers {
     this.#checksLeft = 0;
     if (this.#isClosed) return;
     this.#isClosed = true;
-    // The end may release data kept back until now, and reading this data may throw.
+    // The end of a link may release buffered records, and handling those may throw.
     try {
       this.#owner.closed(error);
     } catch (bug) {
@@ -104,7 +104,7 @@ export class Channel implements LinkHandlers {
 
   #frame(type: number, body: Uint8Array): boolean {
     if (this.#isClosed) return false;
-    // A handshake keeps its frames for the proof.
+    // Copy the body during the handshake, which keeps its frames for the transcript.
     return this.#owner.frame(type, this.#isHandedOver ? body : new Uint8Array(body));
   }
 
@@ -121,14 +121,14 @@ export class Channel implements LinkHandlers {
   write(bytes: Bytes): void {
     if (this.#isClosed) return;
     this.#host.counters.add('bytes.out', lengthOf(bytes));
-    // A copy, as the writer uses its memory again.
+    // Copy the bytes, because the writer reuses its memory.
     if (this.#together) this.#together.push(Buffer.concat(piecesOf(bytes)));
     else if (bytes instanceof Uint8Array) this.link.write(bytes);
     else if (this.link.writePieces) this.link.writePieces(bytes);
     else this.link.write(joined(bytes));
   }
 
-  /** Joins the writes of `run`, as each wakes both sides. A link closed meanwhile gets nothing. */
+  /** Coalesces the writes of `run` into one, since each write wakes the peer's process. */
   writeTogether(run: () => void): void {
     const pieces: Uint8Array[] = [];
     this.#together = pieces;
@@ -140,7 +140,7 @@ export class Channel implements LinkHandlers {
     if (!this.#isClosed) this.link.write(Buffer.concat(pieces));
   }
 
-  /** Closes this direction. Data of the peer is read until the peer closes, too. */
+  /** Half-closes the link. The peer's data is still read until it closes, too. */
   finish(graceMs = 0): void {
     if (this.#isClosed) return;
     this.#graceMs = graceMs;

@@ -11,36 +11,36 @@ export interface DataPlane {
   readonly foreign: Foreign;
   /** Sets the receiver of the peer's new session, which may replace a session of the same run. */
   opened(session: Session): void;
-  /** The run of the peer is over for this node. */
+  /** Called when the peer's last session has ended without a replacement. */
   gone(session: Session): void;
   /** Called when the node stops. */
   stop(): void;
-  /** On a guest. */
+  /** Set only on a guest. */
   readonly guest?: GuestPlane | null | undefined;
 }
 
 /** Which links a guest needs. */
 export interface GuestPlane {
-  /** Any node may have a message for this guest. */
+  /** Whether the guest needs links to all nodes, because any of them may send to its actors. */
   readonly usesAll: boolean;
   /** Whether the link was used since the last call, or is needed. */
   uses(id: NodeId): boolean;
-  /** No link to the node can be made. */
+  /** Called when a dial to the node has failed. */
   unreachable(id: NodeId): void;
-  /** No node can be reached any more. */
+  /** Called when no node can be reached any more. */
   alone(): void;
 }
 
 /** Makes links for a guest. */
 export interface LinkMaker {
-  /** A message waits for the node. */
+  /** Dials a node for which a message is queued. */
   open(id: NodeId): void;
   /**
-   * Calls back once each of the nodes has a link, or is too slow. Default: the known nodes, without
-   * those that could not be reached lately.
+   * Dials the nodes, and calls `done` once each dial has ended or timed out. The default is all
+   * live nodes, except those that could not be reached recently.
    */
   openAll(done: () => void, ids?: readonly NodeId[]): void;
-  /** The same nodes. If none is left, all known nodes, since one may be back. */
+  /** The default nodes of `openAll`. If there are none, all live nodes, since one may be back. */
   reachable(): readonly NodeId[];
   /** Closes links that nothing uses at this moment. */
   closeUnused(): void;
@@ -55,7 +55,7 @@ export interface DataPlaneHost {
   readonly guestsMayManage?: boolean | undefined;
   /** How long this node keeps its entities without renewing its lease. */
   readonly leaseMs?: number | undefined;
-  /** The budget for idle entities. Missing: it follows the heap limit. */
+  /** The memory budget for idle entities. By default it is derived from the heap limit. */
   readonly entityCacheBytes?: number | undefined;
   /** The environment to which this node's stores must belong. */
   readonly environment?: string | undefined;
@@ -80,7 +80,7 @@ export interface DataPlaneHost {
   readonly warn?: (warnings: readonly { code: string; message: string }[]) => void;
   /** Whether the node is about to stop. */
   isLeaving(): boolean;
-  /** On a guest. */
+  /** Set only on a guest. */
   readonly links?: LinkMaker | null | undefined;
   /** This node first, then every node with a session. */
   nodes(): readonly NodeInfo[];

@@ -9,7 +9,7 @@ import { TAG_BYTES } from '../../wire/framing/record.ts';
 /** The longest frame of a session. */
 export const MAX_FRAME_BYTES = HEADER_BYTES + FIXED.maxRecordBytes + TAG_BYTES;
 
-/** The highest number of data bytes in the link: the outbox stops writing here. */
+/** The most data bytes that can be queued in the link, since the outbox stops writing there. */
 const MAX_DATA_IN_LINK = FIXED.maxDataAheadBytes + MAX_FRAME_BYTES;
 
 export interface DataChannel {
@@ -21,7 +21,7 @@ export class DataWriter {
   readonly #channel: DataChannel;
   #pieces: Uint8Array[] = [];
   #heldBytes = 0;
-  /** Written since the link was last empty. */
+  /** The bytes written since the link was last empty. */
   #writtenBytes = 0;
 
   constructor(channel: DataChannel) {
@@ -33,10 +33,10 @@ export class DataWriter {
     return this.#heldBytes + this.#channel.link.queuedBytes;
   }
 
-  /** The highest possible number of data bytes in the link. */
+  /** An upper bound for the data bytes that are queued in the link. */
   bytesInLink(): number {
     if (this.queuedBytes === 0) this.#writtenBytes = 0;
-    // Most data written since the link was empty has left already.
+    // Cap the sum, since most of the data written since then has already left.
     return Math.min(this.#writtenBytes, MAX_DATA_IN_LINK);
   }
 
@@ -45,7 +45,7 @@ export class DataWriter {
     const bytes = lengthOf(record);
     const { queuedBytes } = this;
     this.#writtenBytes = (queuedBytes === 0 ? 0 : this.#writtenBytes) + bytes;
-    // A network without `writePieces` would need a copy of all records.
+    // Without `writePieces`, batching would need a copy of all records, so write each at once.
     if (!this.#channel.link.writePieces) return this.#channel.write(record);
     if (record instanceof Uint8Array) this.#pieces.push(record);
     else this.#pieces.push(...record);

@@ -1,4 +1,4 @@
-/** A queue with the same cost per item at any length. */
+/** A queue whose `push` and `shift` take amortised constant time. */
 export class Fifo<T> {
   #items: (T | undefined)[] = [];
   #head = 0;
@@ -18,7 +18,7 @@ export class Fifo<T> {
   shift(): T | undefined {
     const item = this.#items[this.#head];
     if (item === undefined) return undefined;
-    // A removed item may be large, and the queue may now rest for long.
+    // Clear the slot, or an idle queue would keep a large item alive.
     this.#items[this.#head] = undefined;
     this.#head += 1;
     if (this.#head >= 64 && 2 * this.#head >= this.#items.length) {

@@ -1,10 +1,12 @@
 import type { Slab } from '../../codec/slabs.ts';
 
-/** Beyond both limits the garbage collector gets the slabs. A full link holds fewer bytes. */
+/**
+ * Above both limits, slabs are left to the garbage collector. Even a full link holds fewer bytes.
+ */
 const MAX_SLABS = 4;
 const MAX_BYTES = 1_048_576;
 
-/** The memory of written messages that may still be in the link. */
+/** The slabs of written messages, which cannot be reused while the link may still read them. */
 export class LeavingSlabs {
   readonly #hasLeft: (() => boolean) | undefined;
   #slabs: Slab[] = [];
@@ -27,7 +29,7 @@ export class LeavingSlabs {
       this.#bytes += slab.bytes.length;
     }
     this.releaseIfLeft();
-    // A link that never rests leaves the memory to the garbage collector.
+    // A link that never drains would hold slabs forever, so leave them to the garbage collector.
     if (this.#slabs.length > MAX_SLABS && this.#bytes > MAX_BYTES) this.#forget();
   }
 

@@ -1,6 +1,7 @@
 /**
- * The data messages for one peer, written directly into a record. Records leave at the end of the
- * turn, after control messages. The link gets no more data than a heartbeat can wait for.
+ * The data messages for one peer, encoded directly into a record. Records leave at the end of the
+ * tick, after control messages. Only a bounded amount is handed to the link, so that heartbeats
+ * never queue behind much data.
  */
 
 import { Slab } from '../../codec/slabs.ts';
@@ -10,22 +11,24 @@ import { RECORD_HEAD_BYTES, TAG_BYTES } from '../../wire/framing/record.ts';
 import { Backlog } from './backlog.ts';
 import { LeavingSlabs } from './leaving-slabs.ts';
 
-/** Copies below this size get new memory, or they would push large slabs out of their pool. */
+/** Smaller copies get their own buffer, since small slabs would evict large ones from the pool. */
 const LEAST_POOLED_BYTES = 8_192;
 const FULL_BYTES = RECORD_HEAD_BYTES + FIXED.maxRecordBytes;
 
 export interface OutboxHost {
   /** The bytes not yet taken by the network. */
   queuedBytes(): number;
-  /** Whether the written bytes have no reader left, so their memory is free. Default: false. */
+  /**
+   * Whether the link is done with all written bytes, so their memory can be reused. Default: never.
+   */
   readonly hasLeft?: (() => boolean) | undefined;
-  /** Calls `flush` at the end of the turn. */
+  /** Schedules `flush` for the end of the tick. */
   plan(): void;
   /** Writes a body with free bytes before it for the head of a record and after it for a tag. */
   write(type: number, padded: Buffer): void;
   /** Writes a part of a large message, which has no free bytes around it. */
   writePart(type: number, part: Buffer): void;
-  /** The last write of a flush is over. A host may hold writes back until then. */
+  /** Called after the last write of a flush. A host may batch its writes until then. */
   written?(): void;
 }
 
@@ -34,7 +37,7 @@ export interface OutboxLimits {
   readonly maxMessageBytes: number;
 }
 
-/** A getter in a message of a user tried to send a message, while the first one was written. */
+/** Thrown when a getter in a user's message sends a message while the first is being encoded. */
 export class ReentryError extends Error {
   constructor() {
     super('a getter in a message must not send messages itself');
@@ -46,17 +49,17 @@ export class Outbox {
   readonly #limits: OutboxLimits;
   readonly #writer: Writer;
   #isBegun = false;
-  /** True between `open` and `close`. Code of the user may run here: a getter. */
+  /** True between `open` and `close`, when user code may run in a getter. */
   #isWriting = false;
   /** The length of the record before the current message. */
   #mark = 0;
   /** The length of the last message. */
   #lastBytes = 0;
-  /** The letters in the open record: messages whose sender would not learn of their loss. */
+  /** The number of one-way messages in the open record. */
   #oneWayMessages = 0;
   readonly #waiting = new Backlog();
   readonly #leaving: LeavingSlabs;
-  /** Called at the end of a turn if `isBusy` has changed. */
+  /** Called at the end of a tick if `isBusy` has changed. */
   onBusy: ((isBusy: boolean) => void) | null = null;
   #isBusy = false;
   #wasReportedBusy = false;
@@ -101,7 +104,7 @@ export class Outbox {
    */
   open(isUrgent = false): Writer | null {
     if (this.#isWriting) throw new ReentryError();
-    // A turn with many messages fills several records.
+    // Check the backlog even while a record is open, since one tick may fill many records.
     if (this.#waiting.bytes >= this.#limits.maxDataQueueBytes && !isUrgent) return this.#refuse();
     if (!this.#isBegun) {
       const isFull = this.queuedBytes >= this.#limits.maxDataQueueBytes;
@@ -109,7 +112,7 @@ export class Outbox {
       this.#begin();
       this.#host.plan();
     } else if (this.#writer.length + this.#lastBytes > FULL_BYTES) {
-      // A message as long as the last one would not fit, and would have to move.
+      // Start a new record now: a message as long as the last would not fit, and need a copy.
       this.#cut();
       this.#begin();
     }
@@ -119,11 +122,11 @@ export class Outbox {
   }
 
   /**
-   * Ends a message. Returns false if the message is too large; then it is not sent.
+   * Ends a message. Returns false, and drops the message, if it is too large.
    *
-   * `target` is the actor for which the order is kept. 0 is the node itself, whose messages keep
-   * their order with all. Null: the order does not matter. `isOneWay`: the sender would not learn
-   * of a loss, so lost letters are counted.
+   * Messages with the same `target` actor keep their order. Those for target 0, the service, keep
+   * their order with all others. With null the order does not matter. `isOneWay` means that the
+   * sender awaits no reply, so `abandon` counts the message.
    */
   close(target: number | null = null, isOneWay = false): boolean {
     this.#isWriting = false;
@@ -158,18 +161,18 @@ export class Outbox {
       if (piece.isPadded) this.#host.write(piece.type, piece.bytes);
       else this.#host.writePart(piece.type, piece.bytes);
       if (piece.slab !== null) this.#leaving.add(piece.slab);
-      // A link may be empty only in the middle of a message.
+      // Check here too: under load, the link may only ever be empty between two parts.
       else this.#leaving.releaseIfLeft();
     }
     this.#host.written?.();
     this.#leaving.releaseIfLeft();
-    this.#weigh();
+    this.#updateBusy();
     this.#notifyIfEmpty();
   }
 
   /**
-   * Calls `done` once, when every message now waiting was written or given up. If another link
-   * takes over, its outbox decides.
+   * Calls `done` once, when the outbox is empty because its messages were written or dropped. If
+   * another link takes over, the callback moves to that link's outbox.
    */
   whenEmpty(done: () => void): void {
     this.#emptied.push(done);
@@ -197,7 +200,7 @@ export class Outbox {
     if (!to.isIdle) to.#host.plan();
   }
 
-  /** Drops everything after the end of the link, and returns the number of letters. */
+  /** Drops everything after the link has ended, and returns the number of one-way messages. */
   abandon(): number {
     this.#cut();
     const oneWayMessages = this.#waiting.abandon();
@@ -209,14 +212,14 @@ export class Outbox {
     return share * this.#limits.maxDataQueueBytes;
   }
 
-  /** After a refusal the caller can wait for `onBusy(false)`. */
+  /** Marks the outbox as busy, so that a refused sender can wait for `onBusy(false)`. */
   #refuse(): null {
     if (!this.#isBusy) this.#host.plan();
     this.#isBusy = true;
     return null;
   }
 
-  #weigh(): void {
+  #updateBusy(): void {
     this.#isBusy = this.isBusy;
     this.#reportBusy();
     if (!this.#isBusy || this.queuedBytes > this.#share(FIXED.calmShare)) return;
@@ -224,14 +227,14 @@ export class Outbox {
     this.#reportBusy();
   }
 
-  /** Called last, since the listener may send at once. */
+  /** Notifies last, since the listener may send synchronously. */
   #reportBusy(): void {
     if (this.#wasReportedBusy === this.#isBusy) return;
     this.#wasReportedBusy = this.#isBusy;
     this.onBusy?.(this.#isBusy);
   }
 
-  /** Takes the message out of the record with the earlier messages. */
+  /** Separates the last message from the earlier ones in the record, which it must not share. */
   #divide(messageBytes: number, oneWayMessages: number, target: number | null): void {
     const isLarge = messageBytes > FIXED.maxRecordBytes;
     if (isLarge && 2 * messageBytes > this.#writer.slab.bytes.length) {

@@ -10,26 +10,26 @@ import {
 } from '../../membership/liveness.ts';
 import { ArrivalHistory, type PhiOptions, phiLimitMs } from '../../membership/phi.ts';
 
-/** The limits of silence: T for all peers, or a limit learned from the rhythm of each peer. */
+/** The silence limit: fixed for all peers, or learned from each peer's heartbeat intervals. */
 export interface LivenessRules {
   readonly heartbeatIntervalMs: number;
   readonly silenceLimitMs: number;
-  /** Null: only T counts. */
+  /** The phi accrual failure detector. If null, the fixed `silenceLimitMs` applies. */
   readonly phi: PhiOptions | null;
 }
 
 const NO_PAUSES: Pauses = { longestMs: 0, sumMs: 0 };
 
-/** The signs of life of a peer over one session, and its silence. */
+/** Tracks when a session last received from its peer, and judges the peer's silence. */
 export class PeerLiveness {
   readonly #rules: LivenessRules;
   readonly #arrivals: ArrivalHistory | null;
-  /** The monotonic time of the last verified record. All limits start here. */
+  /** The monotonic time of the last verified record, from which silence is measured. */
   #lastReceivedAt: number;
   #lastBeatAt: number | null = null;
   #awakeSince = Number.NEGATIVE_INFINITY;
   #pauses = NO_PAUSES;
-  /** How long the peer had received nothing from this node, by its last heartbeat. */
+  /** How long the peer had received nothing from this node, according to its last heartbeat. */
   #reverseSilenceMs = 0;
   /** The last verdict acted upon. */
   verdict: Exclude<Verdict, 'over'> = 'fresh';
@@ -52,11 +52,11 @@ export class PeerLiveness {
   beat(now: number, reverseSilenceMs: number): void {
     if (this.#lastBeatAt !== null) this.#arrivals?.add(now - this.#lastBeatAt);
     this.#lastBeatAt = now;
-    // A complaint caused by a pause of this process does not count, at any time.
+    // Ignore the peer's report if it covers a pause of this process, which explains the silence.
     this.#reverseSilenceMs = now - reverseSilenceMs > this.#awakeSince ? reverseSilenceMs : 0;
   }
 
-  /** This process stood still for `pauseMs`, so this silence counts against no peer. */
+  /** Records a pause of this process, which must not count as silence of the peer. */
   paused(pauseMs: number, now: number): void {
     const { longestMs, sumMs } = this.#pauses;
     this.#pauses = { longestMs: Math.max(longestMs, pauseMs), sumMs: sumMs + pauseMs };
@@ -71,7 +71,7 @@ export class PeerLiveness {
     return Math.max(0, silenceMs - creditMs(this.#pauses, this.#rules.silenceLimitMs));
   }
 
-  /** A cheap test, true for nearly every look at a session. Not usable with a learned limit. */
+  /** A fast path that is true for nearly every check. Always false with phi accrual. */
   isPlainlyFresh(now: number): boolean {
     if (this.#rules.phi || this.verdict !== 'fresh') return false;
     return isPlainlyFresh(now - this.#lastReceivedAt, this.#reverseSilenceMs, this.#rules);

@@ -8,7 +8,9 @@ interface PendingPing {
   readonly done: (roundTripMs: number | null) => void;
 }
 
-/** All unfinished pings. Each ends once: by its pong, its time limit, or the end of its session. */
+/**
+ * The pending pings. Each ends exactly once: by its pong, its timeout, or the end of its session.
+ */
 export class Pings {
   readonly #clock: Clock;
   readonly #maxPending: number;
@@ -27,7 +29,7 @@ export class Pings {
   send(session: Session, timeoutMs: number, done: (roundTripMs: number | null) => void): boolean {
     if (this.#pending.size >= this.#maxPending) return false;
     const nonce = ++this.#nonce;
-    // Not in the turn of the timer: after a pause the answer may still be unread.
+    // Wait for an I/O poll, since after a pause of this process the pong may still be unread.
     const timer = this.#clock.setTimeout(
       () => this.#clock.afterPoll(() => this.#settle(nonce, null)),
       timeoutMs,
@@ -52,7 +54,7 @@ export class Pings {
     }
   }
 
-  /** The session has ended, so no answer can come. */
+  /** Fails the pings of a session that has ended. */
   drop(session: Session): void {
     for (const [nonce, pending] of [...this.#pending]) {
       if (pending.session === session) this.#settle(nonce, null);

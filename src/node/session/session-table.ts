@@ -21,7 +21,7 @@ export class SessionTable {
     return this.#byPeer.values();
   }
 
-  /** A list which stays the same while the caller walks through it. */
+  /** All sessions, as a snapshot that stays unchanged while the caller iterates over it. */
   get all(): readonly Session[] {
     // Rebuilt only after a change, since the node walks through all sessions many times a second.
     this.#all ??= Array.from(this.#byPeer.values());

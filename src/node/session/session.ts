@@ -1,8 +1,8 @@
 /**
- * An authenticated link to one run of one peer. A plain object, owned by no actor.
+ * An authenticated link to one run of one peer. It is a plain object, outside the charts.
  *
- * All control messages of a turn travel in one signed record. The acceptor publishes its session
- * after the first record of the dialer. Until then the session reports only this record.
+ * All control messages of a tick are batched into signed records. The acceptor publishes its
+ * session only after the dialer's first record, which `confirmed` reports.
  */
 
 import type { Foreign } from '../../codec/foreign.ts';
@@ -26,7 +26,10 @@ import { type LivenessRules, PeerLiveness } from './peer-liveness.ts';
 const DATA_FRAMES: ReadonlySet<number> = new Set([FRAME.data, FRAME.part, FRAME.last]);
 
 export interface SessionOwner {
-  /** Called once, at the first verified record. The peer has the keys. */
+  /**
+   * Called once on the acceptor, at the first verified record, which proves that the peer has the
+   * keys.
+   */
   confirmed(session: Session): void;
   message(session: Session, message: ControlMessage): void;
   /** Called exactly once, unless this side closed the session. */
@@ -60,11 +63,11 @@ export interface SessionInput {
   readonly initiator: 'local' | 'remote';
   /** The name dialled by the user or a seed, e.g. `localhost:4369`. */
   readonly dialled: string | null;
-  /** The dialer did not know the id of this node, as with a seed or a call by address. */
+  /** Whether the dialer did not know the acceptor's id, as with a seed or a call by address. */
   readonly isIntroduction: boolean;
-  /** The peer is a guest of the cluster. */
+  /** Whether the peer is a guest of the cluster. */
   readonly isGuest?: boolean | undefined;
-  /** The dialer holds a session with this run, and wants only a new link. */
+  /** Whether the dialer already had a session with this run, and only wanted a new link. */
   readonly isRenewal?: boolean | undefined;
   readonly keys: SessionKeys;
   /** Identifies the secret of the proof without revealing it. Null without a secret. */
@@ -88,13 +91,15 @@ export class Session {
   /** Set by the data plane. Data without a receiver is dropped. */
   receiver: DataReceiver | null = null;
   hasGreeted = false;
-  /** The link worked when it was replaced, so a rest in its bytes only shows a busy node. */
-  isSound = false;
+  /**
+   * Whether the link was healthy when it was replaced. If so, it may be idle longer while closing.
+   */
+  wasHealthy = false;
   beats = 0;
   beatsReceived = 0;
-  /** The view sent in `hello`, kept until the peer confirms. Then the peer gets the news since. */
+  /** The view sent in `hello`, kept until the peer confirms and gets the changes since then. */
   sentView: readonly GossipView[] = [];
-  /** The cost of answers to pulls of the peer since `pullsSince`. */
+  /** The cost of answering the peer's gossip pulls since `pullsSince`, for rate limiting. */
   pullCost = 0;
   pullsSince = Number.NEGATIVE_INFINITY;
 
@@ -137,7 +142,7 @@ export class Session {
     this.liveness = new PeerLiveness(limits, this.openedAt);
     this.#progressAt = this.openedAt;
     this.#keyedAt = this.openedAt;
-    // H4 has proven to the dialer that the acceptor has the keys.
+    // The dialer needs no confirmation: ACCEPT has proven that the acceptor has the keys.
     this.#isConfirmed = input.initiator === 'local';
     this.#channel = channel;
     this.#owner = owner;
@@ -194,7 +199,7 @@ export class Session {
     return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
   }
 
-  /** This process stood still for `pauseMs`, and could neither read nor write. */
+  /** Records a pause of this process, during which it could neither read nor write. */
   paused(pauseMs: number): void {
     this.liveness.paused(pauseMs, this.#ports.clock.now());
     this.#progressAt += pauseMs;
@@ -217,14 +222,14 @@ export class Session {
     return now - this.#progressAt;
   }
 
-  /** Queues a control message. All messages of a turn travel in one record. */
+  /** Queues a control message. The messages of one tick are sent together. */
   send(message: ControlMessage): void {
     if (!this.#isOpen) return;
     this.#queue.push(message);
     this.#plan();
   }
 
-  /** Sends a message at once, which saves a planned flush for each of hundreds of peers. */
+  /** Sends a message at once, which saves scheduling a flush for each of hundreds of peers. */
   sendNow(message: ControlMessage): void {
     if (!this.#isOpen) return;
     this.#queue.push(message);
@@ -237,7 +242,9 @@ export class Session {
     this.#ports.clock.endOfTurn(this.#flushLater);
   }
 
-  /** Writes the queued messages before the end of the turn. With `isLast`, all data, too. */
+  /**
+   * Writes the queued messages now. With `isLast`, it also writes all data beyond the usual bound.
+   */
   flush(isLast = false): void {
     this.#isFlushPlanned = false;
     if (!this.#isOpen || !this.#flushControl()) return;
@@ -286,7 +293,7 @@ export class Session {
     this.#keyedAt = now;
   }
 
-  /** The inflow stores a part during its arrival. Receivers get only verified messages. */
+  /** Lets the inflow store a part while it arrives. Receivers still get only verified messages. */
   #claim(type: number, length: number): number {
     const bodyBytes = length - this.#opener.tagBytes;
     const isPart = type === FRAME.part || type === FRAME.last;
@@ -350,12 +357,14 @@ export class Session {
     this.#owner.ended(this, cause);
   }
 
-  /** Another link replaces this session, which stops sending but still accepts data in flight. */
+  /**
+   * Stops sending, because another link replaces this session. Data in flight is still received.
+   */
   retire(): void {
     if (!this.#isOpen) return;
     this.flush();
     this.#isOpen = false;
-    this.#channel.finish(this.isSound ? this.#limits.silenceLimitMs : 0);
+    this.#channel.finish(this.wasHealthy ? this.#limits.silenceLimitMs : 0);
   }
 
   /** Sends the queued messages and closes. The owner gets no `ended`. */
@@ -368,7 +377,7 @@ export class Session {
     this.#end();
   }
 
-  /** The data plane found a fault in an earlier record. */
+  /** Ends the session, because the data plane found a buffered record to be malformed. */
   reject(): void {
     this.#fail('tampered');
   }

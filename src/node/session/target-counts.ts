@@ -1,4 +1,4 @@
-/** Targets without a message may stay, up to this number and as many as there are messages. */
+/** Entries with a count of 0 may stay: this many, plus as many as there are messages. */
 const SPARE_TARGETS = 64;
 
 /**

@@ -13,18 +13,24 @@ type Parts = Pick<BaseParts, 'clock' | 'config' | 'pings' | 'random' | 'sessions
 interface Inquiry {
   readonly uid: string;
   readonly askedAt: number;
-  /** Only their answers count, or a hostile member could vouch for a dead node unasked. */
+  /**
+   * The peers that were asked. Only they count, or a hostile member could vouch for a dead node.
+   */
   readonly asked: ReadonlySet<NodeId>;
   readonly witnesses: Set<NodeId>;
 }
 
 /** The number of peers asked. One of them may share the broken path, but hardly ever all three. */
 const ASKED = 3;
-/** Pings at once for the requests of one peer. Further answers use the present knowledge. */
+/**
+ * The most concurrent pings for one peer's requests. Further requests are answered without a ping.
+ */
 const MAX_ASKED_BY_PEER = 32;
 
 export class Corroboration extends Part<Parts> {
-  /** By silent node. An inquiry ends with the session or the doubt. */
+  /**
+   * The open inquiries, by silent node. One ends when the node speaks again or its session ends.
+   */
   readonly #inquiries = new Map<NodeId, Inquiry>();
   readonly #askedBy = new WeakMap<Session, number>();
 
@@ -36,7 +42,9 @@ export class Corroboration extends Part<Parts> {
     for (const session of chosen) session.send({ type: 'contactAsked', id, uid });
   }
 
-  /** An asked peer has a new link. Its answer may have been lost with the old link. */
+  /**
+   * Repeats the requests to a peer with a new link, since the old link may have lost its answer.
+   */
   askAgain(session: Session): void {
     for (const [id, { uid, asked }] of this.#inquiries) {
       if (asked.has(session.peerId)) session.send({ type: 'contactAsked', id, uid });
@@ -62,7 +70,7 @@ export class Corroboration extends Part<Parts> {
     if (subject?.peerUid !== uid) return by.send({ type: 'contact', id, uid, ageMs: -1 });
     const answer = () => {
       const ageMs = clock.now() - subject.liveness.lastReceivedAt;
-      // Another link may have replaced the link of the request.
+      // Answer over the asker's current link, which may have replaced that of the request.
       const present = sessions.with(by.peerId);
       const asker = present?.peerUid === by.peerUid ? present : by;
       asker.send({ type: 'contact', id, uid, ageMs });

@@ -1,7 +1,7 @@
 /**
- * Where nodes answer that do not answer at the address in their id. An id stays for the whole run
- * of its node, but the address of a machine may change, or was unknown at the start. The node
- * itself announces its new address, and all nodes pass it on.
+ * The dial addresses of nodes that do not answer at the address in their id. An id is fixed for a
+ * whole run, but a machine's address may change, or be unknown at the start. The node itself
+ * announces its new address, and all nodes gossip it.
  */
 import {
   formatAddress,
@@ -27,9 +27,9 @@ type Addresses = readonly [SocketAddress, ...SocketAddress[]];
 type Moved = Extract<ControlMessage, { readonly type: 'moved' }>;
 
 export class DialAddresses extends Part<Parts> {
-  /** The latest news about each node, this node included. The oldest news goes first. */
+  /** The latest announcement of each node, this one included. The oldest is evicted first. */
   readonly #moved = new Map<NodeId, Moved>();
-  /** Nodes whose news was not passed on yet. */
+  /** The nodes whose announcement has not been passed on yet. */
   readonly #unsent = new Set<NodeId>();
   #sentAt = Number.NEGATIVE_INFINITY;
 
@@ -57,8 +57,8 @@ export class DialAddresses extends Part<Parts> {
   }
 
   /**
-   * A peer has reached this node at an address, after a failure at the address in the id. A
-   * configured address stays: only the operator knows its reason. The peer waits for the news.
+   * Adopts an address at which a peer has reached this node, after failing at the one in its id. A
+   * configured address is never replaced, since only the operator knows the reason for it.
    */
   found(session: Session, address: string): void {
     const { config, members } = this.parts;
@@ -70,14 +70,14 @@ export class DialAddresses extends Part<Parts> {
     this.#sendAddress(session, id);
   }
 
-  /** A node has moved, by its own word or by hearsay. Returns its id if a dial is due there. */
+  /** Records that a node has moved. Returns its id if it should be dialled at the new address. */
   receive(news: Moved): NodeId | null {
     const id = NodeId.tryParse(news.id);
     const { members, sessions } = this.parts;
     if (!id || id === members.self.id || !isForOthers(news.address)) return null;
     const known = this.#moved.get(id);
     if (known?.uid === news.uid && known.revision >= news.revision) return null;
-    // News about an unknown run may be older than the run that this node knows.
+    // Ignore an announcement of another run, which may be older than the run in the view.
     const run = members.view.get(id);
     if (run && run.uid !== news.uid) return null;
     this.#keep({ ...news, id });
@@ -94,7 +94,7 @@ export class DialAddresses extends Part<Parts> {
     this.#unsent.delete(id);
   }
 
-  /** The news about the present run of the node. */
+  /** The announcement of the node's current run, if there is one. */
   #current(id: NodeId): Moved | undefined {
     const news = this.#moved.get(id);
     return news && news.uid === this.parts.members.view.get(id)?.uid ? news : undefined;
@@ -108,7 +108,9 @@ export class DialAddresses extends Part<Parts> {
     this.#unsent.add(news.id);
   }
 
-  /** Passes on news at most once per half interval, or a hostile member could flood nodes. */
+  /**
+   * Passes on announcements, at most twice per heartbeat interval, so no member can cause a flood.
+   */
   spread(now: number): void {
     const { config, sessions } = this.parts;
     if (this.#unsent.size === 0 || now < this.#sentAt + config.heartbeatIntervalMs / 2) return;

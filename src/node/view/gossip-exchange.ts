@@ -17,18 +17,18 @@ interface Parts extends Pick<BaseParts, 'clock' | 'config' | 'random' | 'session
   readonly nodes: KnownNodes;
 }
 
-/** The cost of a search for an answer, in entries sent. */
+/** The fixed cost of answering a pull, in the same unit as the entries that are sent. */
 const PULL_COST = 32;
 
 export class GossipExchange extends Part<Parts> {
   #fullSyncAt = this.parts.clock.now() + this.parts.config.limits.fullSyncIntervalMs;
-  /** When to look next for nodes that are known only by hearsay. */
+  /** When to next check the nodes that are known only by gossip. */
   #doubtAt = this.parts.clock.now() + this.#doubtIntervalMs;
   readonly #offers = new ViewOffers(
     this.parts.config.heartbeatIntervalMs / 2,
     this.parts.config.limits.maxOfferedEntries,
   );
-  /** Whether `#serve` is planned for the end of this turn. */
+  /** Whether `#serve` is scheduled for the end of this tick. */
   #isServing = false;
 
   /**
@@ -44,14 +44,14 @@ export class GossipExchange extends Part<Parts> {
     const sent = sendsWholeView && !config.isGuest ? members.whole(false) : [];
     const [first, ...rest] = sent;
     if (session.initiator === 'remote') session.sentView = sent;
-    // First, since the peer is about to dial the nodes in `hello`.
+    // Send the addresses first, since the peer is about to dial the nodes in `hello`.
     dialAddresses.sendAll(session);
     session.send({
       type: 'hello',
       incarnation: members.self.incarnation,
-      knownIncarnation: members.heldAgainst(id, uid),
+      knownIncarnation: members.incarnationToExceed(id, uid),
       ...nodes.ownVitals,
-      // The digest at the moment of reading, when the reader is part of the view.
+      // Send the digest that the view will have once the receiver is part of it.
       digest: session.isGuest
         ? members.view.digest
         : members.view.digestWith({ id, uid, incarnation: peerIncarnation }),
@@ -62,7 +62,7 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * Sends the news since the `hello` of the acceptor, which left before the dialer confirmed.
+   * Sends the changes since the acceptor's `hello`, which was sent before the dialer confirmed.
    * Otherwise two nodes that join at the same moment would not learn of each other.
    */
   catchUp(session: Session): void {
@@ -85,13 +85,13 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * If two views differ, one of the two nodes starts the exchange. It waits for the end of the
-   * turn, since other messages may bring the missing entries.
+   * Compares digests. If they differ, one of the two nodes starts an exchange, at the end of the
+   * tick, since other messages may bring the missing entries first.
    */
   compare(session: Session, theirDigest: string): void {
     const { clock, members } = this.parts;
     const { peerId } = session;
-    if (!members.begins(session)) return;
+    if (!members.initiates(session)) return;
     if (theirDigest === members.view.digest) return this.#offers.drop(peerId);
     this.#offers.want(clock.now(), peerId, theirDigest);
     if (this.#isServing) return;
@@ -114,7 +114,9 @@ export class GossipExchange extends Part<Parts> {
     }
   }
 
-  /** Merges the entries of a peer, and answers with newer ones. A guest only gets the answers. */
+  /**
+   * Merges a peer's entries, and answers a pull with newer ones. A guest's entries are not merged.
+   */
   receive(session: Session, chunk: GossipView): void {
     // A joining node dials every node it learns of at once. The other nodes wait to be dialled.
     const isJoining = session.initiator === 'local' && session.beatsReceived === 0;
@@ -129,8 +131,8 @@ export class GossipExchange extends Part<Parts> {
   }
 
   /**
-   * A pull of a few bytes may cost the whole view. The limit per interval allows every normal
-   * exchange, but no flood. The next exchange brings the missing answers.
+   * Rate-limits pulls, since a request of a few bytes can cost the whole view. The limit allows
+   * every normal exchange, and a later exchange makes up for a refused one.
    */
   #mayPull(session: Session): boolean {
     const { clock, config } = this.parts;
@@ -142,7 +144,7 @@ export class GossipExchange extends Part<Parts> {
     return session.pullCost < config.limits.maxNodes;
   }
 
-  /** Serves the waiting peers. At times also forgets old tombstones, and syncs a random peer. */
+  /** Serves the waiting peers. Periodically it also expires tombstones, and syncs a random peer. */
   sweep(now: number): void {
     this.#serve(now);
     if (now >= this.#doubtAt) {
@@ -158,16 +160,16 @@ export class GossipExchange extends Part<Parts> {
     if (chosen) sendView(chosen, members.whole(true));
   }
 
-  /** Several times in `hearsayRetentionMs`, and often enough for answers from slow peers. */
+  /** Several checks per `hearsayRetentionMs`, with time between them for slow peers to answer. */
   get #doubtIntervalMs(): number {
     const { fullSyncIntervalMs, hearsayRetentionMs } = this.parts.config.limits;
     return Math.min(fullSyncIntervalMs, hearsayRetentionMs / 3);
   }
 
   /**
-   * A node alive only by hearsay counts as down unless a peer has received from it since the last
-   * check. The peers are asked before the time is up, too, so the dials to a confirmed node never
-   * pause.
+   * Marks a node known only by gossip as down, unless a peer has received from it since the last
+   * check. Peers are asked well before the retention ends, so that dials to a confirmed node never
+   * stop.
    */
   #doubtUnmet(): void {
     const { members, corroboration, config } = this.parts;

@@ -17,7 +17,7 @@ type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 /** Answers the queries of users about this node and its peers. */
 export class KnownNodes extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
-  /** Remembered, since every change lists all nodes, and parsing an id is slow. */
+  /** A cache, since every change lists all nodes, and parsing an id is slow. */
   readonly #details = new Map<NodeId, Omit<NodeInfo, 'id' | 'status'>>();
 
   get self(): RunIdentity {
@@ -38,7 +38,7 @@ export class KnownNodes extends Part<Parts> {
     const { changed, clock, members } = this.parts;
     const { liveness, peerId, peerUid } = session;
     const { incarnation, processCount, uptimeMs } = reported;
-    // This process may have stood still after the arrival of the record.
+    // Date the heartbeat by its arrival, since this process may have been paused after that.
     const ageMs = clock.now() - liveness.lastReceivedAt;
     const lastHeartbeatAt = Math.floor(clock.wallNow() - ageMs);
     const { host, port } = this.#detailsOf(peerId);
@@ -54,13 +54,13 @@ export class KnownNodes extends Part<Parts> {
   /** A known node by its id, or by the name and address through which it was dialled. */
   find(text: string): NodeId | undefined {
     const { members, sessions } = this.parts;
-    // Most targets are ids from this node, and parsing an id costs as much as a whole message.
+    // Try the id as given first: most are canonical, and parsing costs as much as a whole message.
     const known = members.view.get(text as NodeId);
     if (known) return known.id;
     const target = withPort(text);
     const id = NodeId.tryParse(target);
     if (id && (id === this.self.id || members.view.get(id))) return id;
-    // Programs without types may pass any value.
+    // JavaScript callers may pass any value.
     if (typeof target !== 'string') return undefined;
     const at = target.indexOf('@');
     const name = at < 0 ? null : target.slice(0, at);
@@ -108,7 +108,7 @@ export class KnownNodes extends Part<Parts> {
 
   /** The connected nodes, sorted by id. */
   connected(): readonly NodeInfo[] {
-    // Read from the sessions: there are few of them even where many nodes are known.
+    // Start from the sessions, which may be far fewer than the known nodes.
     const ids = this.peerIds().filter((id) => this.isConnected(id));
     return ids.map((id) => this.infoOf(id));
   }

@@ -1,6 +1,6 @@
 /**
- * Keeps the view correct, from first-hand knowledge, gossip and the claims about this node. Gossip
- * never connects nodes; it only provides addresses to dial.
+ * Maintains the view from this node's own sessions and from gossip, and refutes wrong claims about
+ * this node. Gossip never makes a node count as connected; it only provides addresses to dial.
  */
 import { answersTo, type GossipView, toViewEntry, wholeView } from '../../membership/gossip.ts';
 import type { NodeId } from '../../membership/node-id.ts';
@@ -12,11 +12,11 @@ import type { Session } from '../session/session.ts';
 type Parts = Pick<BaseParts, 'changed' | 'clock' | 'config' | 'peers' | 'reporter' | 'sessions'>;
 
 const YEAR_MS = 31_557_600_000;
-/** An incarnation starts as a date in milliseconds. Incarnations further ahead are ignored. */
+/** An incarnation starts as a timestamp. Gossip with one further ahead than this is ignored. */
 const MAX_AHEAD_MS = 10 * YEAR_MS;
-/** No correct clock is earlier. */
+/** A floor for the wall clock, in case this machine's clock is not set. */
 const OLDEST_DATE = Date.UTC(2026, 0);
-/** How far this node may raise its incarnation above the date. */
+/** How far this node may raise its incarnation above the wall-clock time. */
 const MAX_OUTLIVED_MS = 2 * MAX_AHEAD_MS;
 
 /** Each eviction searches all tombstones, so only this many are allowed per `EVICTIONS_MS`. */
@@ -24,28 +24,32 @@ const MAX_EVICTIONS = 32;
 const EVICTIONS_MS = 100;
 
 export interface MembersOwner {
-  /** A node is alive by hearsay and not connected. Urgent while this node joins. */
+  /**
+   * Called when gossip reports a live node without a session. Urgent while this node is joining.
+   */
   learned(id: NodeId, isUrgent: boolean): void;
-  /** This node was claimed to be dead, and has refuted the claim. */
+  /** Called when this node has refuted a claim that it is dead. */
   refuted(): void;
   /** Whether a tombstone must stay: the node is connected, or a seed may bring it back. */
   isKept(id: NodeId): boolean;
   /**
-   * The tombstone of the node has been reaped after its time. Or else the node has given its slot
-   * to another one, and hearsay may bring it back.
+   * Called when a node leaves the view. With `isReaped` its tombstone has expired. Otherwise it was
+   * evicted for another node, and gossip may bring it back.
    */
   forgotten(id: NodeId, isReaped: boolean): void;
 }
 
 export class Members extends Part<Parts> {
   readonly #owner: MembersOwner;
-  /** Others only read it. */
+  /** Only this class modifies the view. */
   readonly view = new View(this.parts.config.limits.maxNodes);
   #self: RunIdentity;
-  /** Nodes alive only by hearsay, or reached only by their peers after a lost link; since when. */
+  /** The nodes that count as alive without a session, with the time of their last confirmation. */
   readonly #unmet = new Map<NodeId, number>();
-  /** Nodes never met, whose names may be invented, with the time at which their dials end. */
-  readonly #strangers = new Map<NodeId, number>();
+  /**
+   * The nodes never met, whose names may be invented, with the time until which they are dialled.
+   */
+  readonly #neverMet = new Map<NodeId, number>();
   #evictions = 0;
   #evictingSince = Number.NEGATIVE_INFINITY;
 
@@ -60,8 +64,8 @@ export class Members extends Part<Parts> {
     return this.#self;
   }
 
-  /** Whether this node begins an exchange or a renewal. A guest does, else the smaller id. */
-  begins({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
+  /** Whether this side starts exchanges and renewals: a guest does, or else the smaller id. */
+  initiates({ isGuest, peerId }: Pick<Session, 'isGuest' | 'peerId'>): boolean {
     return !isGuest && (this.parts.config.isGuest || this.#self.id < peerId);
   }
 
@@ -74,40 +78,40 @@ export class Members extends Part<Parts> {
     return Math.max(this.parts.clock.wallNow(), OLDEST_DATE);
   }
 
-  /** Raises the own incarnation above a higher one that a peer knows. */
-  outlive(incarnation: number): void {
+  /** Raises this node's incarnation above the one that a peer holds for it. */
+  raiseIncarnationAbove(incarnation: number): void {
     if (incarnation < this.#self.incarnation) return;
-    // A liar must not use up the numbers of later runs.
+    // Ignore absurd values, or a lying peer could use up the numbers of later runs.
     if (incarnation > this.#date() + MAX_OUTLIVED_MS) return;
     this.#self = { ...this.#self, incarnation: incarnation + 1 };
     this.#putSelf();
     this.parts.changed();
   }
 
-  /** Answers the claim that this run has ended. */
+  /** Refutes the claim that this run has ended, by raising the incarnation. */
   #refute(incarnation: number): void {
-    this.outlive(incarnation);
+    this.raiseIncarnationAbove(incarnation);
     this.#owner.refuted();
   }
 
   /** The incarnation that the receiver must exceed to count as alive here, or 0. */
-  heldAgainst(id: NodeId, uid: string): number {
+  incarnationToExceed(id: NodeId, uid: string): number {
     const known = this.view.get(id);
     if (!known || (known.uid === uid && known.state === 'alive')) return 0;
     return known.incarnation;
   }
 
-  /** Stores a proven session, the best evidence about a node. */
+  /** Records an authenticated session, which outweighs any gossip about the node. */
   proven(id: NodeId, uid: string, incarnation: number): void {
     // A new link to the same run does not change whether the node was met.
     const isHeld = this.parts.sessions.with(id)?.peerUid === uid;
     if (!isHeld && !this.#unmet.has(id)) this.unmet(id);
-    this.#strangers.delete(id);
+    this.#neverMet.delete(id);
     this.view.put({ id, uid, incarnation, state: 'alive', since: 0 });
     this.parts.changed();
   }
 
-  /** The node has greeted. From here on this node notices its end. */
+  /** Records a node's first heartbeat. From now on this node detects its failure itself. */
   met(id: NodeId): void {
     this.#unmet.delete(id);
   }
@@ -130,28 +134,28 @@ export class Members extends Part<Parts> {
     this.parts.changed();
   }
 
-  /** The node is not connected, but alive by hearsay. This node will dial it, or ask about it. */
+  /** Records that a node without a session counts as alive. It is dialled, or peers are asked. */
   unmet(id: NodeId): void {
     const { clock, config } = this.parts;
     const now = clock.now();
     this.#unmet.set(id, now);
-    const isStranger = this.#strangers.has(id);
-    if (isStranger) this.#strangers.set(id, now + config.limits.hearsayRetentionMs);
+    const isNeverMet = this.#neverMet.has(id);
+    if (isNeverMet) this.#neverMet.set(id, now + config.limits.hearsayRetentionMs);
   }
 
   /** Whether the node has never had a session with this node. */
-  isStranger(id: NodeId): boolean {
-    return this.#strangers.has(id);
+  isNeverMet(id: NodeId): boolean {
+    return this.#neverMet.has(id);
   }
 
-  /** False for a stranger that no node has confirmed for `hearsayRetentionMs`. */
+  /** False for a node never met that no peer has confirmed for `hearsayRetentionMs`. */
   isWorthDialling(id: NodeId): boolean {
-    return this.parts.clock.now() < (this.#strangers.get(id) ?? Number.POSITIVE_INFINITY);
+    return this.parts.clock.now() < (this.#neverMet.get(id) ?? Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Returns the nodes alive only by hearsay for `limitMs`. If a node dies young, perhaps no living
-   * node has met it. Gossip would then report it as alive for ever.
+   * The nodes that have been alive only by gossip for `limitMs`. If a node dies right after
+   * joining, no live node may have met it, and gossip alone would report it as alive forever.
    */
   doubtful(limitMs: number): readonly ViewEntry[] {
     const now = this.parts.clock.now();
@@ -166,13 +170,13 @@ export class Members extends Part<Parts> {
   }
 
   /**
-   * Whether one more node may be known. If necessary the oldest tombstone goes. A node with a
-   * session (`isMet`) may also replace a node known only by hearsay, or a list of invented names
-   * would keep new nodes out. Names never met go first, before nodes that cannot be reached for a
-   * while.
+   * Makes room for a node in the view, and returns whether there is room. It evicts the oldest
+   * tombstone. A node with a session (`isMet`) may also evict a node known only by gossip, or a
+   * list of invented names would keep new nodes out. Nodes never met are evicted before unreachable
+   * ones.
    */
   makeRoomFor(id: NodeId, isMet: boolean): boolean {
-    // Simultaneous handshakes may have seen the same free slot. Then several nodes go.
+    // Loop, since concurrent handshakes may have overfilled the view by taking the same free slot.
     while (!this.#hasRoomFor(id)) {
       const goes = this.#oldestTombstone() ?? (isMet ? this.#oldestHearsay() : null);
       if (goes === null) return false;
@@ -195,13 +199,13 @@ export class Members extends Part<Parts> {
   #oldestHearsay(): NodeId | null {
     const unmet = [...this.#unmet].map(([id, since]) => ({ id, since }));
     const mayGo = unmet.filter(({ id }) => !this.#owner.isKept(id));
-    const neverMet = mayGo.filter(({ id }) => this.#strangers.has(id));
+    const neverMet = mayGo.filter(({ id }) => this.#neverMet.has(id));
     return oldestOf(neverMet.length > 0 ? neverMet : mayGo);
   }
 
   #forget(id: NodeId, isReaped: boolean): void {
     this.#unmet.delete(id);
-    this.#strangers.delete(id);
+    this.#neverMet.delete(id);
     this.#owner.forgotten(id, isReaped);
   }
 
@@ -212,12 +216,12 @@ export class Members extends Part<Parts> {
     for (const gossiped of chunk.entries) {
       if (gossiped.state === 'alive' && this.view.holds(gossiped)) continue;
       const entry = gossiped.incarnation <= latest ? toViewEntry(gossiped, now) : null;
-      if (entry) this.#weigh(entry, isJoining);
+      if (entry) this.#mergeClaim(entry, isJoining);
     }
     return chunk.pull ? answersTo(this.view, chunk, now, this.parts.config.limits) : [];
   }
 
-  /** The news since these chunks were sent. */
+  /** The entries that have changed since these chunks were sent. */
   newsSince(sent: readonly GossipView[]): GossipView[] {
     const now = this.parts.clock.now();
     return sent.flatMap((chunk) => answersTo(this.view, chunk, now, this.parts.config.limits));
@@ -235,25 +239,27 @@ export class Members extends Part<Parts> {
     for (const { id } of reaped) this.#forget(id, true);
   }
 
-  #weigh(entry: ViewEntry, isJoining: boolean): void {
-    if (entry.id === this.#self.id) return this.#answerFor(entry);
+  #mergeClaim(entry: ViewEntry, isJoining: boolean): void {
+    if (entry.id === this.#self.id) return this.#handleClaimAboutSelf(entry);
     const session = this.parts.sessions.with(entry.id);
-    if (session) return this.#weighAgainstSession(entry, session);
-    // A tombstone of an unknown node protects nothing here, and would circulate for ever.
+    if (session) return this.#mergeClaimAboutPeer(entry, session);
+    // Ignore the tombstone of an unknown node, or it would circulate forever.
     if (entry.state !== 'alive' && !this.view.get(entry.id)) return;
     if (entry.state === 'alive' && !this.#hasRoomFor(entry.id)) this.#makeRoom(entry.id);
-    const isStranger = !this.view.get(entry.id) || this.#strangers.has(entry.id);
+    const isNeverMet = !this.view.get(entry.id) || this.#neverMet.has(entry.id);
     if (!this.view.merge(entry)) return;
     this.parts.changed();
     this.#unmet.delete(entry.id);
     if (entry.state === 'alive') {
-      if (isStranger) this.#strangers.set(entry.id, 0);
+      if (isNeverMet) this.#neverMet.set(entry.id, 0);
       this.unmet(entry.id);
       this.#owner.learned(entry.id, isJoining);
     } else if (entry.state === 'left') this.parts.peers.send(entry.id, { type: 'leave' });
   }
 
-  /** Limits evictions, so invented names cannot keep this node busy. Gossip repeats real names. */
+  /**
+   * Evicts at a limited rate, so invented names cannot keep this node busy. Real ones come again.
+   */
   #makeRoom(id: NodeId): void {
     const now = this.parts.clock.now();
     if (now - this.#evictingSince >= EVICTIONS_MS) {
@@ -266,27 +272,27 @@ export class Members extends Part<Parts> {
   }
 
   /** Handles a claim about this node. Refutes a wrong `down`, and reports another run. */
-  #answerFor(entry: ViewEntry): void {
+  #handleClaimAboutSelf(entry: ViewEntry): void {
     const { uid, incarnation } = this.#self;
     if (entry.incarnation < incarnation) return;
     if (entry.uid !== uid) {
       if (entry.state === 'alive') this.parts.reporter.nameConflict(entry.id, 'gossip');
     } else if (entry.state !== 'alive') this.#refute(entry.incarnation);
-    else if (entry.incarnation > incarnation) this.outlive(entry.incarnation);
+    else if (entry.incarnation > incarnation) this.raiseIncarnationAbove(entry.incarnation);
   }
 
-  /**
-   * A peer has received gossip that this node, to which it is connected, is dead or has another
-   * run.
-   */
+  /** Handles a connected peer's report of gossip that this node is dead, or has another run. */
   accused({ uid, incarnation }: Pick<RunIdentity, 'uid' | 'incarnation'>): void {
     if (incarnation < this.#self.incarnation) return;
     if (uid === this.#self.uid) this.#refute(incarnation);
     else this.parts.reporter.nameConflict(this.#self.id, 'gossip');
   }
 
-  /** A claim other than `alive` about a connected node goes to the accused node. */
-  #weighAgainstSession(entry: ViewEntry, session: Session): void {
+  /**
+   * Merges a claim about a connected node. One that contradicts the session is sent there to
+   * refute.
+   */
+  #mergeClaimAboutPeer(entry: ViewEntry, session: Session): void {
     const { uid, incarnation } = entry;
     const known = this.view.get(entry.id);
     if (known && incarnation < known.incarnation) return;
@@ -295,7 +301,7 @@ export class Members extends Part<Parts> {
     } else if (this.view.merge(entry)) this.parts.changed();
   }
 
-  /** A guest is in no view, also not in its own. */
+  /** Puts this node into its own view, unless it is a guest: guests are in no view. */
   #putSelf(): void {
     if (!this.parts.config.isGuest) this.view.put({ ...this.#self, state: 'alive', since: 0 });
   }

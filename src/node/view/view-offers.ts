@@ -1,10 +1,10 @@
 /**
- * Chooses the peers that get the whole view because their digest differs. In a round, each peer
- * gets the view at most once, and all together a limited number of entries, but at least one view.
- * The rest wait in a queue, so a peer whose digest always differs cannot block them.
+ * Chooses the peers that get the whole view because their digest differs. In each round, a peer
+ * gets the view at most once, and the total of entries is limited, though one view always fits. The
+ * other peers queue, so that one whose digest always differs cannot starve them.
  *
  * While many nodes join, all digests differ, and each view is outdated at once. Without the limit,
- * a hundred nodes had time only for sending views, and took each other for dead.
+ * a hundred nodes would spend all their time sending views, and take each other for dead.
  */
 import type { NodeId } from '../../membership/node-id.ts';
 import type { View } from '../../membership/view.ts';
@@ -14,7 +14,7 @@ export class ViewOffers {
   readonly #maxEntries: number;
   #since = Number.NEGATIVE_INFINITY;
   readonly #offeredTo = new Set<NodeId>();
-  /** By peer, with its last digest. The longest wait comes first. */
+  /** The waiting peers with their last digest, in order of arrival. */
   readonly #waiting = new Map<NodeId, string>();
 
   constructor(roundMs: number, maxEntries: number) {
@@ -26,7 +26,7 @@ export class ViewOffers {
     return this.#waiting.size > 0;
   }
 
-  /** A peer's digest differs. The peer gets the view in its turn, at most once per round. */
+  /** Queues a peer whose digest differs, unless it has already got the view in this round. */
   want(now: number, id: NodeId, digest: string): void {
     this.#beginIfDue(now);
     if (!this.#offeredTo.has(id)) this.#waiting.set(id, digest);
@@ -50,7 +50,7 @@ export class ViewOffers {
     return null;
   }
 
-  /** The peer is gone, and waits no longer. */
+  /** Removes a peer from the queue. */
   drop(id: NodeId): void {
     this.#waiting.delete(id);
   }

@@ -25,7 +25,7 @@ function seedsWith(connected: readonly NodeId[]) {
         reconnectMaxDelayMs: 100,
       },
       dialling: {
-        againPorts: ports,
+        retryPorts: ports,
         reachPorts: ports,
         slots: {},
         later: (tell: () => void) => tell(),

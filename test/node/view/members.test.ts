@@ -216,11 +216,11 @@ describe('what is known first hand', () => {
   it('gives the incarnation that a peer must exceed, unless that same run is known alive', () => {
     const { all, hear } = members();
     hear(claim(B));
-    expect(all.heldAgainst(B, uid('b'))).toBe(0);
-    expect(all.heldAgainst(B, uid('c'))).toBe(100);
+    expect(all.incarnationToExceed(B, uid('b'))).toBe(0);
+    expect(all.incarnationToExceed(B, uid('c'))).toBe(100);
     hear(claim(B, { state: 'down' }));
-    expect(all.heldAgainst(B, uid('b'))).toBe(100);
-    expect(all.heldAgainst(C, uid('c'))).toBe(0);
+    expect(all.incarnationToExceed(B, uid('b'))).toBe(100);
+    expect(all.incarnationToExceed(C, uid('c'))).toBe(0);
   });
 
   it('ignores an incarnation from the distant future, and can exceed any that it accepts', () => {
@@ -230,7 +230,7 @@ describe('what is known first hand', () => {
     expect(told).toEqual([]);
     hear(claim(B, { incarnation: tenYears }));
     expect(told).toEqual([`learned ${B}`]);
-    all.outlive(tenYears);
+    all.raiseIncarnationAbove(tenYears);
     expect(all.self.incarnation).toBe(tenYears + 1);
   });
 
@@ -239,9 +239,9 @@ describe('what is known first hand', () => {
     connect(B);
     const before = changes();
     all.updateIncarnation(B, uid('b'), 100);
-    all.outlive(10);
+    all.raiseIncarnationAbove(10);
     expect(changes()).toBe(before);
-    all.outlive(50);
+    all.raiseIncarnationAbove(50);
     expect(changes()).toBe(before + 1);
   });
 });

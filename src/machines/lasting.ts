@@ -1,8 +1,9 @@
 import type { AnyActorRef } from 'xstate';
 
 /**
- * An effect from the entry of a state to its exit or the end of the actor, as two actions. An
- * invoked actor is easier to read, but takes a quarter of the charts' time with a hundred peers.
+ * Creates entry and exit actions for an effect that lasts while a state is active, or until the
+ * actor ends. An invoked actor would read better, but takes a quarter of the charts' time with a
+ * hundred peers.
  */
 export function lasting<Args extends { readonly self: AnyActorRef }>(
   begin: (args: Args) => (() => void) | undefined,

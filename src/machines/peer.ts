@@ -19,7 +19,7 @@ import type { NodeDownReason } from '../membership/node-info.ts';
 export type PeerEvent =
   /** Dial now, also after the peer has left or after a hang-up. */
   | { readonly type: 'dial' }
-  /** A peer known by hearsay has not dialled. Dial, unless the chart awaits its next try. */
+  /** A peer known by gossip has not dialled this node. Dial it, unless a backoff is running. */
   | { readonly type: 'introduced' }
   | { readonly type: 'dial.failed'; readonly failure: ConnectReason }
   /** An authenticated session with a run of the peer exists. It replaces the current session. */
@@ -34,7 +34,7 @@ export type PeerEvent =
   | { readonly type: 'leave' }
   /** One of the two sides wants no session for now. */
   | { readonly type: 'hangup' }
-  /** Raised by the chart itself, once the peer has been connected for T after failures. */
+  /** Raised by the chart itself, once a peer that had failed has stayed up for `silenceLimitMs`. */
   | { readonly type: 'healthy' };
 
 export type PeerEmitted =
@@ -47,7 +47,7 @@ export type PeerEmitted =
 
 export interface PeerInput {
   readonly peer: NodeId;
-  /** Silence limit T. Earlier failures are forgotten after a session of this length. */
+  /** The silence after which a peer is down. A session that lasts this long resets the backoff. */
   readonly silenceLimitMs: number;
   /** The time in which the first heartbeat must arrive over a new session. */
   readonly greetTimeoutMs: number;
@@ -57,7 +57,7 @@ export interface PeerInput {
 
 export interface PeerContext extends PeerInput {
   readonly session: number | null;
-  /** Waits planned since the peer was last healthy. */
+  /** The number of backoffs since the peer was last healthy. */
   readonly attempt: number;
   readonly delayMs: number;
   readonly lastFailure: ConnectReason | NodeDownReason | null;
@@ -70,7 +70,7 @@ const NO_GREETING = {
   actions: { type: 'failDial', params: { failure: 'timeout' } },
 } as const;
 
-/** The end of a connection. */
+/** The transition out of `connected`, which emits `down` with this reason. */
 function down<TTarget extends string>(target: TTarget, reason: NodeDownReason) {
   return { target, actions: { type: 'goDown', params: { reason } } } as const;
 }
@@ -116,7 +116,7 @@ export const peerMachine = setup({
       if (!context.reported) enqueue.emit({ type: 'unreachable', failure });
     }),
     riseUp: enqueueActions(({ context, enqueue }) => {
-      // Mostly there is no failure to forget, and one timer per link is slow when many nodes meet.
+      // Set the timer only if there is a backoff to reset: timers are costly when many nodes meet.
       if (context.attempt > 0) {
         enqueue.raise({ type: 'healthy' }, { id: 'healthy', delay: 'silenceLimit' });
       }
@@ -172,7 +172,8 @@ export const peerMachine = setup({
           entry: 'beginDial',
           exit: 'endDial',
           on: {
-            // Also after a dial which led back to this node: the address may lead elsewhere later.
+            // Retry even if the dial reached this node itself: the address may lead elsewhere
+            // later.
             'dial.failed': {
               target: '#peer.disconnected.waiting',
               actions: { type: 'failDial', params: ({ event }) => event },
@@ -200,7 +201,7 @@ export const peerMachine = setup({
       exit: cancel('healthy'),
       on: {
         healthy: { actions: 'forgetFailures' },
-        // The same run has moved to a better link. No event reports this.
+        // The same run has moved to a new link. Users see no down or up for this.
         session: { actions: ['closeHeld', 'adopt'] },
         hangup: down('disconnected', 'connection_closed'),
         leave: down('disconnected.left', 'graceful_shutdown'),

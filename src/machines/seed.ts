@@ -30,7 +30,7 @@ export type SeedEvent =
 export interface SeedInput {
   /** As configured: `name@host:port` or `host:port`. */
   readonly seed: string;
-  /** Silence limit T. Earlier failures are forgotten after a session of this length. */
+  /** The silence after which a peer is down. A session that lasts this long resets the backoff. */
   readonly silenceLimitMs: number;
   readonly backoff: (attempt: number) => number;
 }

@@ -16,7 +16,7 @@ export interface Seed {
   readonly text: string;
 }
 
-/** Returns the address, or the reason why the text is invalid. `problemOf` judges the host. */
+/** Returns the address, or why the string is invalid. `problemOf` validates the host. */
 export function readAddress(text: string, problemOf = hostProblem): SocketAddress | string {
   if (text.includes('://')) return 'is a URL: expected host:port';
   const colon = text.lastIndexOf(':');
@@ -40,7 +40,7 @@ export function readAddress(text: string, problemOf = hostProblem): SocketAddres
 
 const PORT_RULE = 'port must be an integer from 1 to 65535, in decimal digits without leading zero';
 
-/** The address of a run's mailbox in the store. It is in no node id, and no name server sees it. */
+/** The pseudo-address of a run's mailbox in the store. It is in no node id, and never resolved. */
 export function storeAddressOf(uid: string): SocketAddress {
   return { host: `${uid}.store.invalid`, port: 1 };
 }
@@ -50,7 +50,7 @@ export function uidAt({ host }: SocketAddress): string {
   return host.slice(0, host.indexOf('.'));
 }
 
-/** Takes a host, or `host:port`. */
+/** Whether a host, or `host:port`, is an address from `storeAddressOf`. */
 export function isStoreAddress(address: string): boolean {
   return /^[0-9a-f]{32}\.store\.invalid(?::1)?$/.test(address);
 }
@@ -72,7 +72,7 @@ export function parseSeed(text: string): Seed {
   return { name, ...read, text: name === null ? address : `${name}@${address}` };
 }
 
-/** Adds the default port to a bare `name@host`. Programs without types may pass any value. */
+/** Adds the default port to a bare `name@host`. JavaScript callers may pass any value. */
 export function withPort(target: string): string {
   const isPortless = typeof target === 'string' && /^[^@]+@(?:[^:[\]]+|\[[^\]]+\])$/.test(target);
   return isPortless ? `${target}:${CLUSTER_DEFAULTS.PORT}` : target;

@@ -15,14 +15,16 @@ export type AdmissionVerdict =
     }
   | {
       readonly kind: 'challenge';
-      /** The status of the refusal if the old session still responds. Else the peer replaces it. */
+      /**
+       * The refusal to send if the existing session is still alive. Otherwise the peer replaces it.
+       */
       readonly ifAlive: 'duplicate' | 'nameConflict';
     };
 
 export interface AdmissionInput {
   readonly self: Pick<RunIdentity, 'id'>;
   readonly leaving: boolean;
-  /** Whether this node may know one more node. */
+  /** Whether the view has room for one more node. */
   readonly hasRoom: boolean;
   /** The wanted node: a full id, `name@` for any node of this name, or '' for any node. */
   readonly expectedPeer: string;
@@ -60,17 +62,17 @@ export function isIntroduction(expectedPeer: string): boolean {
   return expectedPeer === '' || expectedPeer.endsWith('@');
 }
 
-/** No session has the name. Only a later or a finished run of the peer prevents its admission. */
+/** Decides when no session has the id. Refuses only a run that is outdated or has left. */
 function admitNew(peer: RunIdentity, known: ViewEntry | undefined): AdmissionVerdict {
   if (known === undefined || known.incarnation < peer.incarnation) return { kind: 'accept' };
-  // The view wrongly says `down`. The greeting names the incarnation that the peer must exceed.
+  // The same run is admitted even if the view says `down`. `hello` makes it raise its incarnation.
   const isSameRun = known.uid === peer.uid;
   return isSameRun && known.state !== 'left'
     ? { kind: 'accept' }
     : refuse('stale', known.incarnation);
 }
 
-/** A session has the name, and keeps it while its peer is alive. */
+/** Decides when a session already has the id, which it keeps as long as its peer is alive. */
 function admitBeside(
   peer: RunIdentity,
   sessionUid: string,

@@ -10,7 +10,7 @@ import { compareClaims, type Retention, retentionMs, type View, type ViewEntry }
 
 export interface GossipEntry extends Pick<ViewEntry, 'incarnation' | 'state' | 'uid'> {
   readonly id: string;
-  /** The age of the tombstone, 0 while alive. No date, since clocks of nodes share no zero. */
+  /** The age of the tombstone, or 0 while alive. It is no timestamp, since clocks differ. */
   readonly ageMs: number;
 }
 
@@ -53,13 +53,13 @@ export function answersTo(
     if (entry.id <= chunk.after || (chunk.upTo !== null && entry.id > chunk.upTo)) return false;
     if (!isGossiped(entry, now, limits)) return false;
     const other = theirs.get(entry.id);
-    // Ages always differ by the time of travel. If ages were news, answers would never end.
+    // Ignore ages: they always differ by the transit time, so the answers would never end.
     return other === undefined || compareClaims(entry, other) > 0;
   });
   return news.length === 0 ? [] : ranges({ ...chunk, pull: false }, news, now, limits);
 }
 
-/** Checks and converts an entry. Null for an entry which no correct node sends. */
+/** Validates and converts an entry. Returns null for one that no correct node would send. */
 export function toViewEntry(entry: GossipEntry, now: number): ViewEntry | null {
   const { id, uid, incarnation, state, ageMs } = entry;
   if (!isNodeId(id) || uid === '') return null;
@@ -74,7 +74,10 @@ export function toGossipEntry(entry: ViewEntry, now: number): GossipEntry {
   return { id, uid, incarnation, state, ageMs };
 }
 
-/** An older tombstone would return to nodes which have just forgotten it. */
+/**
+ * Tombstones are gossiped for half their retention, or they would return to nodes that expired
+ * them.
+ */
 function isGossiped(entry: ViewEntry, now: number, retention: Retention): boolean {
   return entry.state === 'alive' || now - entry.since <= retentionMs(entry.state, retention) / 2;
 }

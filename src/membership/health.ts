@@ -1,6 +1,7 @@
 /**
- * How much this node doubts itself: 0 is healthy, 8 is worst. After "Lifeguard: local health
- * awareness for more accurate failure detection" (Dadgar, Phillips, Currey).
+ * The local health score, by which a node suspects itself: 0 is healthy, 8 is worst. After
+ * "Lifeguard: local health awareness for more accurate failure detection" (Dadgar, Phillips,
+ * Currey).
  */
 
 const MAX_HEALTH_SCORE = 8;
@@ -15,15 +16,15 @@ export interface Health {
 
 export const HEALTHY: Health = { score: 0, isTroubled: false, silent: 0 };
 
-/** A timer was late, or this node had to refute its own death. */
+/** Worsens the score by one, after a late timer or a refuted claim that this node is dead. */
 export function troubled(health: Health): Health {
   const score = Math.min(MAX_HEALTH_SCORE, health.score + 1);
   return { ...health, score, isTroubled: true };
 }
 
 /**
- * One more peer fell silent. If most peers do so in one interval, and at least two, this node
- * itself has probably stopped receiving. Each interval counts once.
+ * Counts a peer that fell silent. If most peers do so in one interval, and at least two, this node
+ * has probably stopped receiving, and the score worsens once for that interval.
  */
 export function fellSilent(health: Health, peers: number): Health {
   const silent = health.silent + 1;
@@ -32,7 +33,7 @@ export function fellSilent(health: Health, peers: number): Health {
   return isMost && !wasMost ? { ...troubled(health), silent } : { ...health, silent };
 }
 
-/** A heartbeat interval has ended. An interval without trouble lowers the score by one. */
+/** Ends a heartbeat interval. One without trouble improves the score by one. */
 export function intervalPassed({ score, isTroubled }: Health): Health {
   return { score: isTroubled ? score : Math.max(0, score - 1), isTroubled: false, silent: 0 };
 }

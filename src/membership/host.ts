@@ -6,7 +6,7 @@ const LABEL = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/i;
 /** Resolvers also know names with underscores, for example of services in Docker Compose. */
 const DIALLED_LABEL = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/i;
 
-/** Most texts have no colon, and the pattern of `node:net` is slow for them. */
+/** Tests for a colon first, because the pattern of `node:net` is slow, and most hosts have none. */
 function isIPv6(text: string): boolean {
   return text.includes(':') && isIPv6Text(text);
 }
@@ -29,7 +29,7 @@ export function dialledHostProblem(host: string): string | null {
   return labelsProblem(host.endsWith('.') ? host.slice(0, -1) : host, DIALLED_LABEL);
 }
 
-/** The faults of a host which are no matter of its labels. */
+/** Finds the problems of a host other than invalid DNS labels. */
 function addressProblem(host: string): string | null {
   if (host === '') return 'host is empty';
   if (host === 'undefined') return 'host is the word "undefined": a variable has no value';

@@ -1,4 +1,4 @@
-/** The rules of failure detection, as pure functions for the heartbeat loop. */
+/** The rules of failure detection, as pure functions. T is the silence limit, `silenceLimitMs`. */
 import { FIXED } from '../limits.ts';
 
 /** A heartbeat counts as missed after a tolerance of one fifth. */
@@ -11,23 +11,23 @@ export function suspectAfterMs(intervalMs: number, limitMs: number): number {
   return Math.min(missedBeatMs(intervalMs), (limitMs * 2) / 3);
 }
 
-export interface Rhythm {
+export interface HeartbeatTiming {
   readonly heartbeatIntervalMs: number;
-  /** T. */
+  /** The silence after which a peer counts as down. */
   readonly silenceLimitMs: number;
 }
 
-/** A cheap first test: whether the silence is too short to matter with any pauses or health. */
+/** A fast path: whether the silence is too short to matter, whatever the pauses and the health. */
 export function isPlainlyFresh(
   silenceMs: number,
   reverseSilenceMs: number,
-  { heartbeatIntervalMs, silenceLimitMs }: Rhythm,
+  { heartbeatIntervalMs, silenceLimitMs }: HeartbeatTiming,
 ): boolean {
   const isRecent = silenceMs < suspectAfterMs(heartbeatIntervalMs, silenceLimitMs);
   return isRecent && reverseSilenceMs < missedBeatMs(heartbeatIntervalMs);
 }
 
-/** The longest time between two looks at the deadlines. */
+/** The longest interval between two sweeps over the sessions' deadlines. */
 export function sweepTickMs(intervalMs: number): number {
   return Math.min(250, Math.max(20, intervalMs / 10));
 }
@@ -40,12 +40,12 @@ export function nextBeatMs(machineMs: number, intervalMs: number): number {
   return intervalMs - (machineMs % intervalMs);
 }
 
-/** Whether a timer was so late that the process must have stood still. */
+/** Whether a timer was so late that the process must have been paused or blocked. */
 export function isPause(lagMs: number, intervalMs: number): boolean {
   return lagMs > Math.max(100, intervalMs / 4);
 }
 
-/** The time in which an older session has to show a sign of life. */
+/** How long an existing session has to answer a ping, when another handshake claims its id. */
 export function challengeTimeoutMs(limitMs: number): number {
   return Math.min(FIXED.maxChallengeMs, limitMs / 2);
 }
@@ -55,15 +55,15 @@ export function inquiryMs(limitMs: number): number {
   return limitMs / 3;
 }
 
-/** The times in which this process stood still and could not receive from its peers. */
+/** The pauses of this process, during which it could not receive from its peers. */
 export interface Pauses {
   readonly longestMs: number;
   readonly sumMs: number;
 }
 
 /**
- * The time which pauses of this process take off the silence of a peer. One long pause counts in
- * full. Short pauses count up to 2 T, or a process that is always late would never report a death.
+ * The time that pauses of this process deduct from a peer's silence. One long pause counts in full.
+ * Short ones count up to 2 T, or a process that is always late would never report a failure.
  */
 export function creditMs({ longestMs, sumMs }: Pauses, limitMs: number): number {
   return Math.max(longestMs, Math.min(2 * limitMs, sumMs));
@@ -85,25 +85,25 @@ export interface Evidence {
   /** The time since the last record of the peer. */
   readonly silenceMs: number;
   readonly pauses: Pauses;
-  /** How long the peer had received nothing from this node, by the last heartbeat of the peer. */
+  /** How long the peer had received nothing from this node, according to its last heartbeat. */
   readonly reverseSilenceMs: number;
 }
 
 export interface Tolerance {
   readonly intervalMs: number;
-  /** T. */
+  /** The silence limit T, before any extension for pauses or health. */
   readonly limitMs: number;
   /** The health score, from 0 to 8. */
   readonly score: number;
 }
 
 /**
- * Each verdict starts exactly at its limit: nodeDown is due at T, not later. `doubtful` means: ask
- * other nodes.
+ * Judges a peer's silence. Each verdict starts exactly at its limit, so nodeDown comes at T, not
+ * later. `doubtful` means that it is time to ask other nodes about the peer.
  *
- * A peer which no longer receives from this node ends the session before it falls silent. If the
- * peer then does fall silent, it has given up the link, and this node need not wait for T. This
- * holds only for a last heartbeat shortly before T: one late heartbeat of this node proves nothing.
+ * A peer that receives nothing from this node ends the session at its own limit. So if its last
+ * heartbeat reported a silence of nearly T, and it then falls silent, it has given up the link, and
+ * this node need not wait for T. A report of one late heartbeat proves nothing.
  */
 export function judge(evidence: Evidence, tolerance: Tolerance): Verdict {
   const { silenceMs, pauses, reverseSilenceMs } = evidence;

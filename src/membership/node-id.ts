@@ -16,12 +16,12 @@ export interface NodeIdComponents {
 }
 
 const OCTET = '(?:25[0-5]|2[0-4]\\d|1\\d\\d|[1-9]?\\d)';
-/** The most common form in one step, since a record of gossip may hold a thousand ids. */
+/** A fast path for the most common form of id, since a record of gossip may hold a thousand. */
 const WITH_IPV4 = new RegExp(
   `^([A-Za-z][\\w-]{0,${FIXED.maxNodeNameLength - 1}})@((?:${OCTET}\\.){3}${OCTET}):([1-9]\\d{0,4})$`,
 );
 
-/** Null for all other texts, valid or not. The text of a result is canonical. */
+/** Parses a canonical id with an IPv4 host. Returns null for any other string, valid or not. */
 function readCommon(text: string): NodeIdComponents | null {
   const match = WITH_IPV4.exec(text);
   if (match === null) return null;

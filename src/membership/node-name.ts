@@ -1,7 +1,7 @@
 /** The part of a node id before the `@`. */
 import { FIXED } from '../limits.ts';
 
-/** The reason why a text is no valid node name, or null. */
+/** Why a string is not a valid node name, or null. */
 export function nodeNameProblem(name: string): string | null {
   if (name === '') return 'name is empty';
   if (name.length > FIXED.maxNodeNameLength) {
@@ -15,7 +15,7 @@ export function nodeNameProblem(name: string): string | null {
 }
 
 /**
- * A valid name that looks like the text, or null for a text without letters and digits. The host
+ * Suggests a valid name that resembles `text`, or null if that has no letters or digits. The host
  * names of containers often begin with a digit, and full host names contain dots.
  */
 export function similarNodeName(text: string): string | null {
@@ -36,7 +36,7 @@ export function guestName(name: string, uid: string): string {
   return `${name.slice(0, room)}-${uid.slice(0, UID_DIGITS)}`;
 }
 
-/** A guest has no port, and an id needs one. */
+/** A placeholder, since a guest has no port and an id needs one. */
 export const GUEST_PORT = 1;
 
 /** Whether the id looks like that of a guest. */

@@ -1,24 +1,24 @@
 /**
- * The number of handshakes a node has under way at once: additive increase, multiplicative
+ * The number of concurrent handshakes of a node, controlled by additive increase and multiplicative
  * decrease, as in TCP (Chiu and Jain, 1989).
  *
- * If all nodes of a busy machine begin as many handshakes as they may, each handshake slows down
- * the others. They all miss their deadlines, and the work is lost.
+ * If all nodes of a busy machine began as many handshakes as they may, each would slow down the
+ * others. All would time out, and the work would be lost.
  */
 import { FIXED } from '../limits.ts';
 
 export interface Pace {
-  /** The number of dials at once, which may have a fraction. */
+  /** The number of concurrent dials. It may be fractional. */
   readonly window: number;
-  /** The time after the TCP answer in which a dial lets the next one begin. */
+  /** How long a dial keeps its slot after the TCP connect, before the next one may begin. */
   readonly turnMs: number;
   /** Whether the last handshake was slow. */
   readonly isSlow: boolean;
 }
 
 /**
- * How long a peer needed for its first answer, which never waits for a turn on its side. Kernels
- * answer at once, so `tcpMs` is the time of one round trip.
+ * The time that a peer took to answer the greeting, without the network's share. The kernel answers
+ * a TCP connect at once, so `tcpMs` measures one round trip.
  */
 export function lagMs(tcpMs: number, answerMs: number, roundTrips: number): number {
   return Math.max(0, answerMs - roundTrips * tcpMs);

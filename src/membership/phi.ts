@@ -53,7 +53,7 @@ export function deviationsAt(phi: number): number {
   return high;
 }
 
-/** Enough samples to see a rhythm, and few enough to follow its changes. */
+/** Enough samples for a stable estimate, and few enough to follow changes. */
 const MAX_SAMPLES = 200;
 
 /** The last intervals between heartbeats of a peer. */

@@ -1,9 +1,9 @@
 /**
  * Decides which of two nodes dials first when many nodes learn of each other at once.
  *
- * Of two crossing connections, one handshake is in vain. So each node first dials half of its
- * peers, and the other half dials this node. As on a chessboard, both sides see the same colours.
- * If the order of ids alone decided, the smallest node would have to dial all nodes.
+ * When two dials cross, one handshake is wasted. So each node first dials half of its peers, and
+ * waits for the other half. A hash colours the ids like a chessboard, so both sides agree. If the
+ * order of ids alone decided, the node with the smallest id would have to dial all others.
  */
 import { FIXED } from '../limits.ts';
 import type { NodeId } from './node-id.ts';
@@ -12,12 +12,16 @@ export function dialsFirst(self: NodeId, peer: NodeId): boolean {
   return (isBlack(self) === isBlack(peer)) === self < peer;
 }
 
-/** How many delays this node waits: one for each round of `maxDials` dials that a peer may need. */
+/**
+ * The multiplier of `hearsayDialDelayMs`: one for each batch of `maxDials` dials that a peer needs.
+ */
 export function hearsayDelays(known: number, maxDials: number): number {
   return Math.min(FIXED.maxHearsayDelays, Math.ceil(known / maxDials));
 }
 
-/** The highest bit of an FNV-1a hash. A sum would fail for names and ports numbered together. */
+/**
+ * The top bit of an FNV-1a hash. A checksum would be biased when names and ports count up together.
+ */
 function isBlack(id: NodeId): boolean {
   let hash = 0x811c9dc5;
   for (let i = 0; i < id.length; i += 1) hash = Math.imul(hash ^ id.charCodeAt(i), 0x01000193);

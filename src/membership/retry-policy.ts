@@ -115,7 +115,7 @@ function between(lowest: number, highest: number, random: () => number): number 
   return Math.min(highest, lowest + Math.floor(random() * (highest - lowest + 1)));
 }
 
-/** Cuts off the fraction. NaN becomes the bound. */
+/** Truncates to an integer of at least `bound`. NaN becomes `bound`. */
 function wholeAtLeast(bound: number, value: number): number {
   return Number.isNaN(value) ? bound : Math.max(bound, Math.trunc(value));
 }

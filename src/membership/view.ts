@@ -1,4 +1,6 @@
-/** The table of known nodes. A merge keeps the maximum, so the order of news does not matter. */
+/**
+ * The table of known nodes. A merge keeps the greater entry, so the order of updates is irrelevant.
+ */
 import { hash } from 'node:crypto';
 import type { Limits } from '../limits.ts';
 import type { NodeId } from './node-id.ts';
@@ -52,8 +54,8 @@ export class View {
   readonly #entries = new Map<NodeId, ViewEntry>();
   readonly #tombstones = new Map<NodeId, ViewEntry>();
   #sorted: readonly ViewEntry[] | null = null;
-  /** The combined prints of all live nodes. */
-  #print = NO_PRINT;
+  /** The XOR of the fingerprints of all live nodes. */
+  #fingerprint = NO_FINGERPRINT;
   #digest: string | null = null;
 
   constructor(maxNodes: number) {
@@ -68,14 +70,16 @@ export class View {
     return this.#entries.get(id);
   }
 
-  /** Whether the view has exactly this claim. Then the claim needs no further check. */
+  /** Whether the view already has this run as alive, with this incarnation. */
   holds(claim: Pick<ViewEntry, 'uid' | 'incarnation'> & { readonly id: string }): boolean {
     const known = this.#entries.get(claim.id as NodeId);
     if (known?.state !== 'alive') return false;
     return known.uid === claim.uid && known.incarnation === claim.incarnation;
   }
 
-  /** Keeps the newer entry. Returns false if at most the age is new, or the view has no room. */
+  /**
+   * Keeps the newer entry. Returns false if nothing but the age has changed, or the view is full.
+   */
   merge(entry: ViewEntry): boolean {
     const before = this.#entries.get(entry.id);
     if (before === undefined && this.#entries.size >= this.#maxNodes) return false;
@@ -84,11 +88,11 @@ export class View {
     return before === undefined || compareClaims(before, entry) !== 0;
   }
 
-  /** Stores first-hand knowledge without a comparison: a proven session outweighs every claim. */
+  /** Stores an entry without comparing it, for first-hand knowledge, which outweighs any gossip. */
   put(entry: ViewEntry): void {
-    // A live node has no `since`. One value for all keeps equal views equal in every field.
+    // Normalise `since` for live nodes, so that equal views are equal in every field.
     const stored = entry.state === 'alive' ? { ...entry, since: 0 } : entry;
-    this.#print ^= printOf(this.#entries.get(entry.id)) ^ printOf(stored);
+    this.#fingerprint ^= fingerprintOf(this.#entries.get(entry.id)) ^ fingerprintOf(stored);
     this.#entries.set(entry.id, stored);
     if (stored.state === 'alive') this.#tombstones.delete(entry.id);
     else this.#tombstones.set(entry.id, stored);
@@ -96,7 +100,7 @@ export class View {
   }
 
   delete(id: NodeId): void {
-    this.#print ^= printOf(this.#entries.get(id));
+    this.#fingerprint ^= fingerprintOf(this.#entries.get(id));
     this.#tombstones.delete(id);
     if (this.#entries.delete(id)) this.#forgetDerived();
   }
@@ -107,21 +111,23 @@ export class View {
     return this.#sorted;
   }
 
-  /** In no certain order. */
+  /** The entries of the nodes that are down or have left, in no particular order. */
   tombstones(): Iterable<ViewEntry> {
     return this.#tombstones.values();
   }
 
   /** 16 hex digits. Tombstones do not count, since nodes forget them at different times. */
   get digest(): string {
-    this.#digest ??= textOf(this.#print);
+    this.#digest ??= textOf(this.#fingerprint);
     return this.#digest;
   }
 
   /** The digest of this view together with the given run. */
   digestWith(run: RunIdentity): string {
     if (this.holds(run)) return this.digest;
-    return textOf(this.#print ^ printOf(this.#entries.get(run.id)) ^ printOf(run));
+    return textOf(
+      this.#fingerprint ^ fingerprintOf(this.#entries.get(run.id)) ^ fingerprintOf(run),
+    );
   }
 
   /** Removes and returns tombstones older than their retention, except the ones to keep. */
@@ -146,25 +152,25 @@ function byId(a: Pick<ViewEntry, 'id'>, b: Pick<ViewEntry, 'id'>): number {
   return a.id < b.id ? -1 : 1;
 }
 
-const NO_PRINT = 0n;
+const NO_FINGERPRINT = 0n;
 
-/** Remembered, since an entry is removed by the same print, mostly much later. */
-const prints = new WeakMap<RunIdentity, bigint>();
+/** A cache, since removing an entry needs its fingerprint again. */
+const fingerprints = new WeakMap<RunIdentity, bigint>();
 
 /**
- * 64 bits of the hash of a live entry, and 0 for a tombstone. Exclusive or adds and removes prints
- * in any order, so a change costs one hash in a view of any size.
+ * 64 bits of the hash of a live entry, and 0 for a tombstone. XOR adds and removes fingerprints in
+ * any order, so a change costs one hash in a view of any size.
  */
-function printOf(run: (RunIdentity & { readonly state?: NodeState }) | undefined): bigint {
-  if (run === undefined || (run.state ?? 'alive') !== 'alive') return NO_PRINT;
-  const known = prints.get(run);
+function fingerprintOf(run: (RunIdentity & { readonly state?: NodeState }) | undefined): bigint {
+  if (run === undefined || (run.state ?? 'alive') !== 'alive') return NO_FINGERPRINT;
+  const known = fingerprints.get(run);
   if (known !== undefined) return known;
   const text = JSON.stringify([run.id, run.uid, run.incarnation]);
-  const print = BigInt(`0x${hash('sha256', text, 'hex').slice(0, DIGEST_DIGITS)}`);
-  prints.set(run, print);
-  return print;
+  const fingerprint = BigInt(`0x${hash('sha256', text, 'hex').slice(0, DIGEST_DIGITS)}`);
+  fingerprints.set(run, fingerprint);
+  return fingerprint;
 }
 
-function textOf(print: bigint): string {
-  return print.toString(16).padStart(DIGEST_DIGITS, '0');
+function textOf(fingerprint: bigint): string {
+  return fingerprint.toString(16).padStart(DIGEST_DIGITS, '0');
 }

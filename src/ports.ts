@@ -1,8 +1,8 @@
 /**
- * Everything a node gets passed in: time, randomness, keys, names, the network and the logger.
+ * Everything that is injected into a node: time, randomness, keys, DNS, the network and the logger.
  *
- * Below the facade no code reads a global clock, opens a socket or uses promises. A whole cluster
- * can therefore run on a virtual clock and a memory network with one seed.
+ * The code that runs a node uses these ports, never a global clock or a socket. A whole cluster can
+ * therefore run on a virtual clock and a memory network, and be repeated from one seed.
  */
 
 /** An opaque timer handle, meaningful only to the clock that created it. */
@@ -42,7 +42,7 @@ export interface KeyPair {
 
 export interface Keys {
   pair(): KeyPair;
-  /** Stretches a secret with scrypt to 32 bytes. Remembers the result, which costs 30 ms. */
+  /** Stretches a secret to 32 bytes with scrypt. The result is cached, since this takes 30 ms. */
   stretch(secret: Uint8Array, clusterName: string): Uint8Array;
 }
 
@@ -51,7 +51,9 @@ export type Resolved =
   | { readonly ok: false; readonly error: Error };
 
 export interface Resolver {
-  /** Finds all addresses of a host. Calls `done` once and later. The returned function cancels. */
+  /**
+   * Finds all addresses of a host. Calls `done` once, asynchronously. Returns a cancel function.
+   */
   resolve(host: string, done: (result: Resolved) => void): () => void;
 }
 
@@ -71,13 +73,13 @@ export interface LinkError extends Error {
   readonly fault?: LinkFault | undefined;
 }
 
-/** Bytes in one piece or in several, so that large ones need not be copied together. */
+/** Bytes in one piece or in several, so that large ones need not be concatenated. */
 export type Bytes = Uint8Array | readonly Uint8Array[];
 
 export interface LinkHandlers {
   /** After `keep`, the chunk is valid only during the call. */
   data(chunk: Uint8Array): void;
-  /** The network takes data again after `write` has returned false. */
+  /** Called when the link can take data again, after `write` has returned false. */
   drain(): void;
   /** Called exactly once and last, whichever side ended the link. */
   closed(error: LinkError | null): void;
@@ -87,14 +89,14 @@ export interface LinkHandlers {
 export interface NodeClaim {
   readonly clusterName: string;
   readonly nodeName: string;
-  /** Without brackets. */
+  /** The host, without the brackets of an IPv6 address. */
   readonly host: string;
 }
 
 /** An ordered stream of bytes to a peer. The stream is bounded and can be closed. */
 export interface Link {
   readonly remote: SocketAddress;
-  /** Known while the link is open. */
+  /** The local address. It is available only while the link is open. */
   readonly local: SocketAddress;
   /**
    * Bytes shared by both ends of an encrypted link (TLS exporter), known from the first data on.
@@ -102,25 +104,25 @@ export interface Link {
    */
   readonly channelBinding: Uint8Array | null;
   /**
-   * Says why the certificate of the peer does not prove the claim. Null if it does, and on a link
-   * without certificates. Call this before you believe the claim.
+   * Why the peer's certificate does not prove the claim. Null if it does, and on a link without
+   * certificates. Call this before trusting the claim.
    */
   claimProblem(claim: () => NodeClaim): string | null;
   /**
-   * The peer has proven itself. From here on small writes leave at once, and the system checks the
-   * link. In a flood of strangers these settings would cost too many system calls.
+   * Marks the peer as authenticated, and enables `TCP_NODELAY` and keep-alive. Setting those on
+   * every accepted link would cost too many system calls in a flood.
    */
   keep(): void;
   /** The owner calls this once. The link calls no handler before or inside the call. */
   open(handlers: LinkHandlers): void;
-  /** Writes whole frames, which must stay unchanged. False: the owner should wait for `drain`. */
+  /** Writes whole frames, which must not be modified afterwards. On false, wait for `drain`. */
   write(bytes: Uint8Array): boolean;
   /**
-   * Like `write`, without a copy into one piece. Not every network has it. With it, the owner may
-   * change the bytes of both kinds of writes once `queuedBytes` is 0.
+   * Like `write`, without concatenating the pieces. If a link has this method, the owner may reuse
+   * the bytes of both kinds of writes once `queuedBytes` is 0.
    */
   writePieces?(pieces: readonly Uint8Array[]): boolean;
-  /** While paused, the link lets its peer send only a bounded amount. Not every network has it. */
+  /** Applies backpressure: while paused, the peer can send only a bounded amount. */
   setPaused?(isPaused: boolean): void;
   /** Whether data has arrived that the handlers have not seen yet. The peer is not silent then. */
   readonly hasUnread: boolean;
@@ -153,7 +155,7 @@ export interface ListenHandlers {
 }
 
 export interface Network {
-  /** Connects to an IP address. Calls `done` once and later. The caller sets the time limit. */
+  /** Connects to an IP address. Calls `done` once, asynchronously. The caller sets the timeout. */
   dial(to: SocketAddress, done: (result: Dialled) => void): () => void;
   listen(at: SocketAddress, handlers: ListenHandlers): Listener;
   /** The address at which a run of a node accepts links through the store, or null. */
@@ -184,7 +186,7 @@ export type CounterName =
   | 'names.ignored';
 
 export interface Counters {
-  /** Missing or null while nobody measures. Read it at each use. */
+  /** The telemetry hooks, if telemetry is on. That can change, so read the field at each use. */
   probe?: Probe | null;
   /** `processes` counts the running actors, as in `NodeInfo.processCount`. */
   add(name: CounterName, by?: number): void;
@@ -194,7 +196,7 @@ export interface Counters {
 /** The kind of receiver of an ask. */
 export type AskTarget = 'actor' | 'entity' | 'shard';
 
-/** Measures a node, and follows traces through it. */
+/** The hooks for a node's metrics and traces. */
 export interface Probe {
   /**
    * Measures an ask. `name` is the kind of an entity, and `event` then the type of the message; for
@@ -207,26 +209,26 @@ export interface Probe {
     send: (trace?: string) => Promise<T>,
     event?: string,
   ): Promise<T>;
-  /** Begins the work on an ask that has brought this trace. */
+  /** Begins the span for handling an ask that came with this trace context. */
   begin(to: AskTarget, name: string, trace: string, event?: string): Work;
-  /** The trace of the running code, for messages without an answer. */
+  /** The trace context of the running code, for one-way messages. */
   trace(): string | undefined;
   heartbeat(roundTripMs: number): void;
-  /** A delay of an entity has passed, so much too late. */
+  /** Records by how much a delay of an entity has fired late. */
   delay(lateMs: number, kind: string): void;
   /** An attempt of a step has failed. `isRetried`: another attempt follows. */
   attemptFailed(kind: string, step: string, isRetried: boolean): void;
   /** An attempt of a step with a limit or `concurrency` has started, after this wait. */
   stepWaited(kind: string, step: string, waitedMs: number): void;
-  /** `outcome`: `ok`, or the reason of the failure. */
+  /** Records a store operation. `outcome` is `ok`, or the reason of the failure. */
   store(operation: string, outcome: string, tookMs: number): void;
 }
 
-/** The work on one ask of a trace. */
+/** The span for handling one traced ask. */
 export interface Work {
-  /** Runs code that belongs to the ask. */
+  /** Runs code in the context of the span. */
   run<T>(run: () => T): T;
-  /** Later calls have no effect. `reason`: of the failure, from a short list of names. */
+  /** Ends the span; later calls have no effect. `reason` names the failure, from a fixed list. */
   end(hasFailed: boolean, reason?: string): void;
 }
 
@@ -264,21 +266,21 @@ export interface Ports {
   readonly heapLimitBytes?: number | undefined;
 }
 
-/** What a node tells the other nodes of its store. Nothing of it is secret. */
+/** What a node publishes to the other nodes of its store. None of it is secret. */
 export interface NodeEntry {
-  /** Of the life of the node. */
+  /** The uid of the node's run. */
   readonly uid: string;
   readonly id: string;
   /**
-   * Orders the nodes by their starts. For null the store takes its time, or a number above those of
-   * all entries. An existing entry keeps its number.
+   * Orders the nodes by their start. For null, the store uses its current time, or a number above
+   * those of all entries. An existing entry keeps its number.
    */
   readonly since: number | null;
-  /** The lowest `since` in the cluster of the node, former nodes included. Null: its own. */
+  /** The lowest `since` in the node's cluster, former nodes included. Null means its own. */
   readonly founded: number | null;
   /** The number of connected nodes. */
   readonly links: number;
-  /** The node lacks the link to a node of a higher rank, so no node has to reach it. */
+  /** Whether the node lacks a link to a higher-ranked node, so that others need no link to it. */
   readonly yields: boolean;
 }
 
@@ -287,26 +289,28 @@ export interface ListedNode extends NodeEntry {
   readonly founded: number;
   /** The time of the last `enlist`, by the clock of the store. The clocks of nodes may differ. */
   readonly seen: number;
-  /** How far `seen` lies from the present time of the store, which may have been set back. */
+  /** The distance of `seen` from the store's current time, which may have been set back. */
   readonly ageMs: number;
 }
 
-/** The nodes of one cluster in a store. Each method has a time limit, and rejects after it. */
+/** The nodes of one cluster in a store. Each method rejects after a timeout. */
 export interface NodeList {
   /** Adds or renews an entry, and removes those older than `LISTING.keptMs`. */
   enlist(entry: NodeEntry): Promise<void>;
   delist(uid: string): Promise<void>;
-  /** At most `LISTING.maxNodes`, by their age. Sees each `enlist` that has resolved anywhere. */
+  /**
+   * At most `LISTING.maxNodes` entries, ordered by age. Includes every `enlist` that has resolved.
+   */
   nodes(): Promise<readonly ListedNode[]>;
   /** The shards of all kinds that the cluster has served from this store. */
   shards(): Promise<readonly unknown[]>;
   /** Creates a mailbox on the connection of this list. Missing if the store cannot carry links. */
   mailbox?(): Mailbox;
-  /** Waits for the statements under way. Later calls reject. */
+  /** Waits for the running statements. Later calls reject. */
   close(): Promise<void>;
 }
 
-/** One visit of a process to its mailbox. */
+/** One round trip of a process to its mailbox, which sends and receives packets. */
 export interface Exchange {
   /** The owner of the mailbox. */
   readonly uid: string;
@@ -318,7 +322,7 @@ export interface Exchange {
 
 /** Carries the packets of links through a store. Packets may be lost, repeated or reordered. */
 export interface Mailbox {
-  /** False while `notified` is not called, so that the owner has to poll often. */
+  /** Whether the store calls `notified`. While it does not, the owner has to poll often. */
   readonly isNotified: boolean;
   /** Creates what the store needs for links, and checks the rights to use it. */
   prepare(): Promise<void>;
@@ -329,7 +333,7 @@ export interface Mailbox {
 export type Parcel = Exchange['parcels'][number];
 
 export interface OpenOptions {
-  /** Rejects instead of creating or upgrading tables: a visitor may have named the wrong store. */
+  /** Rejects instead of creating or upgrading tables, in case a tool was given the wrong store. */
   readonly mustExist?: boolean | undefined;
   /**
    * Rejects if the cluster's data belongs to another environment, and stores this one at first use.
@@ -340,7 +344,7 @@ export interface OpenOptions {
   readonly adopts?: boolean | undefined;
 }
 
-/** A store, as far as a node knows it. The stores of `chartmesh/durable` are such stores. */
+/** The part of a store that a node uses. The stores of `chartmesh/durable` implement it. */
 export interface ClusterStore {
   /** The type of store, as shown in messages: `postgres`, `sqlite` or `memory`. */
   readonly name: string;

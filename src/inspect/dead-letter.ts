@@ -1,19 +1,19 @@
-/** Dead letters: messages without a receiver, and without an error for the sender. */
+/** Dead letters: messages that were not delivered, and whose sender gets no error. */
 import type { NodeId } from '../membership/node-id.ts';
 
 export type DeadLetterReason =
   /** The run of the node in the reference is over or unknown. Nothing was sent. */
   | 'node_down'
   /**
-   * The message still waited when the node was lost, or never arrived over a replaced link. In the
-   * second case the receiver reports the loss, and `count` includes messages of every kind.
+   * The message was still queued when the node was lost, or never arrived over a replaced link. In
+   * the second case the receiver reports the loss, and `count` includes messages of every kind.
    */
   | 'lost'
   /** The actor no longer exists. */
   | 'no_actor'
   /** The actor ended before it handled the message. */
   | 'stopped'
-  /** As many messages wait for the actor as `limits.maxMailbox` allows. */
+  /** The actor's mailbox has reached `limits.maxMailbox`. */
   | 'mailbox_full'
   /** A machine takes events only: objects with a `type`. */
   | 'not_an_event'
@@ -23,11 +23,11 @@ export type DeadLetterReason =
   | 'invalid'
   /** The actor threw while it handled the message: see `error`. */
   | 'threw'
-  /** The queue had no room for an answer, or for a machine's `sendTo`, which must not throw. */
+  /** The send queue was full for a reply, or for a machine's `sendTo`, which must not throw. */
   | 'overloaded'
   /** An event for an entity failed: see `error`. */
   | 'entity'
-  /** A message sent by `sendTo` holds a value that cannot be sent: see `error`. */
+  /** A message sent by `sendTo` holds a value that cannot be serialized: see `error`. */
   | 'not_serializable';
 
 export interface DeadLetter {
@@ -56,7 +56,9 @@ export interface DeadLetter {
  */
 export const LETTER_EVENTS = new WeakMap<DeadLetter, unknown>();
 
-/** Enough to find the place in the code. Logs must not show the content of messages. */
+/**
+ * The most characters of a type that are reported: enough to identify it, too few to leak content.
+ */
 const MAX_TYPE_LENGTH = 100;
 
 /** The kind of a message, for `DeadLetter.message`. Never throws, whatever its getters do. */

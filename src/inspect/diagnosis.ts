@@ -7,9 +7,9 @@ export const RELEASE = '0.2.0';
 /** Something that does not work now, or has not worked within the last minutes. */
 export interface Trouble {
   readonly type: ClusterEvent['type'];
-  /** Of a refused peer. */
+  /** Why a peer was refused. Null for troubles of other types. */
   readonly reason: string | null;
-  /** For people. */
+  /** A human-readable description. */
   readonly text: string;
 }
 
@@ -18,7 +18,7 @@ export interface Diagnosis {
   /** The host's wall-clock time, in milliseconds since 1970. */
   readonly wallMs: number;
   readonly troubles: readonly Trouble[];
-  /** The option of the node, for programs that print whole states. Older releases leave it out. */
+  /** The node's option of this name, so that tools can redact states. Older releases omit it. */
   readonly secretNames?: readonly string[];
   /** The nodes to which this node has a link through the store. Older releases leave it out. */
   readonly storeLinks?: readonly string[];

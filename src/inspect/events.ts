@@ -40,13 +40,13 @@ export interface DeadLetterEvent extends DeadLetter {
   readonly suppressed: number;
 }
 
-/** An attempt of a `step` that has thrown, rejected or reached its time limit. */
+/** An attempt of a `step` that has thrown, rejected or timed out. */
 export interface FailedAttempt {
   /** The name of the step in `setup({ actors })`, or the id of its `invoke`. */
   readonly step: string;
   /** The idempotency key of the step, which all its attempts share. */
   readonly key: string;
-  /** From 1. */
+  /** The number of the attempt, counted from 1. */
   readonly attempt: number;
   readonly error: unknown;
   /** When the next attempt is due, in milliseconds since 1970. Null if none follows. */

@@ -1,4 +1,4 @@
-/** Turns failures at the edge of the node into events. Limits how often each kind is reported. */
+/** Turns a node's failures into events, and rate-limits each kind. */
 import { NotDurableError } from '../errors/machines.ts';
 import { textOf } from '../errors/short-text.ts';
 import type { ConnectReason } from '../errors.ts';
@@ -19,7 +19,7 @@ export interface FailedDial {
   readonly peer: NodeId | null;
 }
 
-/** Reasons that need no report: a failed network, or a refusal in the course of normal work. */
+/** The reasons that are not reported as refusals: network failures, and routine refusals. */
 const UNREMARKABLE: ReadonlySet<ConnectReason> = new Set([
   'timeout',
   'refused',
@@ -45,7 +45,7 @@ interface Seen {
   suppressed: number;
 }
 
-/** Lets a single report of each kind through per interval, and counts the rest. */
+/** Lets one report per key and interval through, and counts the suppressed ones. */
 export class ReportLimiter {
   readonly #clock: Clock;
   readonly #intervalMs: number;
@@ -57,8 +57,8 @@ export class ReportLimiter {
   }
 
   /**
-   * Returns the number of reports left out since the last one, or null to leave out this report.
-   * Reports of different variants are counted apart, up to a limit.
+   * Returns null if this report must be suppressed, and otherwise the number suppressed since the
+   * last one. Each new variant of a key also passes, up to `MAX_VARIANTS`.
    */
   admit(key: string, variant = ''): number | null {
     const now = this.#clock.now();
@@ -80,7 +80,7 @@ export class ReportLimiter {
     return seen?.suppressed ?? 0;
   }
 
-  /** Returns the reports left out so far, by key. `admit` does not count them again. */
+  /** Returns the counts of suppressed reports by key, and resets them. */
   takeSuppressed(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const [key, seen] of this.#seen) {
@@ -93,7 +93,7 @@ export class ReportLimiter {
 
 export class Reporter {
   readonly #limiter: ReportLimiter;
-  /** A limiter of its own: messages to ended actors must not use up the reports about intruders. */
+  /** A separate limiter, so that dead letters cannot crowd out the reports of refused peers. */
   readonly #letters: ReportLimiter;
   readonly #flaws: ReportLimiter;
   readonly #emit: (event: ClusterEvent) => void;
@@ -107,7 +107,7 @@ export class Reporter {
 
   refused(direction: RefusedEvent['direction'], refusal: RefusedHandshake): void {
     const { address, reason, nodeId, detail } = refusal;
-    // Without the port: each attempt of an intruder comes from a new port.
+    // Key inbound refusals by host only, since each attempt comes from a new port.
     const origin = direction === 'inbound' ? address.slice(0, address.lastIndexOf(':')) : address;
     const suppressed = this.#limiter.admit(
       `${direction} ${reason} ${origin}`,
@@ -117,13 +117,13 @@ export class Reporter {
     this.#emit({ type: 'peer.refused', direction, suppressed, ...refusal });
   }
 
-  /** Limited for all addresses together, since a flood may come from many. */
+  /** Rate-limited across all addresses, since a flood may come from many. */
   linkReset(host: string): void {
     const suppressed = this.#limiter.admit('link reset');
     if (suppressed !== null) this.#emit({ type: 'link.reset', host, suppressed });
   }
 
-  /** `seed`: the configured text, if the dial was for a seed. */
+  /** `seed` is the seed as configured, if the dial was for one. */
   dialFailed(
     address: string,
     { failure: reason, detail, peer: nodeId }: FailedDial,
@@ -149,7 +149,7 @@ export class Reporter {
     this.#emit({ type: 'actor.restarted', behavior, number, error });
   }
 
-  /** Limited for each behavior, since any node may start actors that fail. */
+  /** Rate-limited per behavior, since any node may start actors that fail. */
   actorFailed(behavior: string, number: number, error: unknown): void {
     const suppressed = this.#letters.admit(`failed ${behavior}`, textOf(error));
     if (suppressed === null) return;
@@ -160,7 +160,7 @@ export class Reporter {
     this.#emit({ type: 'entity.halted', entity, error });
   }
 
-  /** A flaw of a machine may be hit in a loop, and its repetition says nothing new. */
+  /** A `NotDurableError` is rate-limited, since a machine may hit the same mistake in a loop. */
   entityTroubled(entity: string, error: unknown): void {
     if (NotDurableError.is(error) && this.#flaws.admit(`${entity} ${error.message}`) === null)
       return;

@@ -9,7 +9,7 @@ export interface AdvertiseInput {
   readonly bindHost: string;
   readonly advertiseHost: string | undefined;
   readonly seeds: readonly SocketAddress[];
-  /** The answer while the machine has no network. Default: 127.0.0.1. */
+  /** The host to advertise while the machine has no network. Default: 127.0.0.1. */
   readonly lastResort?: string | undefined;
 }
 
@@ -39,8 +39,9 @@ const VIRTUAL =
   /^(br|docker|podman|veth|virbr|vmnet|vbox|lxc|lxd|cni|cali|flannel|tun|tap|wg|utun|zt|tailscale|vethernet)/i;
 
 /**
- * Finds the host at which peers can dial this node; never a wildcard. Asks the kernel and sends
- * nothing, except to resolve the names of seeds, one after the other. This can take any time.
+ * Finds the host at which peers can dial this node, never a wildcard. It asks the kernel for
+ * routes, and sends nothing except DNS queries for the seeds, one after the other. It has no
+ * timeout.
  */
 export function advertisedHost(
   input: AdvertiseInput,
@@ -66,7 +67,7 @@ export function advertisedHost(
 
 type Search = (to: string, found: (address: string | null) => void) => void;
 
-/** Searches for one target after the other, up to the first address found. */
+/** Tries the targets in order, until one yields an address. */
 function first([to, ...others]: readonly string[], search: Search, found: Parameters<Search>[1]) {
   if (to === undefined) return found(null);
   search(to, (address) => {
@@ -82,8 +83,9 @@ function ownAddress(interfaces: readonly Interface[], acceptsIpv6: boolean): str
 }
 
 /**
- * A loopback address for the id of a node that starts before its network. Several machines may
- * start so with the same node name, and need different ids. Nodes of one machine keep 127.0.0.1.
+ * A loopback address for the id of a node that starts before its network is up. It is random, since
+ * several machines may start like that with the same node name, and need different ids. A cluster
+ * whose seeds are all on loopback keeps 127.0.0.1.
  */
 export function lastResortFor(seeds: readonly SocketAddress[], random: Random): string {
   if (seeds.every(({ host }) => isLoopback(host))) return '127.0.0.1';
@@ -92,10 +94,10 @@ export function lastResortFor(seeds: readonly SocketAddress[], random: Random): 
 }
 
 /**
- * The address to listen on by default: every IPv4 interface. A machine without an IPv4 address for
- * others may get its first address later, of either kind, so its node listens on IPv6, too. So
- * does a node with a store on a private IPv6 network, which may be the only one that nodes share.
- * Such a node leaves loopback only if its peers must authenticate.
+ * The default address to listen on: all IPv4 interfaces. It includes IPv6 in two cases. A machine
+ * without a reachable IPv4 address may later get an address of either family. And for a node with a
+ * store, a private IPv6 network may be the only one that the nodes share. A node with a store
+ * leaves loopback only if its peers must authenticate.
  */
 export function defaultBindHost(interfaces: readonly Interface[], hasStore = false): string {
   if (hasStore && PRIVATE_IPV6.test(ipv6Host(interfaces) ?? '')) return '::';

@@ -2,7 +2,7 @@ import { FIXED } from '../limits.ts';
 import type { Clock } from '../ports.ts';
 import { withoutContext } from './no-context.ts';
 
-// Taken at import, so fake timers installed later by a test do not reach the node.
+// Captured at import, so that fake timers installed later by a test do not affect the node.
 const { setTimeout, clearTimeout, setImmediate } = globalThis;
 const monotonicMs = performance.now.bind(performance);
 const wallMs = Date.now;

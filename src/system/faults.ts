@@ -1,4 +1,4 @@
 import type { Faults } from '../ports.ts';
 
-/** Injects no faults. Only a simulation does. */
+/** The production port, which injects no faults. Only a simulation does. */
 export const noFaults: Faults = { strikes: () => false };

@@ -11,12 +11,13 @@ import type { KeyPair, Keys } from '../ports.ts';
 
 const KEY_BYTES = 32;
 
-/** A process knows few secrets: its own and, during a rotation, some older ones. */
+/** The size of the cache of stretched secrets. A process has few, even during a rotation. */
 const MAX_REMEMBERED = 32;
 
 /**
- * Makes key pairs, and encodes the public key in the same step. A later export locks the key, and a
- * garbage collection at this moment hangs the process (Node.js 20.20, a hundred nodes joining).
+ * Encodes the public key while generating the pair. A later export would lock the key, and a
+ * garbage collection at that moment hangs the process (Node.js 20.20, with a hundred nodes
+ * joining).
  */
 export const systemKeys: Keys = {
   pair: () => {
@@ -50,7 +51,7 @@ function rawPublicKey(publicKey: KeyObject): Uint8Array {
 function agree(privateKey: KeyObject, otherPublicKey: Uint8Array): Uint8Array | null {
   if (otherPublicKey.length !== KEY_BYTES) return null;
   try {
-    // A flood pays for each call: DER takes 140 us here, and JWK 17.
+    // Import as JWK, since a flood calls this often: it takes 17 µs, and DER 140 µs.
     const x = Buffer.from(otherPublicKey).toString('base64url');
     const publicKey = createPublicKey({ key: { kty: 'OKP', crv: 'X25519', x }, format: 'jwk' });
     const shared = diffieHellman({ privateKey, publicKey });
@@ -76,7 +77,7 @@ function rememberingStretch(): Keys['stretch'] {
   };
 }
 
-/** The key of a remembered secret, which does not contain the secret itself. */
+/** The cache key of a stretched secret. It is a hash, so that the cache holds no secret. */
 function fingerprint(secret: Uint8Array, clusterName: string): string {
   return createHash('sha256')
     .update(`${secret.length}|`)

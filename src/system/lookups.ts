@@ -1,29 +1,29 @@
 /**
- * Looks up host names, and leaves a thread to the lookups of the user's program.
+ * Looks up host names without starving the application's own lookups.
  *
- * A lookup holds a thread until the name server answers or the system gives up, after 10 s and
- * more. Node.js has two threads for all lookups of a process, so two unanswered lookups stop the
- * program. `Lookups` therefore begins one lookup at a time. While a lookup hangs, `Lookups` first
- * asks the name server for each further name, by a query without a thread. Without an answer the
- * name fails. After an answer the name is looked up beside the hanging lookup, and soon found.
+ * A lookup blocks a thread until the name server answers or the system gives up, which takes 10 s
+ * or more. Node.js uses at most two threads for all lookups of a process, so two unanswered lookups
+ * block all others. `Lookups` therefore runs one lookup at a time. While one hangs, each further
+ * name is first tried with a DNS query, which needs no thread. If that gets no answer, the name
+ * fails. Otherwise it is looked up next to the hanging lookup, and resolves quickly.
  */
 import type { Clock, Resolved, Resolver, Timer } from '../ports.ts';
 
 export interface LookupParts {
   readonly clock: Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>;
-  /** Holds a thread until the call of `done`, and cannot be cancelled. */
+  /** Blocks a thread until `done` is called, and cannot be cancelled. */
   readonly lookUp: (host: string, done: (result: Resolved) => void) => void;
-  /** Needs no thread. Reports whether a lookup of the name would get an answer soon. */
+  /** Reports, without using a thread, whether a lookup of the name would be answered soon. */
   readonly isAnswered: (host: string, done: (isAnswered: boolean) => void) => void;
 }
 
-/** A name server answers within some 100 ms, even from another continent. */
+/** A lookup this slow counts as hanging. Even a distant name server answers sooner. */
 const HANGS_AFTER_MS = 500;
 /** As many as Node.js has threads for lookups. */
 const MAX_HANGING = 2;
 /**
- * How long a name whose lookup hung and failed is looked up only after an answer of the name
- * server. The distrust ends, since a name may also come from a hosts file or from multicast DNS.
+ * After a lookup has hung and failed, its name must pass `isAnswered` first for this long. The
+ * period is limited, since a name may also come from a hosts file or from multicast DNS.
  */
 const DISTRUST_MS = 300_000;
 const MAX_DISTRUSTED = 1_024;
@@ -33,7 +33,7 @@ export class Lookups implements Resolver {
   readonly #waiters = new Map<string, Set<(result: Resolved) => void>>();
   /** Names that wait for the thread, and whether the name server answers for them. */
   readonly #queue = new Map<string, boolean>();
-  /** By name: the end of the distrust. */
+  /** When the distrust of each name ends. */
   readonly #distrusted = new Map<string, number>();
   #current: string | null = null;
   #hanging = 0;
@@ -44,7 +44,7 @@ export class Lookups implements Resolver {
 
   /** Lookups of the same name at the same time share one answer. */
   resolve(host: string, done: (result: Resolved) => void): () => void {
-    // A function of its own for each call: the same `done` may wait twice.
+    // Wrap `done`, since the same function may be waiting twice.
     const waiter = (result: Resolved) => done(result);
     const waiters = this.#waiters.get(host) ?? new Set();
     waiters.add(waiter);
@@ -124,7 +124,7 @@ export class Lookups implements Resolver {
   #answer(host: string, result: Resolved): void {
     const waiters = this.#waiters.get(host) ?? [];
     this.#waiters.delete(host);
-    // An answered caller may cancel the call of another one.
+    // Iterate over the live set, since one callback may cancel another.
     for (const waiter of waiters) waiter(result);
   }
 }

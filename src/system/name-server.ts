@@ -4,8 +4,9 @@ import { readFile } from 'node:fs';
 const ASKING = { timeout: 2_000, tries: 2 };
 
 /**
- * Asks the name server for a host, as the system would, and only to see whether an answer comes. An
- * error is an answer, too. Needs no thread for lookups. Calls `done` once and later.
+ * Queries the name server for a host, with the system's search domains, only to see whether it
+ * responds. An error counts as a response. It uses no lookup thread, and calls `done`
+ * asynchronously.
  */
 export function isAnswered(host: string, done: (isAnswered: boolean) => void): void {
   readLines('/etc/hosts', (hosts) => {
@@ -43,7 +44,7 @@ function askAll(names: readonly string[], done: (isAnswered: boolean) => void): 
   }
 }
 
-/** The words of each line, without comments. Nothing for a missing file. */
+/** Reads the words of each line, without comments. A missing file counts as empty. */
 function readLines(path: string, done: (lines: string[][]) => void): void {
   readFile(path, 'utf8', (_, text = '') => {
     done(text.split('\n').map((line) => line.replace(/#.*/, '').trim().split(/\s+/)));

@@ -1,19 +1,19 @@
 /**
- * Keeps the contexts of `AsyncLocalStorage` apart. A timer or a turn serves many callers, and must
- * not run in the context of its first caller.
+ * Escapes `AsyncLocalStorage` contexts. A timer or a flush serves many callers, and must not run in
+ * the context of the first one.
  */
 import { AsyncResource } from 'node:async_hooks';
 
 const none = new AsyncResource('CHARTMESH');
-// A program may import this package while it serves a request. Node.js copies the contexts of that
-// request into properties with symbols as keys. The other symbols hold numbers.
+// Clear inherited contexts, since a program may import this package while it serves a request.
+// Node.js copies them into properties with symbol keys. Its other symbol properties hold numbers.
 for (const key of Object.getOwnPropertySymbols(none)) {
   if (typeof Reflect.get(none, key) !== 'number') Reflect.set(none, key, undefined);
 }
 
 /**
- * Calls a function without any context, to start a timer or a link. The function must not run code
- * of the user: on Node.js 20, `enterWith` would change this context for good.
+ * Calls a function without any context, to start a timer or a link. The function must not run user
+ * code: on Node.js 20, `enterWith` would change this shared context permanently.
  */
 export function withoutContext<TArgs extends readonly unknown[], TResult>(
   start: (...args: TArgs) => TResult,

@@ -7,7 +7,7 @@ export function plainDate(): number {
   return Date.now();
 }
 
-/** 128 random bits as a text. */
+/** 128 random bits as a hex string. */
 export function plainKey(): string {
   const bytes = globalThis.crypto.getRandomValues(new Uint8Array(16));
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

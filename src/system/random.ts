@@ -1,10 +1,10 @@
 import { randomFillSync } from 'node:crypto';
 import type { Random } from '../ports.ts';
 
-// Taken at import, since tests mock Math.random.
+// Captured at import, since tests mock Math.random.
 const float = Math.random;
 
-/** The generator of the system takes as long for 16 bytes as for thousands. */
+/** Random bytes are drawn in bulk, since 16 bytes take as long as thousands. */
 const POOL_BYTES = 4_096;
 
 const pool = new Uint8Array(POOL_BYTES);
@@ -19,7 +19,7 @@ export const systemRandom: Random = {
       used = 0;
     }
     const taken = pool.slice(used, used + length);
-    // Clears the bytes, so nobody finds them here after their use.
+    // Zero the used bytes, so that no copy of a key stays in the pool.
     pool.fill(0, used, used + length);
     used += length;
     return taken;

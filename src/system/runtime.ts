@@ -12,7 +12,7 @@ export function runtimeOf({ bun, deno, node = '' }: Partial<Record<string, strin
   return { name: 'Node.js', version: node };
 }
 
-/** Why this runtime cannot have the kind of TLS, with the remedy; null if it can. */
+/** Why this runtime does not support this kind of TLS, with the fix. Null if it does. */
 export function tlsProblem({ name, version }: Runtime, hasCertificates: boolean): string | null {
   if (name === 'Node.js') return null;
   const [major = 0, minor = 0] = version.split('.').map(Number);

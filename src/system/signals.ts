@@ -38,7 +38,7 @@ class Shutdown {
   }
 
   async #run(signal: Signal): Promise<void> {
-    // Process 1 of a container would ignore a signal that it sends to itself.
+    // A second signal exits at once. Raising it again would not work for PID 1 of a container.
     if (this.#hasBegun) process.exit(128 + constants.signals[signal]);
     this.#hasBegun = true;
     const endsProcess = process.listenerCount(signal) === 1;
@@ -55,7 +55,7 @@ class Shutdown {
       `${count} HTTP requests still run ${FIXED.httpDrainMs} ms after the signal, and will be cut off. ` +
       'To wait longer, handle the signal yourself instead of using `stopOnSignals`.';
     process.emitWarning(message, { code: 'CHARTMESH_REQUESTS_CUT_OFF' });
-    // Node.js prints a warning in a later turn.
+    // Wait, since Node.js prints a warning only in a later tick.
     await new Promise<void>((resolve) => systemClock.afterPoll(resolve));
   }
 

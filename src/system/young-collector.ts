@@ -1,18 +1,18 @@
 /**
- * Starts a collection of V8's young generation when the memory outside of the heap has grown by a
- * step. Mostly the arrays of large messages cause that growth.
+ * Triggers a collection of V8's young generation whenever external memory has grown by a step,
+ * mostly through the arrays of large messages.
  *
- * Their bytes do not fill the young generation. V8 lets 32 MB or more of dead arrays pile up, and
- * then often marks the whole heap: in Node.js 24 always. A young collection is much faster.
+ * Their bytes do not fill the young generation. So V8 lets 32 MB or more of dead arrays pile up,
+ * and then often marks the whole heap, in Node.js 24 always. A young collection is much faster.
  *
- * An array that survives two collections becomes old, and only a marking frees it. So the step
+ * An array that survives two collections is promoted, and only a full marking frees it. So the step
  * grows while arrays survive.
  */
 import type { Collector } from '../ports.ts';
 
 const MIB = 1_048_576;
-/** The received bytes between two looks at the memory. A look takes a few microseconds. */
-const LOOK_BYTES = MIB;
+/** The received bytes between two checks of the heap. A check takes a few microseconds. */
+const CHECK_BYTES = MIB;
 const MIN_STEP_BYTES = 4 * MIB;
 /** The largest step that saves a small heap from marking, which begins after about 8 MB. */
 const SECOND_STEP_BYTES = 6 * MIB;
@@ -23,8 +23,8 @@ const HEAP_SHARE = 1 / 8;
 /** The step grows when the surviving memory has risen by this amount. */
 const SURVIVING_BYTES = 8 * MIB;
 /**
- * The least step is tried again after receiving this multiple of the heap. A failed try brings the
- * next marking nearer, whose cost grows with the heap.
+ * The smallest step is tried again after receiving this multiple of the heap's size. A failed
+ * attempt brings the next marking closer, whose cost grows with the heap.
  */
 const RETRY_HEAPS = 16;
 
@@ -52,13 +52,13 @@ export class YoungCollector implements Collector {
 
   received(bytes: number): void {
     this.#unseenBytes += bytes;
-    if (this.#unseenBytes < LOOK_BYTES) return;
+    if (this.#unseenBytes < CHECK_BYTES) return;
     this.#bytesWithStep += this.#unseenBytes;
     this.#unseenBytes = 0;
-    this.#look();
+    this.#check();
   }
 
-  #look(): void {
+  #check(): void {
     const { usedBytes, externalBytes } = this.#heap.sizes();
     // The heap shrinks when V8 collects by itself. A second collection now would make arrays old.
     if (usedBytes < this.#usedBytes) this.#lowBytes = Number.POSITIVE_INFINITY;

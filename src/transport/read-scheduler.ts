@@ -1,41 +1,40 @@
 /**
  * Decides the order in which links are read in one turn of the event loop.
  *
- * Links of members are read at once. If this takes too long, the turn ends for all links, and
- * timers run. So expensive messages of many members cause no long stall.
+ * Authenticated links are read at once. If that takes too long, the turn ends for all links, and
+ * timers run. So expensive messages from many members cause no long stall.
  *
- * Links of strangers are read after the members, and mostly one in each turn. A member then waits
- * for at most one greeting, even in a flood. In long turns more strangers are read, since honest
- * new nodes would otherwise run into their time limits.
+ * Unauthenticated links are read afterwards, usually one per turn. A member then waits for at most
+ * one greeting, even in a flood. Long turns read more of them, or honest new nodes would time out.
  */
 
-// Taken at import, so fake timers installed later do not stop it.
+// Captured at import, so that fake timers installed later have no effect here.
 const { performance, setImmediate } = globalThis;
 
-/** A shorter time is not counted, and needs no new turn. */
+/** A read that is shorter than this is not counted, and schedules no new turn. */
 const NOTABLE_MS = 1;
 /** The reading time after which a turn ends. A new turn costs far less. */
 const LONG_MS = 5;
-/** The share of the turn for more strangers after the first. */
+/** The share of a turn's duration for reading further unauthenticated links after the first. */
 const SHARE = 1 / 8;
 
 export interface ScheduledReader {
-  readonly isStranger: boolean;
+  readonly isUnauthenticated: boolean;
   read(): void;
 }
 
-/** In order of arrival. A waiting link is not read, so no link waits twice. */
+/** The queued readers, in order of arrival. A queued link is paused, so none is queued twice. */
 const members: ScheduledReader[] = [];
-const strangers: ScheduledReader[] = [];
+const unauthenticated: ScheduledReader[] = [];
 let readMs = 0;
-/** The last turn ended before a stranger was read. */
-let areStrangersDue = false;
+/** Whether the last turn ended before an unauthenticated link was read. */
+let areUnauthenticatedDue = false;
 let isPlanned = false;
 let plannedAt = 0;
 
-/** A link may not overtake links which wait since an earlier turn. */
+/** Whether a link may be read at once. It must not overtake links queued in an earlier turn. */
 export function mayReadNow(reader: ScheduledReader): boolean {
-  return !(reader.isStranger || isOver() || members.length > 0 || areStrangersDue);
+  return !(reader.isUnauthenticated || isOver() || members.length > 0 || areUnauthenticatedDue);
 }
 
 /** Counts the time of a read which began at `since`. */
@@ -46,14 +45,14 @@ export function countRead(since: number): void {
   plan();
 }
 
-/** Calls `run` after all members which wait now, or at once if none waits. */
+/** Calls `run` after all authenticated links that are queued now, or at once if there are none. */
 export function afterMembers(run: () => void): void {
   if (members.length === 0) run();
-  else scheduleRead({ isStranger: false, read: run });
+  else scheduleRead({ isUnauthenticated: false, read: run });
 }
 
 export function scheduleRead(reader: ScheduledReader): void {
-  (reader.isStranger ? strangers : members).push(reader);
+  (reader.isUnauthenticated ? unauthenticated : members).push(reader);
   plan();
 }
 
@@ -73,26 +72,26 @@ function endTurn(): void {
   isPlanned = false;
   const turnMs = performance.now() - plannedAt;
   const wasOver = isOver();
-  const areFirst = areStrangersDue;
+  const areFirst = areUnauthenticatedDue;
   readMs = 0;
-  areStrangersDue = strangers.length > 0;
+  areUnauthenticatedDue = unauthenticated.length > 0;
   try {
     if (wasOver) return;
-    if (areFirst) readStrangers(turnMs);
+    if (areFirst) readUnauthenticated(turnMs);
     while (members.length > 0 && !isOver()) readNext(members);
-    if (!areFirst) readStrangers(turnMs);
+    if (!areFirst) readUnauthenticated(turnMs);
   } finally {
     readMs = 0;
-    if (members.length + strangers.length > 0) plan();
+    if (members.length + unauthenticated.length > 0) plan();
   }
 }
 
-function readStrangers(turnMs: number): void {
+function readUnauthenticated(turnMs: number): void {
   if (isOver()) return;
-  areStrangersDue = false;
+  areUnauthenticatedDue = false;
   const until = performance.now() + SHARE * turnMs;
-  do readNext(strangers);
-  while (strangers.length > 0 && performance.now() < until);
+  do readNext(unauthenticated);
+  while (unauthenticated.length > 0 && performance.now() < until);
 }
 
 function readNext(readers: ScheduledReader[]): void {

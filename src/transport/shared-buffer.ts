@@ -1,11 +1,11 @@
 /**
- * Lets dialled sockets read into one buffer, by the option `onread`. Otherwise Node.js allocates
- * memory for each read, whose collection slows large messages. A server cannot give the option to
- * the sockets that it accepts.
+ * Lets dialled sockets read into one shared buffer, with the option `onread`. Otherwise Node.js
+ * allocates a buffer for each read, and collecting those slows large messages down. Accepted
+ * sockets cannot use it, since a server has no such option.
  */
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net';
 
-/** As much as Node.js reads at once into memory of its own. */
+/** The size of Node.js's own read buffers. */
 export const READ_BYTES = 65_536;
 
 let shared: Buffer | undefined;
@@ -22,7 +22,7 @@ export function connectSharing(options: TcpNetConnectOpts): Socket {
   return socket;
 }
 
-/** The bytes of a chunk in memory that no later read overwrites. */
-export function lasting(chunk: Uint8Array): Uint8Array {
+/** Copies a chunk if it lies in the shared buffer, so that later reads do not overwrite it. */
+export function retained(chunk: Uint8Array): Uint8Array {
   return chunk.buffer === shared?.buffer ? Buffer.from(chunk) : chunk;
 }

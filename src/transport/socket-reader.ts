@@ -1,21 +1,21 @@
 import type { Duplex } from 'node:stream';
 import { countRead, mayReadNow, type ScheduledReader, scheduleRead } from './read-scheduler.ts';
-import { lasting } from './shared-buffer.ts';
+import { retained } from './shared-buffer.ts';
 
-// Taken at import, so fake timers installed later do not stop it.
+// Captured at import, so that fake timers installed later have no effect here.
 const { performance, setImmediate } = globalThis;
 
 /** Delivers the chunks of a stream when the read scheduler allows. */
 export class SocketReader implements ScheduledReader {
-  isStranger: boolean;
+  isUnauthenticated: boolean;
   readonly #stream: Duplex;
   readonly #deliver: (chunk: Uint8Array) => void;
   #waiting: Uint8Array | null = null;
   #onDelivered: (() => void) | null = null;
 
-  constructor(stream: Duplex, isStranger: boolean, deliver: (chunk: Uint8Array) => void) {
+  constructor(stream: Duplex, isUnauthenticated: boolean, deliver: (chunk: Uint8Array) => void) {
     this.#stream = stream;
-    this.isStranger = isStranger;
+    this.isUnauthenticated = isUnauthenticated;
     this.#deliver = deliver;
   }
 
@@ -36,7 +36,7 @@ export class SocketReader implements ScheduledReader {
 
   /** Keeps the chunk. Later data stays in the paused stream, and cannot overtake the chunk. */
   #wait(chunk: Uint8Array): void {
-    this.#waiting = lasting(chunk);
+    this.#waiting = retained(chunk);
     this.#stream.pause();
     scheduleRead(this);
   }
@@ -58,8 +58,8 @@ export class SocketReader implements ScheduledReader {
       if (chunk) this.#deliver(chunk);
     } finally {
       if (this.#onDelivered) this.#onDelivered();
-      else if (this.isStranger) this.#stream.resume();
-      // More data in the stream would otherwise be read at once, before any timer.
+      else if (this.isUnauthenticated) this.#stream.resume();
+      // Yield, or further data in the stream would be read at once, before any timer.
       else this.yieldTurn();
     }
   }

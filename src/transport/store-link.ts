@@ -1,10 +1,12 @@
-/** One link as numbered packets. A repeated packet is dropped; a missing one resets the link. */
+/**
+ * A link over numbered packets. A duplicate packet is dropped, and a missing one resets the link.
+ */
 import { STORE_LINKS } from '../limits.ts';
 import type { Link, LinkHandlers, SocketAddress } from '../ports.ts';
 import { NO_DATA, PACKET, type Packet } from './store-packet.ts';
 
 export interface LinkOwner {
-  /** The link has something to send. */
+  /** Called when the link has something to send. */
   wake(): void;
   later(run: () => void): void;
 }
@@ -21,13 +23,13 @@ export class StoreLink implements Link {
   /** The type of a packet that must be sent even without data. */
   #due: number | null;
   #handlers: LinkHandlers | null = null;
-  /** Calls of the handlers that wait for `open`. Null once they have been made. */
+  /** Handler calls that are queued until `open`. Null once they have been made. */
   #early: ((handlers: LinkHandlers) => void)[] | null = [];
   #queue: Uint8Array[] = [];
   #sentPackets = 0;
   #receivedPackets = 0;
   #readBytes = 0;
-  /** Follows `#readBytes`, except while the link is paused. The peer's window counts from here. */
+  /** Equals `#readBytes` unless the link is paused. The peer's send window starts here. */
   #consumedBytes = 0;
   #acknowledgedBytes = 0;
   #isPaused = false;

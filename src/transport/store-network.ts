@@ -21,7 +21,7 @@ import {
   type ReceivedPacket,
 } from './store-packet.ts';
 
-/** The answer for an unknown link. Its number sorts it behind all data of that link. */
+/** The reply to a packet of an unknown link. Its sequence number sorts it after all data. */
 const RESET: Packet = { type: PACKET.reset, sequence: 2 ** 47, readBytes: 0, data: NO_DATA };
 
 interface LinkEntry {
@@ -39,7 +39,7 @@ export class StoreNetwork implements Network {
   readonly #uid: string;
   readonly #ports: Pick<Ports, 'clock' | 'random'>;
   readonly #wake: () => void;
-  /** By the uid of the peer and the link id. The link that has sent last comes last. */
+  /** The links by peer uid and link id, in round-robin order: the one served last comes last. */
   readonly #links = new Map<string, LinkEntry>();
   #resets: Parcel[] = [];
   #listener: ListenHandlers | null = null;
@@ -101,12 +101,12 @@ export class StoreNetwork implements Network {
     for (const packet of packets.sort((a, b) => a.sequence - b.sequence)) this.#receive(packet);
   }
 
-  /** An exchange has failed. Dials end with its error; links wait for the store. */
+  /** Handles a failed exchange. Dials fail with its error, and open links wait for the store. */
   failed(error: Error): void {
     for (const [key, entry] of [...this.#links]) {
       const { dialled, link } = entry;
       entry.dialled = null;
-      // The exchange may have taken packets, and a crash empties all mailboxes.
+      // Probe for losses: the exchange may have dropped packets, and a crash empties all mailboxes.
       link.probe();
       // The peer of a forgotten link gets a reset in answer to its next packet.
       if (dialled || link.isClosed) this.#links.delete(key);
@@ -114,7 +114,7 @@ export class StoreNetwork implements Network {
     }
   }
 
-  /** The store does not report a dead peer, which would keep an ending link open for ever. */
+  /** Times out a closing link, since the store would never report that its peer has died. */
   #limitEnding(entry: LinkEntry): void {
     const nowMs = this.#ports.clock.now();
     entry.endsByMs ??= nowMs + STORE_LINKS.keptMs;

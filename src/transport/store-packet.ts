@@ -7,7 +7,7 @@ export interface Packet {
   readonly type: number;
   /** Counts the packets of one direction of a link, from 0. */
   readonly sequence: number;
-  /** How much the sender of the packet has received over this link. */
+  /** The bytes that the packet's sender has consumed from this link, for flow control. */
   readonly readBytes: number;
   readonly data: Uint8Array;
 }

@@ -2,7 +2,7 @@ import { connect, isIP, type Socket, type TcpNetConnectOpts } from 'node:net';
 import type { Dialled, SocketAddress } from '../ports.ts';
 import { type MakeLink, tcpLink } from './tcp-link.ts';
 
-// Taken at import, so fake timers installed later do not stop it.
+// Captured at import, so that fake timers installed later have no effect here.
 const nextTick = process.nextTick.bind(process);
 
 export function tcpDial(

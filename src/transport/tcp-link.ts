@@ -1,24 +1,24 @@
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Bytes, Link, LinkHandlers, SocketAddress } from '../ports.ts';
-import { lasting, READ_BYTES } from './shared-buffer.ts';
+import { READ_BYTES, retained } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';
 
-// Taken at import, so fake timers installed later do not stop it.
+// Captured at import, so that fake timers installed later have no effect here.
 const nextTick = process.nextTick.bind(process);
 
 /** Makes a link from a socket. Null if the socket is closed already. */
 export type MakeLink = (socket: Socket) => Link | null;
 
 /** The link over a connected socket, or null if the socket is closed already. */
-export function tcpLink(socket: Socket, isStranger = false): Link | null {
+export function tcpLink(socket: Socket, isUnauthenticated = false): Link | null {
   const remote = endpoint(socket.remoteAddress, socket.remotePort);
   if (!remote || socket.destroyed) return null;
-  return new TcpLink(socket, remote, isStranger);
+  return new TcpLink(socket, remote, isUnauthenticated);
 }
 
-/** The link over an accepted socket, whose peer has proven nothing yet. */
-export function strangersLink(socket: Socket): Link | null {
+/** The link over an accepted socket, whose peer is not authenticated yet. */
+export function acceptedLink(socket: Socket): Link | null {
   return tcpLink(socket, true);
 }
 
@@ -33,22 +33,22 @@ class TcpLink implements Link {
   #destroyed = false;
   #closed = false;
 
-  constructor(socket: Socket, remote: SocketAddress, isStranger: boolean) {
+  constructor(socket: Socket, remote: SocketAddress, isUnauthenticated: boolean) {
     this.#socket = socket;
     this.remote = remote;
-    this.#reader = new SocketReader(socket, isStranger, (chunk) => this.#read(chunk));
+    this.#reader = new SocketReader(socket, isUnauthenticated, (chunk) => this.#read(chunk));
     // Installed first: an `error` event without a listener would end the process.
     socket.on('error', (error) => {
       this.#error ??= error;
     });
-    // `close` comes only once. `once` would create a wrapper for each stranger.
+    // `close` is emitted only once, and `once` would allocate a wrapper for each link of a flood.
     socket.on('close', () => {
       this.#closed = true;
       this.#reader.whenDelivered(() => this.#reportClosed());
     });
   }
 
-  /** Read on demand, since a flood would pay for an address which nobody reads. */
+  /** Read on demand, so that the links of a flood do not pay for an address that nobody reads. */
   get local(): SocketAddress {
     const { localAddress, localPort } = this.#socket;
     return endpoint(localAddress, localPort) ?? { host: '', port: 0 };
@@ -80,8 +80,8 @@ class TcpLink implements Link {
 
   #read(chunk: Uint8Array): void {
     if (this.#destroyed) return;
-    this.#handlers?.data(this.#isKept ? chunk : lasting(chunk));
-    // After a full read more data waits.
+    this.#handlers?.data(this.#isKept ? chunk : retained(chunk));
+    // A full read suggests that more data is waiting, so let other links and timers run first.
     if (chunk.length >= READ_BYTES) this.#reader.yieldTurn();
   }
 
@@ -90,7 +90,7 @@ class TcpLink implements Link {
   }
 
   keep(): void {
-    this.#reader.isStranger = false;
+    this.#reader.isUnauthenticated = false;
     this.#isKept = true;
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true);
@@ -117,7 +117,7 @@ class TcpLink implements Link {
   end(): void {
     if (this.#destroyed) return;
     this.#socket.end();
-    // The FIN of the peer is seen only by reading. A link never opened discards the data.
+    // Keep reading, or the peer's FIN is never seen. A link that was never opened discards data.
     if (!this.hasUnread) this.#socket.resume();
   }
 
@@ -128,7 +128,7 @@ class TcpLink implements Link {
   }
 }
 
-/** Several pieces leave in one call of the system. */
+/** Writes to a stream. Several pieces are corked, so that they leave in one system call. */
 export function writeTo(stream: Duplex, bytes: Bytes): boolean {
   if (bytes instanceof Uint8Array) return stream.write(bytes);
   stream.cork();
@@ -156,7 +156,7 @@ export function endpoint(host: string | undefined, port: number | undefined): So
   return host === undefined || port === undefined ? null : { host: plainHost(host), port };
 }
 
-/** Gives a machine one address: a dual-stack listener sees IPv4 callers as `::ffff:1.2.3.4`. */
+/** Unmaps an IPv4 address, which a dual-stack listener sees as `::ffff:1.2.3.4`. */
 export function plainHost(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address);
   return mapped?.[1] ?? address;

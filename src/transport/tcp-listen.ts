@@ -1,8 +1,8 @@
 import { createServer, type Server } from 'node:net';
 import type { Listener, ListenHandlers, SocketAddress } from '../ports.ts';
-import { type MakeLink, plainHost, strangersLink } from './tcp-link.ts';
+import { acceptedLink, type MakeLink, plainHost } from './tcp-link.ts';
 
-// Taken at import, so fake timers installed later do not delay a close.
+// Captured at import, so that fake timers installed later do not delay a close.
 const { setImmediate } = globalThis;
 const nextTick = process.nextTick.bind(process);
 
@@ -12,7 +12,7 @@ const BACKLOG = 511;
 export function tcpListen(
   at: SocketAddress,
   handlers: ListenHandlers,
-  makeLink: MakeLink = strangersLink,
+  makeLink: MakeLink = acceptedLink,
 ): Listener {
   const listener = new TcpListener(handlers, makeLink);
   listener.bind(at);

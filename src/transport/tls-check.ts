@@ -1,4 +1,4 @@
-/** Checks a key and its certificates before their use. The messages never contain their text. */
+/** Validates a key and its certificates before use. The messages never quote their content. */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import type { NodeClaim } from '../ports.ts';
 import { nameProblem } from './tls-names.ts';
@@ -8,10 +8,10 @@ import { missingUsage } from './tls-usage.ts';
 
 const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
-/** The rest of an incomplete certificate. node:tls would silently drop such a CA. */
+/** Matches what is left of an incomplete certificate. node:tls would silently drop such a CA. */
 const PART_OF_CERTIFICATE = /(?:BEGIN|END) (?:TRUSTED )?CERTIFICATE-/;
 
-/** The problem of the options with the name of the option, or null. */
+/** Why the options are invalid, beginning with the name of the option, or null. */
 export function certificatesProblem(certificates: TlsCertificates): string | null {
   const { ca, crl = [] } = certificates;
   const problem =
@@ -27,7 +27,7 @@ export function certificatesProblem(certificates: TlsCertificates): string | nul
   }
 }
 
-/** A problem of the own certificate at this time, for a warning. */
+/** Why peers would refuse this node's certificate at this time, or null. Used for a warning. */
 export function ownCertificateProblem(
   { cert }: TlsCertificates,
   claim: NodeClaim,
@@ -40,7 +40,7 @@ export function ownCertificateProblem(
   return nameProblem(own.toLegacyObject(), claim);
 }
 
-/** A problem by which this node refuses all peers. */
+/** Reports an expired revocation list, with which this node would refuse its peers. */
 export function revocationProblem({ crl = [] }: TlsCertificates, wallNowMs: number): string | null {
   const endAt = listsEndAt(crl);
   if (!(wallNowMs > endAt)) return null;

@@ -37,14 +37,14 @@ export function beginClient(
     const problem = problemOf(stream, settings);
     if (problem === null) return end.agreed(stream, trustIn(stream, settings));
     end.failed(faulty('certificate', problem));
-    // The only bytes sent to an untrusted peer. They tell its operator the reason.
+    // The only bytes ever sent to an untrusted peer. They give its operator the reason.
     stream.end(refused('certificate').send, () => stream.destroy());
   });
 }
 
-/** The reason to send nothing to this server. The name in its certificate is checked later. */
+/** Why this server must not be sent anything, or null. Its certificate's name is checked later. */
 function problemOf(stream: TLSSocket, settings: TlsSettings): string | null {
   if (settings.kind === 'certificates') return chainProblem(stream, settings.certificates);
-  // A pre-shared key shows as a reused session. A server with a certificate prefers that instead.
+  // A pre-shared key shows as a reused session. A server with a certificate would not use the key.
   return stream.isSessionReused() ? null : OTHER_KIND;
 }

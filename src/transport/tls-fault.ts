@@ -10,7 +10,7 @@ const UNKNOWN_OR_INCOMPLETE =
 
 export const OTHER_PURPOSE = 'INVALID_PURPOSE';
 
-/** Faults of the revocation lists of this node. With such a list the node refuses every peer. */
+/** Problems of this node's own revocation lists, with which it refuses every peer. */
 const OWN_LISTS: ReadonlyMap<string, string> = new Map([
   ['CRL_HAS_EXPIRED', 'a list in it has expired: pass a current one to `setTls`'],
   ['CRL_NOT_YET_VALID', 'a list in it is not valid yet: check the clock of this machine'],
@@ -61,7 +61,7 @@ export function verdictOn(code: string, hasLists = false): string {
   return `its certificate ${VERDICTS.get(code) ?? `was not accepted (${code})`}`;
 }
 
-/** The first bytes of the peer are no TLS record. */
+/** The errors that mean that the peer's first bytes are not a TLS record. */
 const PLAINTEXT: ReadonlySet<string> = new Set([
   'ERR_SSL_WRONG_VERSION_NUMBER',
   'ERR_SSL_HTTP_REQUEST',

@@ -1,4 +1,7 @@
-/** A link over TLS. Early writes wait until both sides agree, so an untrusted peer gets no data. */
+/**
+ * A link over TLS. Writes are buffered until the TLS handshake ends, so an untrusted server gets
+ * none.
+ */
 import type { TLSSocket } from 'node:tls';
 import { lengthOf, piecesOf } from '../codec/bytes.ts';
 import type { Bytes, Link, LinkError, LinkHandlers, NodeClaim, SocketAddress } from '../ports.ts';
@@ -7,10 +10,10 @@ import { READ_BYTES } from './shared-buffer.ts';
 import { SocketReader } from './socket-reader.ts';
 import { type RawSocket, resetSocket, writeTo } from './tcp-link.ts';
 
-// Taken at import, so fake timers installed later do not stop it.
+// Captured at import, so that fake timers installed later have no effect here.
 const nextTick = process.nextTick.bind(process);
 
-/** The result of the TLS handshake about the peer. */
+/** What the TLS handshake has established about the peer. */
 export interface Trust {
   /** Null for an untrusted peer, so no proof can match. */
   readonly channelBinding: Uint8Array | null;
@@ -19,9 +22,9 @@ export interface Trust {
 
 /** The calls by which the client or the server end reports the state of TLS to its link. */
 export interface TlsEnd {
-  /** TLS is agreed. From here on the stream carries plain bytes. */
+  /** Called when the TLS handshake is complete. From then on the stream carries decrypted bytes. */
   agreed(stream: TLSSocket, trust: Trust): void;
-  /** The reason of the coming close. Only the first one counts. */
+  /** Records the reason for the close that follows. Only the first call counts. */
   failed(error: LinkError): void;
   closed(): void;
 }
@@ -167,7 +170,7 @@ export class TlsLink implements Link, TlsEnd {
 
   #endStream(stream: TLSSocket): void {
     stream.end();
-    // The close of the peer is seen only by reading. A link never opened discards the data.
+    // Keep reading, or the peer's close is never seen. A link that was never opened discards data.
     if (!this.hasUnread) stream.resume();
   }
 

@@ -3,7 +3,7 @@ import { checkServerIdentity, type PeerCertificate } from 'node:tls';
 import { shortened } from '../errors/short-text.ts';
 import type { NodeClaim } from '../ports.ts';
 
-/** Of all names of a certificate, in a message. */
+/** The most characters of a certificate's names that an error message quotes. */
 const MAX_NAMES_LENGTH = 200;
 
 /** The URI which names a node on any host. */
@@ -16,7 +16,7 @@ export function nameProblem(certificate: PeerCertificate, claim: NodeClaim): str
   const uri = nodeUri(claim);
   const names = alternativeNames(certificate.subjectaltname ?? '');
   if (names.includes(`URI:${uri}`)) return null;
-  // The subject counts for nothing: the owner of the key chose it, and a CA need not check it.
+  // Ignore the subject's CN: the key's owner chose it, and a CA need not verify it.
   const bare = { ...certificate, subject: { ...certificate.subject, CN: '' } };
   if (checkServerIdentity(claim.host, bare) === undefined) return null;
   const named = names.length > 0 ? names.join(', ') : 'nothing';

@@ -5,7 +5,7 @@ const PEM_LIST = /-----BEGIN X509 CRL-----([^-]+)-----END X509 CRL-----/g;
 
 const TAG = { integer: 0x02, utcTime: 0x17, generalizedTime: 0x18 } as const;
 
-/** Splits the text, since node:tls reads only its first list and silently drops the rest. */
+/** Splits a PEM string, since node:tls reads only its first list and silently drops the rest. */
 export function singleLists(text: string): readonly string[] {
   return text.match(PEM_LIST) ?? [];
 }
@@ -23,7 +23,7 @@ export function isReadable(text: string): boolean {
   }
 }
 
-/** The time at which the first CA has no valid list any more. NaN if no list ends. */
+/** The earliest time at which some CA has no valid list left. NaN if no list expires. */
 export function listsEndAt(texts: readonly string[]): number {
   const ends = new Map<string, number>();
   for (const list of texts.flatMap(singleLists)) {
@@ -34,7 +34,7 @@ export function listsEndAt(texts: readonly string[]): number {
   return known.length === 0 ? Number.NaN : Math.min(...known);
 }
 
-/** Reads version, signature, issuer and both updates (RFC 5280, 5.1), as node:crypto cannot. */
+/** Parses the issuer and `nextUpdate` of a list (RFC 5280, 5.1), since node:crypto cannot. */
 function termsOf(list: string): { issuer: string; endsAt: number } {
   const der = Buffer.from(list.replace(PEM_LIST, '$1'), 'base64');
   const fieldAt = (at: number) => derField(der, at);
@@ -57,7 +57,7 @@ function derField(der: Buffer, at: number): { tag: number; start: number; end: n
   return { tag, start, end: start + length };
 }
 
-/** NaN for any different field, since a list need not name its next update. */
+/** Parses a DER time. Returns NaN for a field of another type, since `nextUpdate` is optional. */
 function derTime(tag: number, text: string): number {
   if (tag !== TAG.utcTime && tag !== TAG.generalizedTime) return Number.NaN;
   const isShort = tag === TAG.utcTime;

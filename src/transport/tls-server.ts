@@ -8,7 +8,7 @@ import { type TlsEnd, TlsLink } from './tls-link.ts';
 import { serverOptions, type TlsSettings } from './tls-settings.ts';
 import { trustIn } from './tls-trust.ts';
 
-/** A fatal alert, "protocol version". Tells a client without TLS the kind of this server. */
+/** The fatal alert "protocol version". It shows a plaintext client that this server speaks TLS. */
 const ALERT = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46]);
 
 interface Waiting {
@@ -17,13 +17,15 @@ interface Waiting {
 }
 
 /**
- * Gets its sockets from a TCP listener, and never listens itself. A server, because only the server
- * of node:tls verifies the certificate of a client.
+ * Terminates TLS for the sockets of a TCP listener, and never listens itself. It uses a server of
+ * node:tls, because only that verifies the certificate of a client.
  */
 export class TlsTerminator {
   readonly #server: Server;
   #settings: TlsSettings;
-  /** By both addresses of the socket, since the server does not return the socket. */
+  /**
+   * The sockets in a TLS handshake, by both addresses, since the server does not pass them back.
+   */
   readonly #waiting = new Map<string, Waiting>();
 
   constructor(settings: TlsSettings) {
@@ -53,7 +55,7 @@ export class TlsTerminator {
     const remote = endpoint(raw.remoteAddress, raw.remotePort);
     const local = endpoint(raw.localAddress, raw.localPort);
     if (!remote || !local || raw.destroyed) return null;
-    // TLS sends several messages in a row, long before the link is kept.
+    // Disable Nagle's algorithm now: the TLS handshake sends several messages in a row.
     raw.setNoDelay(true);
     // Installed first: an `error` event without a listener would end the process.
     raw.on('error', () => {});

@@ -8,7 +8,7 @@ import {
 } from 'node:tls';
 import { singleLists } from './tls-revocation.ts';
 
-/** PEM texts. `ca` may hold several CAs, so one can replace another. */
+/** PEM strings. `ca` may hold several CAs, so that one can replace another. */
 export interface TlsCertificates {
   readonly key: string;
   /** The certificate of the node, then the intermediate certificates up to the CA. */
@@ -24,8 +24,9 @@ export type TlsSettings =
   | { readonly kind: 'anonymous' };
 
 /**
- * A public key on purpose. TLS without certificates needs a pre-shared key to start the exchange of
- * ephemeral keys. A key derived from the secret would let an eavesdropper guess the secret.
+ * A pre-shared key that is deliberately not secret. TLS without certificates needs one to start the
+ * exchange of ephemeral keys. A key derived from the cluster's secret would let an eavesdropper
+ * guess that secret offline.
  */
 const PUBLIC_PSK = Buffer.from('chartmesh/1 public key of no one');
 const PUBLIC_IDENTITY = 'chartmesh/1';
@@ -57,7 +58,7 @@ function contextOptions(settings: TlsSettings): SecureContextOptions {
   };
 }
 
-/** Shared, since reading keys and certificates takes as long as a handshake. */
+/** A cache, since parsing keys and certificates takes as long as a handshake. */
 const contexts = new WeakMap<TlsCertificates, SecureContext>();
 
 /** Throws for keys and certificates which OpenSSL cannot use. */

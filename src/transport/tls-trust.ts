@@ -33,8 +33,8 @@ function examined(stream: TLSSocket, settings: TlsSettings): Trust {
 }
 
 /**
- * The reason why the certificate of the peer is invalid, before its names are read: a stranger may
- * have made a certificate which is easy to misread.
+ * Why the peer's certificate chain is invalid, or null. Call it before reading any names, since an
+ * attacker may have crafted a certificate that is easy to misparse.
  */
 export function chainProblem(stream: TLSSocket, { crl }: TlsCertificates): string | null {
   // A resumed session without a certificate would count as authorized.
@@ -47,7 +47,7 @@ export function chainProblem(stream: TLSSocket, { crl }: TlsCertificates): strin
   }
 }
 
-/** `getPeerX509Certificate` would find the certificate of a server only once. */
+/** Avoids `getPeerX509Certificate`, which returns a server's certificate only on the first call. */
 function peerCertificate(stream: TLSSocket): PeerCertificate | null {
   const certificate = stream.getPeerCertificate();
   return 'raw' in certificate ? certificate : null;

@@ -13,7 +13,7 @@ import { endTurn, sockets } from './sockets.ts';
 function keepQueue(): void {
   let isOn = true;
   const queue = () =>
-    isOn && scheduleRead({ isStranger: false, read: () => process.nextTick(queue) });
+    isOn && scheduleRead({ isUnauthenticated: false, read: () => process.nextTick(queue) });
   queue();
   onTestFinished(() => {
     isOn = false;

@@ -12,7 +12,7 @@ export interface Readable<T> {
   ): Subscription;
 }
 
-/** A value with subscribers, and the function that sets it. No function needs its `this`. */
+/** Creates an observable value, and the function that sets it. No method depends on `this`. */
 export function cell<T>(
   first: T,
   clock: ClientClock,
@@ -39,7 +39,7 @@ export function cell<T>(
       try {
         if (listeners.has(listener)) listener();
       } catch (error) {
-        // As in XState: the runtime reports the error, and the other subscribers go on.
+        // As in XState, rethrow asynchronously, so that the other subscribers are still called.
         clock.setTimeout(() => {
           throw error;
         }, 0);

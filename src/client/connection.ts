@@ -1,4 +1,4 @@
-/** The one request by which a client watches all its entities: a stream, or else polls. */
+/** The single request with which a client watches all its entities: a stream, or else polling. */
 
 import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
@@ -13,23 +13,23 @@ export interface ConnectionState {
   /** Why the handler refused the request. Absent after a network failure. */
   readonly reason?: Reason;
   /**
-   * The first error from `headers` or `fetch`, or the end of the stream. Beside a `reason`, it
-   * describes a redirect.
+   * The first error from `headers` or `fetch`, or the end of the stream. Together with a `reason`,
+   * it describes a redirect.
    */
   readonly cause?: unknown;
 }
 
-/** An entity, as the connection knows it. */
+/** The callbacks through which the connection updates one entity. */
 export interface Watcher {
   readonly kind: string;
   readonly key: string;
-  /** A request begins. Its states are no older than all that the entity has got so far. */
+  /** Called when a request begins. Its states are at least as new as any that the entity has. */
   begin(): void;
   take(state: State): void;
-  /** Only these fields differ from the last state that the request has brought. */
+  /** Applies a change of these fields to the last state that the request has delivered. */
   advance(change: Pick<Visible, 'revision' | 'progress'>): void;
-  /** No request vouches for the state any longer. */
-  doubt(): void;
+  /** Marks the state as stale, because no request keeps it up to date any more. */
+  markStale(): void;
 }
 
 export interface Connection {
@@ -38,16 +38,18 @@ export interface Connection {
   now(): number;
   want(watcher: Watcher, isWanted: boolean): void;
   watches(watcher: Watcher): boolean;
-  /** Ends the present request, of which no frame counts any more, and begins another. */
+  /** Aborts the current request, whose further frames are ignored, and begins another. */
   restart(): void;
-  /** Begins another request, at the latest when the present one has delivered its first states. */
+  /**
+   * Begins another request, at the latest when the current one has delivered its initial states.
+   */
   refresh(): void;
 }
 
 export function connectionTo(server: Server): Connection {
   const { clock, page } = server;
   const [state, setState] = cell<ConnectionState>({ status: 'idle' }, clock);
-  /** Whether each entity of the request still has subscribers. */
+  /** The entities of the request, each with whether it still has subscribers. */
   const watchers = new Map<Watcher, boolean>();
   let running: AbortController | undefined;
   let listening: AbortController | undefined;
@@ -55,10 +57,12 @@ export function connectionTo(server: Server): Connection {
   let failures = 0;
   let pollUntil = 0;
   let aheadMs = 0;
-  /** Requests in a row that have neither delivered all first states nor ended by themselves. */
+  /** The number of consecutive requests that were restarted before their initial states arrived. */
   let unfinished = 0;
   let isRefreshDue = false;
-  /** Lets the handler end this client's last stream, which a proxy may have kept open. */
+  /**
+   * A random id, by which the handler ends this client's previous stream if a proxy kept it open.
+   */
   let client: string | undefined;
 
   function report(status: ConnectionState['status'], reason?: Reason, cause?: unknown): void {
@@ -72,12 +76,15 @@ export function connectionTo(server: Server): Connection {
     const unwanted = [...watchers.keys()].filter((watcher) => !watchers.get(watcher));
     for (const watcher of unwanted) {
       watchers.delete(watcher);
-      watcher.doubt();
+      watcher.markStale();
     }
   }
 
-  /** On a slow line a stream may end before its last states. The next one begins with those. */
-  function askLast(watcher: Watcher): void {
+  /**
+   * Moves an entity to the end of the list. If a slow stream ends early, the next one then begins
+   * with the entities that got no state.
+   */
+  function moveToEnd(watcher: Watcher): void {
     const isWanted = watchers.get(watcher) === true;
     if (watchers.delete(watcher)) watchers.set(watcher, isWanted);
   }
@@ -97,7 +104,9 @@ export function connectionTo(server: Server): Connection {
     report('connecting');
   }
 
-  /** A page that needs new requests faster than they are answered would otherwise get no state. */
+  /**
+   * Limits restarts, or a page that subscribes faster than requests complete would get no state.
+   */
   function refresh(): void {
     if (unfinished < CLIENT.maxUnfinished) restart();
     else isRefreshDue = true;
@@ -115,19 +124,19 @@ export function connectionTo(server: Server): Connection {
         if (signal.aborted) return;
         const reason = error instanceof AskError ? error.reason : undefined;
         if (reason === 'unauthenticated') server.logOut();
-        for (const watcher of [...watchers.keys()]) watcher.doubt();
+        for (const watcher of [...watchers.keys()]) watcher.markStale();
         if (!signal.aborted) report('offline', reason, reason ? fieldsOf(error).cause : error);
         pauseMs = server.pauseAfter(failures++, CLIENT.maxPauseMs);
       }
     }
   }
 
-  /** Makes one request, and resolves with the pause until the next. */
+  /** Makes one request, and resolves to the delay before the next. */
   async function watch(outer: AbortSignal): Promise<number> {
     const { signal, renew, end } = deadline(clock, CLIENT.attemptMs, outer);
     let poll = true;
     let quietMs = 0;
-    /** The entities without a first state in this request. */
+    /** The entities whose initial state this request has not delivered yet. */
     let awaited: Set<Watcher> | undefined;
     try {
       if (!page?.isHidden() && clock.wallNow() >= pollUntil) {
@@ -145,12 +154,13 @@ export function connectionTo(server: Server): Connection {
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
         if (!frame) {
-          // A proxy sends each buffer that is full, and holds the rest of the first states back.
+          // A buffering proxy passes on only full buffers, and may hold back the last initial
+          // states.
           renew(!poll && awaited.size > 0 ? CLIENT.helloMs : quietMs || CLIENT.attemptMs);
           continue;
         }
         if (frame.type === 'bye') {
-          for (const watcher of awaited) watcher.doubt();
+          for (const watcher of awaited) watcher.markStale();
           if (!poll) return CLIENT.gatherMs;
           return page?.isHidden() ? CLIENT.hiddenPollMs : CLIENT.pollMs;
         }
@@ -159,12 +169,12 @@ export function connectionTo(server: Server): Connection {
           failures = 0;
           const nowAheadMs = clock.wallNow() - frame.now;
           if (Math.abs(nowAheadMs - aheadMs) > CLIENT.clockSlackMs) aheadMs = nowAheadMs;
-          server.calledAs(frame.caller);
+          server.setCaller(frame.caller);
           report(poll ? 'polling' : 'live');
         } else if (frame.type === 'state') {
           for (const watcher of asked) {
             if (watcher.kind !== frame.kind || watcher.key !== frame.key) continue;
-            if (awaited.delete(watcher)) askLast(watcher);
+            if (awaited.delete(watcher)) moveToEnd(watcher);
             if (awaited.size === 0) unfinished = 0;
             watcher.take(frame.state);
           }
@@ -182,7 +192,7 @@ export function connectionTo(server: Server): Connection {
       const isHeldBack = !poll && awaited?.size && signal.aborted && !outer.aborted;
       if (!isHeldBack) throw error;
       pollUntil = clock.wallNow() + CLIENT.pollInsteadMs;
-      for (const watcher of [...watchers.keys()]) watcher.doubt();
+      for (const watcher of [...watchers.keys()]) watcher.markStale();
       return 0;
     } finally {
       if (!outer.aborted) unfinished = 0;
@@ -199,7 +209,7 @@ export function connectionTo(server: Server): Connection {
     want(watcher, isWanted) {
       const isNew = !watchers.has(watcher);
       watchers.set(watcher, isWanted);
-      // Another set of entities is another request, so that any process can serve it.
+      // A new entity needs a new request, since the handler keeps no state between requests.
       if (isNew) refresh();
       if (isWanted) return;
       clock.clearTimeout(lingering);
@@ -209,7 +219,7 @@ export function connectionTo(server: Server): Connection {
   };
 }
 
-/** Undefined stands for a part of a frame, whose rest has yet to come. */
+/** Parses server-sent events. Yields undefined when only a part of a frame has arrived. */
 async function* framesOf({ body }: Response): AsyncGenerator<Frame | undefined> {
   // Safari cannot iterate over a stream.
   const reader = body?.getReader();

@@ -1,9 +1,11 @@
 import { aborted, type ClientClock } from './platform.ts';
 
-/** A signal that aborts after a time, or with an outer signal. Then it leaves nothing behind. */
+/**
+ * A signal that aborts on timeout, or with an outer signal. It then removes its timer and listener.
+ */
 export interface Deadline {
   readonly signal: AbortSignal;
-  /** The time begins anew. */
+  /** Restarts the timeout with a new duration. */
   renew(ms: number): void;
   end(): void;
 }
@@ -29,7 +31,7 @@ export function deadline(clock: ClientClock, ms: number, outer?: AbortSignal): D
   };
 }
 
-/** Resolves after the time, or when the signal aborts. */
+/** Resolves after `ms`, or when the signal aborts. */
 export function pause(clock: ClientClock, ms: number, signal: AbortSignal): Promise<undefined> {
   return aborted(deadline(clock, ms, signal).signal);
 }

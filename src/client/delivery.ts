@@ -5,8 +5,8 @@ import type { Failure, Outcome } from './protocol.ts';
 import type { Login, Server } from './server.ts';
 
 /**
- * Repeats one request until it has an outcome, or the signal aborts. Its `once` makes that safe.
- * `login` is the login at the time of the click, and `endsAt` is the date of the request's timeout.
+ * Retries one request until it has an outcome, or the signal aborts. Its idempotency key makes that
+ * safe. `login` is the login at the time of the call, and `endsAt` the wall-clock deadline.
  *
  * @throws AskError
  */
@@ -21,21 +21,22 @@ export async function deliver(
   let cause: unknown;
   const timeout = () => new AskError({ reason: 'timeout', delivered }, { cause });
   const checkedBody = () => {
-    // Without an id the handler could not tell that somebody else has logged in since the click.
+    // Without a caller id, the handler could not detect that another user has logged in since.
     if (!login.id && login !== server.login) {
       throw new AskError({ reason: 'other_caller', delivered });
     }
-    // Timers stand still while a computer sleeps. The entity may have forgotten the `once` since.
+    // Timers stop while a computer sleeps, so the idempotency key may have expired by now.
     if (server.clock.wallNow() > endsAt) throw timeout();
     return { ...body, as: login.id };
   };
   for (let failures = 0; !signal.aborted; failures += 1) {
-    // A page that is offline, or whose `headers` fails, learns of the refusal, too.
+    // Check before each attempt, so that the call also fails while offline or while `headers`
+    // fails.
     checkedBody();
     const attempt = deadline(server.clock, CLIENT.attemptMs, signal);
     try {
-      // `navigator.onLine` may be wrong. Trying with the event itself would turn each click of a
-      // page that really is offline into `delivered: 'maybe'`.
+      // `navigator.onLine` may be wrong, so probe first. Sending the event itself would turn each
+      // call of a page that really is offline into `delivered: 'maybe'`.
       if (server.page?.isOffline()) await server.reach(attempt.signal);
       const response = await server.post(action, checkedBody, attempt.signal);
       const outcome = (await response.json()) as Outcome;
@@ -46,7 +47,8 @@ export async function deliver(
       if (delivered !== 'yes' && failure?.delivered !== 'no') {
         delivered = failure?.delivered ?? 'maybe';
       }
-      // Events that have waited leave faster than the rate of their caller allows.
+      // Retry `too_many_requests` too, since queued events can leave faster than the rate limit
+      // allows.
       if (failure && failure.reason !== 'unavailable' && failure.reason !== 'too_many_requests') {
         throw new AskError({ ...failure, delivered }, failure);
       }

@@ -49,18 +49,18 @@ export function entityOf(
 ): Entity {
   let parts: Parts = { state: reusing(null, first), stale: true, pending: [], failure: undefined };
   /** Resolves when all requests so far have ended. */
-  let turn: Promise<unknown> = Promise.resolve();
+  let lastRequest: Promise<unknown> = Promise.resolve();
   let frames = 0;
   /** True while a reply has brought a state that the current stream has not delivered yet. */
   let isAhead = false;
-  /** The last state of the stream. */
+  /** The last state that the stream has delivered. */
   let streamed = LOADING;
   let confirming: unknown;
   /** Resolves a call that is waiting for a state from a request started after the call's reply. */
   let onReceived: (() => void) | undefined;
   let hasBegun = false;
-  /** Resolves in the task after the last refusal of the client itself. */
-  let rested: unknown;
+  /** Resolves one task after the last request that the client refused without sending it. */
+  let refusalTask: unknown;
 
   const [readable, publish] = cell(snapshotOf(parts), server.clock, (subscribers) =>
     connection.want(entity, subscribers > 0),
@@ -83,7 +83,7 @@ export function entityOf(
   function take(state: State): void {
     frames += 1;
     streamed = state;
-    if (state.status === 'unavailable' && parts.state.life) return doubt();
+    if (state.status === 'unavailable' && parts.state.life) return markStale();
     if (!isAhead || lead(state) >= 0) {
       isAhead = false;
       update({ state, stale: false });
@@ -100,12 +100,13 @@ export function entityOf(
    */
   function awaitStream(): void {
     server.clock.clearTimeout(confirming);
-    const looks = (state: State) => JSON.stringify({ ...state, revision: 0 });
-    if (!isAhead || !connection.watches(entity) || looks(streamed) === looks(parts.state)) return;
+    const contentOf = (state: State) => JSON.stringify({ ...state, revision: 0 });
+    if (!isAhead || !connection.watches(entity) || contentOf(streamed) === contentOf(parts.state))
+      return;
     confirming = server.clock.setTimeout(() => isAhead && connection.refresh(), CLIENT.confirmMs);
   }
 
-  function doubt(): void {
+  function markStale(): void {
     update({ stale: true });
     onReceived?.();
   }
@@ -119,7 +120,7 @@ export function entityOf(
       update({ state });
       awaitStream();
     } else {
-      // The next request would leave out an entity whose last subscriber has left.
+      // Subscribe while waiting, since the next request omits an entity without subscribers.
       const waiting = readable.subscribe();
       const received = new Promise<void>((resolve) => {
         onReceived = resolve;
@@ -137,12 +138,13 @@ export function entityOf(
     given: object,
     options?: AskOptions,
   ): Promise<unknown> {
-    // `send` would swallow an error about `null`, since only the block below reports failures.
+    // Accept `null` too. An error here would be swallowed by `send`, since only `try` reports
+    // failures.
     const { once, timeoutMs = server.timeoutMs } = options ?? {};
     const { login } = server;
     const { signal, end } = deadline(server.clock, timeoutMs);
     const endsAt = server.clock.wallNow() + timeoutMs;
-    const before = turn;
+    const before = lastRequest;
     let event: object | undefined;
     const others = () => parts.pending.filter((each) => each !== event);
     try {
@@ -151,19 +153,19 @@ export function entityOf(
         throw new AskError({ reason: 'too_many_requests', delivered: 'no' });
       }
       event = body.event;
-      turn = before.then(() => aborted(signal));
+      lastRequest = before.then(() => aborted(signal));
       update({ pending: event ? [...parts.pending, event] : parts.pending, failure: undefined });
       const late = deadline(server.clock, timeoutMs * CLIENT.waitShare, signal).signal;
       await Promise.race([before, aborted(late)]);
-      // The events of a burst time out together. Sent at the last moment, each would end as
+      // Do not send just before the deadline, or every event of a burst that times out would end as
       // `maybe`.
       if (late.aborted) await aborted(signal);
       const framesBefore = frames;
       const outcome = await deliver(server, login, [action, body], signal, endsAt);
       const { caller, answer, state } = outcome;
-      // A server may call for many users with one client.
+      // Only a page has one login. On a server, one client may make calls for many users.
       if (server.page && login === server.login) {
-        server.calledAs(caller);
+        server.setCaller(caller);
         // The stream reported a different caller. Only a new request shows who is logged in now.
         if (login !== server.login) connection.restart();
       }
@@ -171,11 +173,12 @@ export function entityOf(
       update({ pending: others() });
       return answer;
     } catch (error) {
-      // A refusal waits for the end of its click, whose other events would clear it unseen. The
-      // next one waits for a task, or an effect that sends the event again would freeze the page.
-      if (turn === before) {
-        await rested;
-        rested = aborted(deadline(server.clock, 0).signal);
+      // A local refusal is reported asynchronously, or later events of the same click would clear
+      // it unseen. The next one waits a whole task, or an effect that resends would freeze the
+      // page.
+      if (lastRequest === before) {
+        await refusalTask;
+        refusalTask = aborted(deadline(server.clock, 0).signal);
       }
       const failure = error as AskError;
       const isLoggedOut = failure.reason === 'other_caller' || failure.reason === 'unauthenticated';
@@ -183,7 +186,10 @@ export function entityOf(
         server.logOut();
         connection.restart();
       }
-      update({ pending: others(), failure: login === server.login ? failure : unquoted(failure) });
+      update({
+        pending: others(),
+        failure: login === server.login ? failure : withoutIssues(failure),
+      });
       throw failure;
     } finally {
       end();
@@ -202,14 +208,14 @@ export function entityOf(
       const { progress: _, ...rest } = streamed;
       take({ ...rest, ...change });
     },
-    doubt,
+    markStale,
     begin() {
       hasBegun = true;
       isAhead = false;
     },
     drop() {
       isAhead = false;
-      update({ state: LOADING, stale: true, failure: unquoted(parts.failure) });
+      update({ state: LOADING, stale: true, failure: withoutIssues(parts.failure) });
     },
     actor: {
       ...readable,
@@ -229,7 +235,7 @@ export function entityOf(
  * Strips a failure for the next login. Its issues may quote the event, so they are dropped; the
  * reason is kept, so that a failed click does not go unnoticed.
  */
-function unquoted(failure: AskError | undefined): AskError | undefined {
+function withoutIssues(failure: AskError | undefined): AskError | undefined {
   if (!failure?.issues) return failure;
   return new AskError({ reason: failure.reason, delivered: failure.delivered });
 }

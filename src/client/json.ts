@@ -1,8 +1,9 @@
-/** Finds what `JSON.stringify` would lose without an error, on the way to a page and from it. */
+/** Detects what `JSON.stringify` would silently lose, on the way to a page and from it. */
 
 /**
- * Names an object of which JSON would keep only `{}`, such as a Set, an Error, an iterator or a
- * promise. Such objects have a tag of their own. So do typed arrays, whose items JSON keeps.
+ * Names the class of an object that JSON would turn into `{}`, such as a Set, an Error, an iterator
+ * or a promise. These are recognised by their `toStringTag`. Typed arrays are exempt, since JSON
+ * keeps their items.
  */
 export function emptiedByJson(value: unknown): string | undefined {
   if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return undefined;
@@ -14,8 +15,8 @@ export function emptiedByJson(value: unknown): string | undefined {
 }
 
 /**
- * A replacer for the data of an event. A schema would take the `null` that JSON makes of `NaN` for
- * the wish to clear a field, or turn it into 0.
+ * A replacer that throws for event data that JSON would change. JSON turns `NaN` into `null`, which
+ * a schema could take as a request to clear a field, or coerce to 0.
  *
  * @throws TypeError
  */

@@ -12,7 +12,7 @@ export const realClock: ClientClock = {
 };
 
 export const realRandom: Random = {
-  // Pages without HTTPS have no `randomUUID`.
+  // `randomUUID` is not used, because it exists only in secure contexts.
   bytes: (length) => crypto.getRandomValues(new Uint8Array(length)),
   float: () => Math.random(),
 };
@@ -20,9 +20,9 @@ export const realRandom: Random = {
 export interface Page {
   isHidden(): boolean;
   isOffline(): boolean;
-  /** Until the signal aborts, reports when the page is hidden or shown, or has a network again. */
+  /** Calls `changed` when the page is hidden, shown or back online, until the signal aborts. */
   onChange(changed: () => void, signal: AbortSignal): void;
-  /** Holds one of the streams of this browser until the signal aborts. False if none is free. */
+  /** Holds one of the browser's stream slots until the signal aborts. False if none is free. */
   takeSlot(signal: AbortSignal): Promise<boolean>;
 }
 
@@ -54,7 +54,7 @@ export function pageOf(url: string): Page | undefined {
       scope.addEventListener('online', changed, { signal });
     },
     async takeSlot(signal) {
-      // Only pages with HTTPS, and those of localhost, have locks.
+      // Web Locks exist only in secure contexts. Without them, streams are not limited.
       const { locks } = navigator;
       if (!locks) return true;
       for (let slot = 0; slot < CLIENT.slots; slot += 1) {
@@ -64,7 +64,7 @@ export function pageOf(url: string): Page | undefined {
             resolve(lock);
             return lock && aborted(signal);
           };
-          // A sandboxed frame may not ask for locks.
+          // A sandboxed frame is denied locks, and streams without one.
           locks.request(name, { ifAvailable: true }, hold).catch(() => resolve(true));
         });
         if (isTaken) return true;

@@ -1,4 +1,4 @@
-/** What a client and a handler of `chartmesh/web` send each other, as JSON in three POSTs. */
+/** The protocol between a client and a handler of `chartmesh/web`: JSON over three POST routes. */
 import type { StateValue } from 'xstate';
 
 /** Why the handler refused or failed a request. Later releases may add reasons. */
@@ -25,12 +25,12 @@ export interface Issue {
   readonly path: readonly PropertyKey[];
 }
 
-/** The field `error` of each response that is no success. */
+/** The field `error` of each response that is not a success. */
 export interface Failure {
   readonly reason: Reason;
   readonly delivered: 'no' | 'maybe' | 'yes';
   readonly issues?: readonly Issue[];
-  /** The log of the server has the error under this id. */
+  /** The id under which the server has logged the error. */
   readonly id?: string;
 }
 
@@ -45,14 +45,14 @@ export interface Visible {
   readonly tags: readonly string[];
   readonly can: readonly string[];
   readonly delays: Readonly<Record<string, number>>;
-  /** Missing while the caller sees no report. */
+  /** Absent while there is no progress report that the caller may see. */
   readonly progress?: Progress | undefined;
 }
 
-/** By the name of each step. */
+/** The latest progress report of each step, by step name. */
 export type Progress = Readonly<Record<string, unknown>>;
 
-/** `missing`: there is no entity, or no right to read it. Only a client is `loading`. */
+/** `missing`: the entity does not exist, or may not be read. Only the client sets `loading`. */
 export interface Absent {
   readonly status: 'loading' | 'missing' | 'unavailable';
   readonly life?: undefined;
@@ -76,8 +76,8 @@ export interface Outcome {
 }
 
 /**
- * A `data:` line in the response of `/watch`. The first state of each entity is read after the
- * request has come, so no process sends an older state than the client has got before.
+ * A `data:` line in the response of `/watch`. Each entity's initial state is read after the request
+ * has arrived, so no process sends a state older than one the client already has.
  */
 export type Frame =
   | {

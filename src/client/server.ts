@@ -34,9 +34,10 @@ export interface Server {
   /** Starts a new login, and drops all states of the previous one. */
   logOut(): void;
   /** Records the caller id that the handler has reported. */
-  calledAs(id: string): void;
+  setCaller(id: string): void;
   /**
-   * Resolves only with a success. `body` runs after `headers`, which may outlast a login.
+   * Sends a request, and resolves only on success. `body` is called after `headers` has resolved,
+   * since the login may change meanwhile.
    *
    * @throws AskError, or the error of `fetch`, `headers` or `body`
    */
@@ -45,7 +46,7 @@ export interface Server {
     body: () => object,
     signal: AbortSignal,
   ): Promise<Response>;
-  /** Resolves if anything answers a request that has no effect. @throws AskError */
+  /** Sends a probe without effects, and resolves on any response. @throws AskError */
   reach(signal: AbortSignal): Promise<void>;
   pauseAfter(failures: number, maxMs: number): number;
 }
@@ -54,7 +55,7 @@ type Send = (action: string, body: string, more?: RequestInit) => Promise<Respon
 
 export function serverAt(url: string, options: ConnectOptions, dropStates: () => void): Server {
   const { clock = realClock, random = realRandom, timeoutMs = CLIENT.timeoutMs } = options;
-  /** Redirects have led to the handler, so a redirect is no sign of a login page. */
+  /** Whether a redirect has led to the handler before. If so, a redirect suggests no login page. */
   let isHandlerMoved = false;
 
   async function sender(signal: AbortSignal): Promise<Send> {
@@ -78,7 +79,7 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
       server.login = {};
       dropStates();
     },
-    calledAs(id) {
+    setCaller(id) {
       if ((server.login.id ?? id) !== id) server.logOut();
       server.login.id = id;
     },
@@ -114,14 +115,14 @@ export function serverAt(url: string, options: ConnectOptions, dropStates: () =>
   return server;
 }
 
-/** Polls no entities, and follows no redirect. */
+/** A request without effects: it polls no entities, and follows no redirect. */
 function probe(send: Send): Promise<Response> {
   return send('watch', '{"entities":[],"poll":true}', { redirect: 'manual' });
 }
 
 /** Accepts a redirect that has brought the POST to the handler. @throws AskError */
 function checkRedirect({ url, status }: Response, action: string): void {
-  // The query of a login page may hold tokens.
+  // Drop the query, since that of a login page may hold tokens.
   const target = url.replace(/\?.*/, '');
   const isHandler = target.replace(/\/$/, '').endsWith(`/${action}`);
   if (!isHandler && status < 500) throw loggedOut(target, 'no');

@@ -67,7 +67,7 @@ export function snapshotOf({ state, ...own }: Parts): object {
   return {
     ...shown,
     ...own,
-    // Solid's store would replace the events with copies, which the client could never remove.
+    // Frozen, or Solid's store would replace the events with copies that the client cannot remove.
     pending: Object.freeze(own.pending),
     delays,
     progress,

@@ -22,6 +22,24 @@ export const EXPLORE = {
   maxMachineDepth: 20,
   /** Longer than the default timeout of an `ask`, after which an action may go on. */
   maxActionMs: 60_000,
+  /** A node that has not written for this long has processed all that it was given. */
+  quietMs: 30,
+  /** A restart takes this long, within which the new process polls its inbox. */
+  restartMs: 1_200,
+  /** A move that races with a deadline happens this long before it. */
+  raceMs: 500,
   /** Pruning compares times at this precision. A restart, the shortest fault, takes longer. */
   timeGrainMs: 1_000,
+} as const;
+
+/** The virtual time of `testEntities`. */
+export const TEST_ENTITIES = {
+  /** A jump ends this long before a deadline, so that the node has its lease back in time. */
+  awakeMs: 5_000,
+  /** The real time that a fake gets to settle, before virtual time moves towards its timeout. */
+  fakeMs: 1_000,
+  /** About ten virtual seconds. A call must resolve even if some machine never pauses. */
+  maxBusyRounds: 300,
+  /** `result()` needs about two rounds for each deadline, so this covers five years of daily ones. */
+  maxResultRounds: 4_000,
 } as const;

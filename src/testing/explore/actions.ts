@@ -3,18 +3,22 @@ import { EntityError } from '../../errors/durable.ts';
 import type { Agenda, Move } from './agenda.ts';
 import { formatError } from './format.ts';
 import type { ScenarioFailure } from './scenario.ts';
+import { entryOf, type TraceEntry } from './trace.ts';
 
 const REPEATED = 'it will be repeated';
 
 export class Actions {
   /** The first error of an action that is not a refusal by an entity. */
   failure: ScenarioFailure | null = null;
+  /** The names of the actions whose events an entity has refused. */
+  readonly refused = new Set<string>();
   /** The actions that have not settled, each as the move that repeats it and its name. */
   readonly #running = new Map<Move, string>();
   readonly #agenda: Agenda;
-  readonly #trace: string[];
+  readonly #trace: TraceEntry[];
+  #latest: string | null = null;
 
-  constructor(agenda: Agenda, trace: string[]) {
+  constructor(agenda: Agenda, trace: TraceEntry[]) {
     this.#agenda = agenda;
     this.#trace = trace;
   }
@@ -34,25 +38,35 @@ export class Actions {
     this.#running.clear();
   }
 
+  /** `post` and `send` report no refusal to their caller, so it is blamed on the latest action. */
+  blameLatest(): void {
+    if (this.#latest !== null) this.refused.add(this.#latest);
+  }
+
   /** `data` stands for the values that the closure `act` may have captured. */
   move(name: string, act: () => unknown, data?: unknown, faults = [REPEATED]): Move {
     const run = (fault: string | undefined) => {
       const repeat = this.move(`${name}, again`, act, data, []);
       if (fault === REPEATED) this.#agenda.late.push({ ...repeat });
       this.#running.set(repeat, name);
+      this.#latest = name;
       new Promise((resolve) => resolve(act())).then(
         () => this.#running.delete(repeat),
-        (cause) => {
-          if (!this.#running.delete(repeat)) return;
-          if (EntityError.is(cause)) this.#trace.push(`    "${name}" fails: ${reasonOf(cause)}`);
-          else this.failure ??= { summary: `"${name}" threw: ${formatError(cause)}`, cause };
-        },
+        (cause) => this.#running.delete(repeat) && this.#fail(name, cause),
       );
     };
-    return { name, data, faults: () => faults, run };
+    return { type: 'action', name, data, faults: () => faults, run };
+  }
+
+  #fail(name: string, cause: unknown): void {
+    if (EntityError.is(cause)) {
+      this.refused.add(name);
+      this.#trace.push(entryOf('note', `"${name}" fails: ${reasonOf(cause)}`));
+    } else this.failure ??= { summary: `"${name}" threw: ${formatError(cause)}`, cause };
   }
 }
 
-function reasonOf({ reason, cause }: EntityError): string {
-  return reason === 'threw' ? `the machine threw "${formatError(cause)}"` : reason;
+function reasonOf({ entity, reason, cause }: EntityError): string {
+  if (reason === 'threw') return `the machine of ${entity} threw "${formatError(cause)}"`;
+  return `${reason} at ${entity}${reason === 'no_transition' ? `: ${formatError(cause)}` : ''}`;
 }

@@ -1,13 +1,19 @@
 /** What the world outside the node has yet to do in a run. */
+import type { Parties, TraceEntry } from './trace.ts';
 
 /** One thing that happens outside the node, such as a click or the response to a call. */
-export interface Move {
+export interface Move extends Parties {
+  readonly type: TraceEntry['type'];
   /** The line in the trace. */
   readonly name: string;
+  /** A name without keys and values, for the option `only`. Default: `name`. */
+  readonly subject?: string;
   /** What distinguishes the move from others with its name, when states are compared. */
   readonly data?: unknown;
   /** The ways in which the move can go wrong, apart from being late. */
   faults?(): readonly string[];
+  /** What the trace adds to the name at this moment. */
+  remark?(): string;
   /** True once the move cannot have an effect, like the response to an aborted call. */
   isObsolete?(): boolean;
   run(fault: string | undefined): unknown;
@@ -20,15 +26,27 @@ export class Agenda {
   late: Move[] = [];
   /** These happen at any moment, or never. */
   optional: Move[] = [];
+  /** Each of these joins `next` once its condition holds. */
+  readonly waiting = new Map<Move, () => boolean>();
 
   remove(isDone: (move: Move) => boolean | undefined): void {
     for (const list of ['next', 'late', 'optional'] as const) {
-      this[list] = this[list].filter((move) => !isDone(move));
+      if (this[list].some(isDone)) this[list] = this[list].filter((move) => !isDone(move));
+    }
+  }
+
+  /** Moves the waiting moves whose conditions hold to the end of `next`. */
+  release(): void {
+    for (const [move, isReady] of this.waiting) {
+      if (!isReady()) continue;
+      this.waiting.delete(move);
+      this.next.push(move);
     }
   }
 
   get fingerprint(): unknown {
     const describe = (move: Move) => [move.name, move.data, move.faults?.().length];
-    return [this.next, this.late, this.optional].map((moves) => moves.map(describe));
+    const lists = [this.next, this.late, this.optional, [...this.waiting.keys()]];
+    return lists.map((moves) => moves.map(describe));
   }
 }

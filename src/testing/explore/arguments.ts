@@ -1,11 +1,11 @@
-/** Validates the arguments of `explore`. */
+/** Validates the arguments of `explore` and `testEntities`. */
 import * as v from 'valibot';
 import { isKind } from '../../durable/kind.ts';
 import { fieldsOf } from '../../fields.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { assertValid, CALLBACK, flag, number, options, SPAN } from '../clock/simulation-schema.ts';
 import { TOKEN } from './choices.ts';
-import type { UntypedScenario } from './scenario.ts';
+import type { ExploreOptions, UntypedScenario, WillOptions } from './scenario.ts';
 
 const INVARIANTS = v.optional(v.record(v.string(), CALLBACK, 'must be an object of functions'));
 
@@ -14,13 +14,17 @@ const FAKE = v.custom(
   'must be a function or actor logic',
 );
 
-const SCENARIO = options({
+const FAKED_KINDS = {
   kinds: v.pipe(
     v.array(v.custom(isKind, 'must come from defineKind'), 'must be a list of kinds'),
     v.minLength(1, 'must not be empty'),
   ),
-  world: v.optional(CALLBACK),
   steps: v.optional(v.record(v.string(), FAKE, 'must be an object of fakes')),
+};
+
+const SCENARIO = options({
+  ...FAKED_KINDS,
+  world: v.optional(CALLBACK),
   start: CALLBACK,
   always: INVARIANTS,
   atEnd: INVARIANTS,
@@ -31,9 +35,12 @@ const integerFrom = (min: number) =>
   v.optional(number(`must be an integer from ${min}`, (n) => Number.isInteger(n) && n >= min));
 
 const TOKEN_RULE = 'must be the token of an ExploreError';
+const ONLY_RULE = 'must be a list of the names of faults and choices';
 
 const OPTIONS = options({
   faults: integerFrom(0),
+  choices: integerFrom(0),
+  only: v.optional(v.array(v.string(ONLY_RULE), ONLY_RULE)),
   maxRuns: integerFrom(1),
   replay: v.optional(v.pipe(v.string(TOKEN_RULE), v.regex(TOKEN, TOKEN_RULE))),
   prune: flag,
@@ -41,13 +48,35 @@ const OPTIONS = options({
   onProgress: v.optional(CALLBACK),
 });
 
+const WILL_OPTIONS = options({ when: v.optional(CALLBACK) });
+
+type Faked = Pick<UntypedScenario, 'kinds' | 'steps'>;
+
 /** @throws SimulationError `invalid_argument` */
-export function checkArguments(given: object, exploreOptions: unknown): UntypedScenario {
+export function checkArguments(given: object, exploreOptions: ExploreOptions): UntypedScenario {
   assertValid('the scenario', SCENARIO, given);
   assertValid('the options', OPTIONS, exploreOptions);
-  const scenario = given as UntypedScenario;
-  const names = scenario.kinds.map(({ name }) => name);
+  if (exploreOptions.only && exploreOptions.replay !== undefined) {
+    throw new SimulationError('invalid_argument', 'pass either `only` or `replay`');
+  }
+  return withDistinctKinds(given as UntypedScenario);
+}
+
+/** @throws SimulationError `invalid_argument` */
+export function checkTestOptions(given: object): Faked {
+  assertValid('the options', options(FAKED_KINDS), given);
+  return withDistinctKinds(given as Faked);
+}
+
+/** @throws SimulationError `invalid_argument` */
+export function checkWillOptions(given: unknown): WillOptions<unknown> {
+  if (given !== undefined) assertValid('the options of will', WILL_OPTIONS, given);
+  return given ?? {};
+}
+
+function withDistinctKinds<T extends Faked>(given: T): T {
+  const names = given.kinds.map(({ name }) => name);
   const twice = names.find((name, at) => names.indexOf(name) !== at);
-  if (twice === undefined) return scenario;
+  if (twice === undefined) return given;
   throw new SimulationError('invalid_argument', `two kinds have the name '${twice}'`);
 }

@@ -3,9 +3,12 @@ import type { StepArgs } from '../../durable/machine/attempts.ts';
 import { fieldsOf } from '../../fields.ts';
 import { EXPLORE } from '../../limits/explore.ts';
 import type { Agenda } from './agenda.ts';
-import type { FakedStep } from './faked-kinds.ts';
-import { coarse, formatError, formatValue } from './format.ts';
+import { type FakedStep, isMistake } from './faked-kinds.ts';
+import { formatError, formatValue } from './format.ts';
+import { coarse } from './keys.ts';
 import type { Play, ScenarioFailure } from './scenario.ts';
+import type { StoredEntities } from './stored-entities.ts';
+import { entryOf, type TraceEntry } from './trace.ts';
 
 const FAULTS: Record<string, { readonly hasEffect: boolean; readonly isOutage: boolean }> = {
   'it fails': { hasEffect: false, isOutage: false },
@@ -14,12 +17,13 @@ const FAULTS: Record<string, { readonly hasEffect: boolean; readonly isOutage: b
   'it takes effect, but no attempt gets a response': { hasEffect: true, isOutage: true },
 };
 
-/** Errors that come from a mistake in a fake. They must not pass for failures of the provider. */
-const MISTAKES: readonly unknown[] = ['TypeError', 'ReferenceError', 'AssertionError'];
+const FAULT_NAMES = Object.keys(FAULTS);
 
 interface OpenCall {
   /** The virtual time at which the attempt times out. */
   readonly timeoutAtMs: number;
+  /** The entity whose step has made the call. */
+  readonly caller: string | null;
   resolve(output: unknown): void;
   reject(error: unknown): void;
 }
@@ -27,7 +31,8 @@ interface OpenCall {
 export interface CallHost {
   readonly agenda: Agenda;
   readonly play: Play<unknown>;
-  readonly trace: string[];
+  readonly trace: TraceEntry[];
+  readonly stored: StoredEntities;
   now(): number;
 }
 
@@ -73,7 +78,10 @@ export class Calls {
     this.#running.clear();
   }
 
-  call(step: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
+  call(step: FakedStep, given: StepArgs<unknown>): Promise<unknown> {
+    // An attempt starts right after the write that counts it, so the latest writer is its entity.
+    const { normalize, latest: caller } = this.#host.stored;
+    const args = { ...given, key: normalize(given.key) };
     const { key, signal, input, attempt, progress } = args;
     const failures = this.#outages.get(key);
     if (failures !== undefined) {
@@ -86,22 +94,29 @@ export class Calls {
       };
       const call = {
         timeoutAtMs: this.#host.now() + step.timeoutMs,
+        caller,
         resolve: closing(resolve),
         reject: closing(reject),
       };
       this.#open.add(call);
       signal.addEventListener('abort', () => {
         if (this.#open.has(call) && hasTimedOut(signal)) {
-          this.#host.trace.push(`    attempt ${attempt} of ${step.name} times out`);
+          const text = `attempt ${attempt} of ${step.name} times out`;
+          this.#host.trace.push(entryOf('note', text, { from: caller }));
         }
         call.reject(signal.reason);
       });
-      const text = input === undefined ? '' : `(${formatValue(input)})`;
+      const text = input === undefined ? '' : `(${normalize(formatValue(input))})`;
       const count = attempt === 1 ? '' : ` (attempt ${attempt})`;
       this.#host.agenda.next.push({
+        type: 'request',
+        from: caller,
+        to: step.name,
+        subject: step.name,
         name: `${step.name}${text} is called with the key ${key}${count}`,
         data: [input, progress],
-        faults: () => (this.#open.has(call) ? Object.keys(FAULTS) : []),
+        faults: () => (this.#open.has(call) ? FAULT_NAMES : []),
+        remark: () => (this.#open.has(call) ? '' : `, although ${endOf(signal)}`),
         run: (fault) => this.#request(step, args, call, fault),
       });
     });
@@ -118,8 +133,16 @@ export class Calls {
     // By default the response comes before the moves that the fake adds, such as a webhook.
     const position = this.#host.agenda.next.length;
     const respond = (text: string, data: unknown, run: () => void) => {
-      const isObsolete = () => !this.#open.has(call);
-      const move = { name: `${step.name} ${text}`, data: [args.key, data], run, isObsolete };
+      const move = {
+        type: 'response',
+        from: step.name,
+        to: call.caller,
+        subject: `the response of ${step.name}`,
+        name: `${step.name} ${text}`,
+        data: [args.key, data],
+        isObsolete: () => !this.#open.has(call),
+        run,
+      } as const;
       this.#running.delete(running);
       if (fault === undefined) this.#host.agenda.next.splice(position, 0, move);
       else call.reject(noResponse());
@@ -132,7 +155,7 @@ export class Calls {
         respond(text, output, () => call.resolve(output));
       },
       (cause) => {
-        if (MISTAKES.includes(fieldsOf(cause).name)) {
+        if (isMistake(cause)) {
           this.#mistake ??= {
             summary: `The fake '${step.name}' threw: ${formatError(cause)}`,
             cause,
@@ -151,6 +174,12 @@ export class Calls {
 
 function hasTimedOut({ reason }: AbortSignal): boolean {
   return fieldsOf(reason).reason === 'timeout';
+}
+
+/** Why nobody waits for the response to a request any more. */
+function endOf(signal: AbortSignal): string {
+  if (!signal.aborted) return 'its process has crashed';
+  return hasTimedOut(signal) ? 'its attempt has timed out' : 'its attempt was cancelled';
 }
 
 function noResponse(): Error {

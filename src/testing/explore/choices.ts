@@ -1,104 +1,156 @@
 /** The decisions of one run. A run follows its plan, and takes the default everywhere else. */
-import { ExploreError } from './explore-error.ts';
-import { hashOf } from './format.ts';
+import { hashOf } from './keys.ts';
+import type { TraceEntry } from './trace.ts';
 
 /** A deviation from the default. */
 export interface Alternative {
+  /** Identifies the alternative in a replay token, together with its index. */
   readonly label: string;
-  /** False if the fault was counted earlier, as for the moment at which a late event arrives. */
-  readonly isFault: boolean;
+  /** Identifies it in the option `only`, at whichever decision it occurs. */
+  readonly name: string;
+  /** Null if a fault was counted earlier, as for the moment at which a late event arrives. */
+  readonly cost: TraceEntry['cost'];
 }
 
+/** The deviations of a run: the last one, and in `before` those that lead to it. */
 export interface Plan {
-  /** For the number of a decision, the id of the alternative to take. */
-  readonly deviations: readonly (readonly [at: number, id: string])[];
+  readonly before: Plan | null;
+  /** The number of the decision at which the run deviates. */
+  readonly at: number;
+  /** The index of the alternative to take, or its id in a replay token. */
+  readonly pick: number | string;
+  readonly label: string;
+  readonly deviations: number;
   readonly faults: number;
-  /** The `digest` that the run must have at its last deviation; null if it is not known. */
-  readonly digest: string | null;
+  readonly choices: number;
+  /** The `digest` that the run must have at this deviation; null for a replay token. */
+  readonly digest: number | null;
 }
 
-export const NO_FAULTS: Plan = { deviations: [], faults: 0, digest: null };
+export const NO_FAULTS: Plan = {
+  before: null,
+  at: -1,
+  pick: 0,
+  label: '',
+  deviations: 0,
+  faults: 0,
+  choices: 0,
+  digest: null,
+};
+
+/** Selects the runs that belong to a search. */
+export interface Scope {
+  /** Whether a run may add this deviation to `plan`. `place` is computed only on demand. */
+  admits(plan: Plan, alternative: Alternative, place: () => string): boolean;
+  /** Runs at different stages have different futures, so they do not prune each other. */
+  stageOf(plan: Plan): number;
+}
 
 export const TOKEN = /^r(?:-\d+\.[0-9a-f]{6})*$/;
 
-export function tokenOf({ deviations }: Plan): string {
-  return ['r', ...deviations.map((deviation) => deviation.join('.'))].join('-');
+export function tokenOf({ before, at, pick, label }: Plan): string {
+  if (before === null) return 'r';
+  return `${tokenOf(before)}-${at}.${typeof pick === 'string' ? pick : idOf(pick, label)}`;
 }
 
 export function planOf(token: string): Plan {
-  const parts = token.split('-').map((part) => part.split('.'));
-  const deviations = parts.slice(1).map(([at, id = '']) => [Number(at), id] as const);
-  return { ...NO_FAULTS, deviations };
+  let plan = NO_FAULTS;
+  for (const deviation of token.split('-').slice(1)) {
+    const [at, pick = ''] = deviation.split('.');
+    plan = { ...NO_FAULTS, before: plan, at: Number(at), pick };
+  }
+  return plan;
+}
+
+function idOf(index: number, label: string): string {
+  return hashOf(`${index} ${label}`).slice(0, 6);
 }
 
 export class Choices {
+  readonly plan: Plan;
   /** The plans that continue this one with one more deviation. */
   readonly forks: Plan[] = [];
-  /** A hash of all decisions and states so far. Equal plans must lead to equal digests. */
-  digest = '';
-  readonly #plan: Plan;
-  readonly #maxFaults: number;
-  readonly #lastPlanned: number;
+  /** Where each deviation was taken, in terms that do not depend on the engine. */
+  readonly places: string[] = [];
+  /** The names of the faults and choices that were taken. */
+  readonly names: string[] = [];
+  /** A checksum of all moves so far. Equal plans must lead to equal digests. */
+  digest = 0;
+  readonly #scope: Scope;
+  readonly #situation: () => string;
+  /** The deviations that are still to come, the next one last. */
+  readonly #ahead: Plan[] = [];
   #count = 0;
   #hasDiverged = false;
 
-  constructor(plan: Plan, maxFaults: number) {
-    this.#plan = plan;
-    this.#maxFaults = maxFaults;
-    this.#lastPlanned = plan.deviations.at(-1)?.[0] ?? -1;
+  /** `situation` describes the state of the run at a decision. */
+  constructor(plan: Plan, scope: Scope, situation: () => string) {
+    this.plan = plan;
+    this.#scope = scope;
+    this.#situation = situation;
+    for (let each = plan; each.before; each = each.before) this.#ahead.push(each);
   }
 
-  /** Whether all planned deviations have been taken, so that the run is on new ground. */
+  /** Whether all planned deviations have been taken. */
   get isPastPlan(): boolean {
-    return this.#count > this.#lastPlanned;
+    return this.#ahead.length === 0;
   }
 
-  observe(state: string): void {
-    this.digest = hashOf(this.digest + state);
+  get isReplay(): boolean {
+    return typeof this.plan.pick === 'string';
+  }
+
+  /** `hash` is a result of `hashOf`. */
+  observe(hash: string): void {
+    this.digest = (Math.imul(this.digest, 31) + Number.parseInt(hash.slice(0, 7), 16)) | 0;
   }
 
   /** Returns the planned alternative, or undefined for the default. */
-  choose<T extends Alternative>(alternatives: readonly T[]): T | undefined {
+  choose<T extends Alternative>(list: () => readonly T[]): T | undefined {
     const at = this.#count++;
-    const { deviations, faults, digest } = this.#plan;
-    const idOf = ({ label }: T, index: number) => hashOf(`${index} ${label}`).slice(0, 6);
-    this.observe(alternatives.map(({ label }) => label).join());
-    for (const [index, each] of at > this.#lastPlanned ? alternatives.entries() : []) {
-      const total = faults + Number(each.isFault);
-      if (total > this.#maxFaults) continue;
-      const longer = [...deviations, [at, idOf(each, index)] as const];
-      this.forks.push({ deviations: longer, faults: total, digest: this.digest });
-    }
-    const id = deviations.find(([planned]) => planned === at)?.[1];
-    if (id === undefined) return undefined;
-    const chosen = alternatives.find((each, index) => idOf(each, index) === id);
-    const differs = at === this.#lastPlanned && digest !== null && digest !== this.digest;
-    if (chosen === undefined || differs) this.#hasDiverged = true;
+    const next = this.#ahead.at(-1);
+    if (next === undefined) return void this.#fork(at, list());
+    if (next.at !== at) return undefined;
+    this.#ahead.pop();
+    const alternatives = list();
+    const index = alternatives.findIndex(({ label }, each) =>
+      this.isReplay
+        ? idOf(each, label) === next.pick
+        : each === next.pick && label === next.label && this.digest === next.digest,
+    );
+    const chosen = alternatives[index];
+    if (chosen === undefined) this.#hasDiverged = true;
+    else this.places.push(this.#placeOf(index, chosen));
+    if (chosen?.cost) this.names.push(chosen.name);
     return chosen;
   }
 
   /**
-   * Throws if the run has not followed its plan. `choose` cannot throw, since the engine and the
+   * Whether the run has followed its plan so far. `choose` cannot throw, since the node and the
    * fakes that call it would take the error for their own.
    */
-  assertFollowed(isOver: boolean, trace: readonly string[]): void {
-    if (!this.#hasDiverged && (this.isPastPlan || !isOver)) return;
-    if (this.#plan.digest !== null) throw notDeterministic(trace);
-    throw new ExploreError('stale_replay', 'The replay token does not fit this scenario', {
-      trace,
+  hasFollowed(isOver: boolean): boolean {
+    return !this.#hasDiverged && (this.isPastPlan || !isOver);
+  }
+
+  #fork(at: number, alternatives: readonly Alternative[]): void {
+    const before = this.plan;
+    alternatives.forEach((each, pick) => {
+      if (!this.#scope.admits(before, each, () => this.#placeOf(pick, each))) return;
+      this.forks.push({
+        before,
+        at,
+        pick,
+        label: each.label,
+        deviations: before.deviations + 1,
+        faults: before.faults + Number(each.cost === 'fault'),
+        choices: before.choices + Number(each.cost === 'choice'),
+        digest: this.digest,
+      });
     });
   }
-}
 
-/** `difference` is the first line in which the two runs differ, from each of them. */
-export function notDeterministic(
-  trace: readonly string[],
-  difference: readonly string[] = [],
-): ExploreError {
-  const summary = 'The scenario is not deterministic: two runs with the same faults differ';
-  return new ExploreError('not_deterministic', [summary, ...difference].join('\n'), { trace });
-}
-
-export function fault(label: string): Alternative {
-  return { label, isFault: true };
+  #placeOf(index: number, { name }: Alternative): string {
+    return `${index} ${name} ${this.#situation()}`;
+  }
 }

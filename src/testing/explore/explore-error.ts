@@ -1,26 +1,39 @@
 import { ReasonError } from '../../errors.ts';
+import { lineOf, mermaidOf, type TraceEntry } from './trace.ts';
 
 const ADVICE = {
   hints: {
-    violation: 'Read the trace, in which "!" marks each fault, and fix the machine.',
+    violation:
+      'Read the trace, in which "!" marks each fault and "?" each choice, and fix the machine.',
     incomplete:
       'Nothing is proven. Raise the bound that the message names, or shrink the scenario.',
     missing_fake: 'Name the logic in setup({ actors }), and add a fake of that name to `steps`.',
     not_deterministic:
       'Keep all that the fakes remember in `world`, use now(self) for the date, and avoid random values, real timers and I/O.',
-    stale_replay: 'The machines or the scenario have changed: search again without `replay`.',
+    stale_replay:
+      'The machines or the scenario have changed: search again without `replay` and `only`.',
     scenario_failed: 'Fix the function of the scenario that the message names.',
   },
   retryable: [],
 } as const;
 
+/**
+ * - `violation`: an invariant returned false.
+ * - `incomplete`: the search reached `maxRuns`, or a run did not end within 300 moves.
+ * - `missing_fake`: logic has no fake, or is not used by its name and so cannot get one.
+ * - `not_deterministic`: equal faults gave different runs, as with `Date.now()` or `Math.random()`.
+ * - `stale_replay`: the faults of `replay` or `only` no longer occur in this scenario.
+ * - `scenario_failed`: a function of the scenario threw the error in `cause` or did not finish, or
+ *   a `when` never held.
+ */
 export type ExploreErrorReason = keyof typeof ADVICE.hints;
 
 interface Details {
   readonly invariant?: string;
-  readonly trace?: readonly string[];
+  readonly entries?: readonly TraceEntry[];
   readonly ending?: readonly string[];
   readonly replay?: string;
+  readonly only?: readonly string[];
   readonly cause?: unknown;
 }
 
@@ -31,21 +44,52 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
   readonly invariant: string | null;
   /** The token that repeats the failed run, for the option `replay`; null without such a run. */
   readonly replay: string | null;
-  readonly #trace: readonly string[];
+  /** The faults and choices of the failed run, for the option `only`; null without such a run. */
+  readonly only: readonly string[] | null;
+  readonly #entries: readonly TraceEntry[];
 
   constructor(reason: ExploreErrorReason, summary: string, details: Details = {}) {
-    const { invariant = null, trace = [], ending = [], replay = null } = details;
-    const footer = replay === null ? [] : [`Repeat this run with { replay: '${replay}' }`];
+    const { invariant = null, entries = [], ending = [], replay = null, only = null } = details;
+    const footer = [
+      ...(replay === null ? [] : [`Repeat this run with { replay: '${replay}' }`]),
+      ...(only?.length
+        ? [`Keep it as a test with { only: [${only.map(quoted).join(', ')}] }`]
+        : []),
+    ];
     const data = ending.length > 0 ? ['At the end:', ...ending] : [];
-    const parts = [[summary], trace, data, footer].filter((lines) => lines.length > 0);
+    const parts = [[summary], entries.map(lineOf), data, footer].filter(({ length }) => length > 0);
     super(parts.map((lines) => lines.join('\n')).join('\n\n'), reason, ADVICE, details);
     this.invariant = invariant;
     this.replay = replay;
-    this.#trace = trace;
+    this.only = only;
+    this.#entries = entries;
   }
 
   /** The lines of the failed run. A getter, so that test runners do not print them twice. */
   get trace(): readonly string[] {
-    return this.#trace;
+    return this.#entries.map(lineOf);
   }
+
+  /** The failed run as data, with one entry for each line of `trace`. */
+  get entries(): readonly TraceEntry[] {
+    return this.#entries;
+  }
+
+  /** The failed run as the source of a Mermaid sequence diagram. */
+  get mermaid(): string {
+    return mermaidOf(this.#entries);
+  }
+}
+
+function quoted(text: string): string {
+  return /['\\\p{Cc}]/u.test(text) ? JSON.stringify(text) : `'${text}'`;
+}
+
+/** `difference` is the first line in which the two runs differ, from each of them. */
+export function notDeterministic(
+  entries: readonly TraceEntry[],
+  difference: readonly string[] = [],
+): ExploreError {
+  const summary = 'The scenario is not deterministic: two runs with the same faults differ';
+  return new ExploreError('not_deterministic', [summary, ...difference].join('\n'), { entries });
 }

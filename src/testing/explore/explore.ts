@@ -2,15 +2,68 @@
 import type { AnyKind } from '../../durable/kind.ts';
 import { EXPLORE } from '../../limits/explore.ts';
 import { checkArguments } from './arguments.ts';
-import { NO_FAULTS, notDeterministic, type Plan, planOf } from './choices.ts';
+import { NO_FAULTS, planOf } from './choices.ts';
 import { ExploreError } from './explore-error.ts';
-import { FakedKinds } from './faked-kinds.ts';
-import { Run } from './run.ts';
-import type { ExploreOptions, ExploreResult, Scenario, UntypedScenario } from './scenario.ts';
+import { FullEngine } from './full-engine.ts';
+import type { ExploreOptions, ExploreResult, Scenario } from './scenario.ts';
+import { ONE_RUN, withinBudget, withNames } from './scopes.ts';
+import { type Searched, search } from './search.ts';
 
 /**
- * Runs the kinds of a scenario on a simulated node, once for each crash, failed call, and late or
- * repeated event, and checks the scenario's invariants. Resolves only after a complete search.
+ * Runs the kinds of a scenario once for each combination of crashes, failed calls, and late or
+ * repeated events, and checks the scenario's invariants. Resolves only after a complete search.
+ *
+ * A run is a sequence of moves, such as a request, a response, or an action of `will` or `may`.
+ * Each of these counts as one fault:
+ *
+ * - The process crashes before or after a write. It restarts at once, or after the next deadline,
+ *   and callers that got no response try again.
+ * - A call fails, or takes effect and loses its response: in one attempt, or in all of them.
+ * - A request, a response or an action of `will` is late. It then arrives after any later move, or
+ *   half a second before any later deadline or timeout, even if its attempt was aborted.
+ * - An action of `will` is repeated at any later moment.
+ * - A message between entities is late, so that those of other senders overtake it.
+ *
+ * When nothing else can happen, an operator retries each halted entity. If it is still halted after
+ * four retries, the run violates the built-in invariant `no entity stays halted`.
+ *
+ * A search that passes is no proof. It leaves out:
+ *
+ * - Runs with more faults, and events, keys and inputs that the scenario does not have.
+ * - The code of your steps, and any way in which a provider differs from its fake.
+ * - Several nodes, partitions, store failures, deploys, feed handlers, transactions and ordinary
+ *   actors.
+ * - States that last only while the node is busy, since `always` is checked when it is idle.
+ * - A crash in the middle of a fake. To interrupt one, let it throw if `maybe` returns true.
+ * - Outages of more than 30 retries, and the jitter of backoffs.
+ * - An operator who retries while a deadline is still ahead.
+ * - A guard or a delay that reads the real date. Use `now()`.
+ * - Differences of less than a second between two runs, which pruning treats as equal.
+ *
+ * @example
+ * ```ts
+ * import { defineKind } from 'chartmesh/durable';
+ * import { explore } from 'chartmesh/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: {} },
+ * });
+ * const orders = defineKind({ name: 'orders', machine });
+ *
+ * await explore(
+ *   {
+ *     kinds: [orders],
+ *     start: async ({ of, will }) => {
+ *       await of(orders).create('o-1');
+ *       will('Ann pays', () => of(orders).get('o-1').ask({ type: 'pay' }));
+ *     },
+ *     atEnd: { 'it is paid': ({ state }) => state(orders, 'o-1')?.value === 'paid' },
+ *   },
+ *   { faults: 2, choices: 2 },
+ * );
+ * ```
  *
  * @throws ExploreError with a trace for a violated invariant, and for a search that cannot finish
  * @throws SimulationError `invalid_argument`
@@ -22,94 +75,28 @@ export function explore<TKinds extends AnyKind, TWorld = undefined>(
 ): Promise<ExploreResult>;
 export async function explore(given: object, options: ExploreOptions = {}): Promise<ExploreResult> {
   const scenario = checkArguments(given, options);
-  const { faults = EXPLORE.faults, maxRuns = EXPLORE.maxRuns, prune = true, replay } = options;
-  const runner = new Runner(scenario, faults);
-  if (replay !== undefined) {
-    await runner.run(planOf(replay), null);
-    return { runs: 1, unreached: runner.unreached };
-  }
-  const seen = prune ? new Set<string>() : null;
-  const levels: Plan[][] = [[NO_FAULTS]];
-  let runs = 0;
-  // Both arrays grow while they are iterated.
-  for (const [level, plans] of levels.entries()) {
-    for (const [done, plan] of plans.entries()) {
-      options.signal?.throwIfAborted();
-      options.onProgress?.({ faults: level, runs, waiting: plans.length - done });
-      if (runs === maxRuns) throw incomplete(maxRuns, level);
-      runs += 1;
-      for (const fork of await runner.run(plan, seen)) {
-        levels[fork.faults] ??= [];
-        levels[fork.faults]?.push(fork);
-      }
-    }
-  }
-  return { runs, unreached: runner.unreached };
+  const { faults = EXPLORE.faults, choices, only, replay } = options;
+  const refused = new Set<string>();
+  const choiceCost = choices === undefined && only === undefined ? 'fault' : 'choice';
+  const full = new FullEngine({ scenario, refused, choiceCost });
+  options.signal?.throwIfAborted();
+  const plan = replay === undefined ? NO_FAULTS : planOf(replay);
+  const first = await full.run({ plan, scope: ONE_RUN, isSeen: () => false });
+  if (replay !== undefined) return { runs: 1, ...full.findings.lists, refused: [] };
+  for (const name of first.refused) refused.add(name);
+  const scope = only ? withNames(only) : withinBudget(faults, choices ?? 0);
+  const searched = await search(full, scope, options);
+  assertTested(searched, only);
+  return { runs: searched.runs, ...searched.findings.lists, refused: [...refused] };
 }
 
-class Runner {
-  readonly #scenario: UntypedScenario;
-  readonly #maxFaults: number;
-  readonly #faked: FakedKinds;
-  /** The changes of entities that runs have shown so far, as lines of their traces. */
-  readonly #changes = new Set<string>();
-  #current: Run | null = null;
-
-  constructor(scenario: UntypedScenario, maxFaults: number) {
-    this.#scenario = scenario;
-    this.#maxFaults = maxFaults;
-    this.#faked = new FakedKinds(scenario, async (step, args) => {
-      const run = this.#current;
-      return run?.calls.call(step, { ...args, key: run.normalizeKey(args.key) });
-    });
+/** Throws if the search has passed only because something that it should test never happened. */
+function assertTested({ findings, stage }: Searched, only: ExploreOptions['only']): void {
+  if (only && stage < only.length) {
+    const summary = `\`only\` does not fit this scenario: "${only[stage]}" does not occur`;
+    throw new ExploreError('stale_replay', summary);
   }
-
-  get unreached(): readonly string[] {
-    return [...this.#faked.unreached];
-  }
-
-  /**
-   * Executes a plan, and returns the plans that continue it. Each run checks that it repeats the
-   * run from which it was forked. A run is also executed twice if it fails, or if it is the first
-   * to show some transition, whose code may use random values.
-   */
-  async run(plan: Plan, seen: Set<string> | null): Promise<readonly Plan[]> {
-    const { run, error } = await this.#execute(plan, seen);
-    const known = this.#changes.size;
-    for (const line of run.trace) if (line.startsWith('    ')) this.#changes.add(line);
-    if (error !== null || plan === NO_FAULTS || this.#changes.size > known) {
-      const again = await this.#execute(plan, seen);
-      const isSame =
-        again.run.choices.digest === run.choices.digest && again.error?.message === error?.message;
-      if (!isSame) throw notDeterministic(run.trace, differenceOf(run, again.run));
-    }
-    if (error !== null) throw error;
-    for (const state of run.visited) seen?.add(state);
-    return run.choices.forks;
-  }
-
-  async #execute(plan: Plan, seen: Set<string> | null) {
-    const search = { scenario: this.#scenario, kinds: this.#faked.kinds };
-    const run = new Run({ ...search, maxFaults: this.#maxFaults }, plan);
-    this.#current = run;
-    try {
-      await run.execute(seen);
-      return { run, error: null };
-    } catch (error) {
-      if (error instanceof ExploreError && error.reason === 'violation') return { run, error };
-      throw error;
-    }
-  }
-}
-
-function differenceOf(first: Run, second: Run): readonly string[] {
-  const [a = [], b = []] = [first, second].map((run) => [...run.trace, ...run.ending]);
-  const at = a.findIndex((line, index) => line !== b[index]);
-  return at === -1 ? [] : [`  one run:   ${a[at]?.trim()}`, `  the other: ${b[at]?.trim() ?? ''}`];
-}
-
-function incomplete(maxRuns: number, level: number): ExploreError {
-  const done = level === 0 ? '' : ` It was complete for { faults: ${level - 1} }.`;
-  const summary = `The search is incomplete: it needs more than \`maxRuns\`, ${maxRuns}.${done}`;
-  return new ExploreError('incomplete', summary);
+  if (only || findings.neverReady === undefined) return;
+  const summary = `"${findings.neverReady}" never happens: its \`when\` is false in every run`;
+  throw new ExploreError('scenario_failed', summary);
 }

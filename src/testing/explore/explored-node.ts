@@ -1,62 +1,56 @@
 /** The simulated node of one run. It can crash at a write, and it moves the virtual time. */
-import { type EntitiesOf, entities } from '../../durable/entities.ts';
+import { type EntitiesOf, entities, serviceOf } from '../../durable/entities.ts';
 import type { AnyKind } from '../../durable/kind.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
-import type {
-  EntityStore,
-  SentRow,
-  StoreSession,
-  WriteRequest,
-} from '../../durable/store/entity-store.ts';
+import type { InboxRow, SentRow, StoreSession } from '../../durable/store/entity-store.ts';
 import { EXPLORE } from '../../limits/explore.ts';
-import { SimulationError } from '../clock/simulation-error.ts';
+import { observedStore } from '../simulation/observed-store.ts';
 import { createSimulation, type Simulation } from '../simulation/simulation.ts';
 import { formatDuration } from './format.ts';
-import type { StoredEntities } from './stored-entities.ts';
+import { coarse } from './keys.ts';
+import type { NodeHost, RunNode } from './node.ts';
+import { entryOf } from './trace.ts';
 
 const NODE = 'n1';
 const STORE = { latencyMs: { min: 0.5, max: 0.5 } };
-/** A node that has not written for this long has processed all that it was given. */
-const QUIET_MS = 30;
-/** Within this time a new process polls its inbox. */
-const RESTART_MS = 1_200;
 /** Within this time a node starts work that is due, also after a crash or a freeze. */
 const WAKE_MS = 20_000;
 /** A shorter wait is simulated event by event, a longer one skipped. */
 const MIN_SKIP_MS = 5_000;
-/** A move that races with a deadline happens this long before it. */
-const RACE_MS = 500;
 
-export interface NodeHost {
-  readonly kinds: readonly AnyKind[];
-  readonly stored: StoredEntities;
-  readonly trace: string[];
-  /** The virtual time at which the run ends. */
-  readonly endMs: number;
-  /** Intercepts each write of an entity. `store` commits it. */
-  write(request: WriteRequest, store: StoreSession['write']): Promise<boolean>;
-  crashed(): void;
-}
-
-export class ExploredNode {
+export class ExploredNode implements RunNode {
+  readonly hidesInbox = true;
   readonly #host: NodeHost;
   readonly #sim: Simulation;
   #served = new Map<string, EntitiesOf<AnyKind>>();
   #session: StoreSession | null = null;
+  /** The inbox rows that each entity has read. */
+  readonly #inboxes = new Map<string, readonly InboxRow[]>();
   #writes = 0;
   #deliveries = 0;
   /** Set from the moment of a crash until the restart. */
   #crash: { readonly isLong: boolean } | null = null;
 
-  constructor(host: NodeHost) {
+  constructor(host: NodeHost, kinds: readonly AnyKind[]) {
     this.#host = host;
     this.#sim = createSimulation({
       nodes: 1,
       maxTraceLines: 1,
       store: STORE,
-      ports: () => ({ storeOfKinds: this.#interceptedStore() }),
+      ports: (_, { random }) => ({
+        storeOfKinds: observedStore(this.#sim.store, (session) => this.#intercept(session)),
+        // Backoffs get no jitter, so that equal states have equal futures.
+        random: { bytes: (length) => random.bytes(length), float: () => 0 },
+      }),
       onStart: ({ cluster }) => {
-        this.#served = new Map(host.kinds.map((kind) => [kind.name, entities(cluster, kind)]));
+        this.#served = new Map(kinds.map((kind) => [kind.name, entities(cluster, kind)]));
+        // The node's own reports of a refused `send` are rate-limited, so await each outcome.
+        const { router } = serviceOf(cluster);
+        router.send = (kind, key, event, options) => {
+          router.deliver(kind, key, event, { once: options?.once }).catch((error) => {
+            host.dropped(`${kind}/${key}`, event, error);
+          });
+        };
       },
     });
   }
@@ -65,25 +59,29 @@ export class ExploredNode {
     return this.#sim.clock.now();
   }
 
-  get wallMs(): number {
+  get #wallMs(): number {
     return this.#sim.clock.wallNow();
   }
 
-  /** The time until the next stored deadline; Infinity if the run ends before it. */
   get idleMs(): number {
-    const idleMs = this.#sim.store.idleMs([this.wallMs], WAKE_MS);
+    const idleMs = this.#sim.store.idleMs([this.#wallMs], WAKE_MS);
     return idleMs > this.leftMs ? Number.POSITIVE_INFINITY : idleMs;
   }
 
-  /** The time until the run ends; Infinity without `forMs`. */
   get leftMs(): number {
     return Math.max(0, this.#host.endMs - this.nowMs);
   }
 
-  of(name: string): EntitiesOf<AnyKind> {
-    const served = this.#served.get(name);
-    if (served) return served;
-    throw new SimulationError('invalid_argument', `the kind '${name}' is not in \`kinds\``);
+  get fingerprint(): unknown {
+    return this.#host.stored.fingerprint(this.#wallMs);
+  }
+
+  get timeprint(): unknown {
+    return [coarse(this.nowMs), coarse(this.idleMs)];
+  }
+
+  of(kind: string): EntitiesOf<AnyKind> {
+    return this.#served.get(kind) as EntitiesOf<AnyKind>;
   }
 
   async start(): Promise<void> {
@@ -102,10 +100,6 @@ export class ExploredNode {
     return this.#sim.settle(value);
   }
 
-  /**
-   * Ends the process. Returns the result for the write that it was waiting for, which never
-   * settles. With `isLong`, the next process starts only after the next deadline.
-   */
   crash(isLong: boolean): Promise<never> {
     this.#crash = { isLong };
     return new Promise(() => {});
@@ -115,27 +109,21 @@ export class ExploredNode {
     this.#sim.kill(NODE);
   }
 
-  /** Lets the node work, and restarts it after a crash. False if it never becomes idle. */
   async runUntilIdle(): Promise<boolean> {
     const limit = this.#writes + EXPLORE.maxWritesPerMove;
     for (let before = -1; before !== this.#writes || this.#crash; ) {
       if (this.#writes > limit) return false;
       before = this.#writes;
       if (this.#crash) await this.#restart(this.#crash.isLong);
-      await this.#pass(QUIET_MS);
+      await this.#pass(EXPLORE.quietMs);
     }
     return true;
   }
 
-  /**
-   * Lets time pass until the next write, or until `isOver` holds. Timers that the store does not
-   * know of fire within `awakeMs`, so that time is not skipped. Returns false if nothing is to
-   * come.
-   */
   async waitForWrite(awakeMs: number, isOver: () => boolean): Promise<boolean> {
     const before = this.#writes;
     const isDone = () => this.#writes !== before || isOver();
-    if (awakeMs > 0) await this.#pass(Math.min(awakeMs + QUIET_MS, this.leftMs), isDone);
+    if (awakeMs > 0) await this.#pass(Math.min(awakeMs + EXPLORE.quietMs, this.leftMs), isDone);
     if (isDone()) return true;
     if (!Number.isFinite(this.idleMs)) return false;
     if (this.idleMs > MIN_SKIP_MS) await this.#skip(this.idleMs - 1_000);
@@ -143,26 +131,28 @@ export class ExploredNode {
     return true;
   }
 
-  /**
-   * Lets time pass until just before a deadline. A skip makes the node lose its lease, which aborts
-   * open calls, so `maySkip` must be false while there are any.
-   */
-  async approach(deadlineInMs: number, maySkip: boolean): Promise<void> {
-    const atMs = this.nowMs + deadlineInMs - RACE_MS;
-    if (maySkip && deadlineInMs > MIN_SKIP_MS) await this.#skip(deadlineInMs - MIN_SKIP_MS);
+  async approach(deadlineInMs: number, hasOpenCalls: boolean): Promise<void> {
+    const atMs = this.nowMs + deadlineInMs - EXPLORE.raceMs;
+    // A skip makes the node lose its lease, which would abort open calls.
+    if (!hasOpenCalls && deadlineInMs > MIN_SKIP_MS) await this.#skip(deadlineInMs - MIN_SKIP_MS);
     await this.#pass(atMs - this.nowMs);
   }
 
-  /** Inserts messages into the inbox, and waits until the node has polled it. */
   async deliver(rows: readonly SentRow[]): Promise<void> {
-    const before = this.#writes;
-    const until = Math.floor(this.wallMs);
+    const { kind = '', key } = rows[0] ?? {};
+    const latestWrite = () =>
+      this.#host.stored.writes.find((write) => write.kind === kind && write.key === key);
+    const before = latestWrite();
+    const until = Math.floor(this.#wallMs);
     const posts = rows.map((row) => {
       this.#deliveries += 1;
       return this.#session?.post({ ...row, callId: `late ${this.#deliveries}`, until });
     });
     await this.#sim.settle(Promise.all(posts));
-    await this.#pass(WAKE_MS, () => this.#writes !== before);
+    // Without a notification, the messages would wait for the next poll, and so lose their race.
+    const { mesh } = serviceOf(this.#sim.node(NODE).cluster).router;
+    for (const node of mesh?.routes.nodes ?? []) mesh?.notifyKind(node, kind);
+    if (!before?.columns.halted) await this.#pass(WAKE_MS, () => latestWrite() !== before);
   }
 
   async #restart(isLong: boolean): Promise<void> {
@@ -172,15 +162,15 @@ export class ExploredNode {
     this.#host.crashed();
     this.#crash = null;
     if (downMs > 0) {
-      trace.push(`  no process runs for ${formatDuration(downMs)}`);
+      trace.push(entryOf('time', `no process runs for ${formatDuration(downMs)}`));
       await this.#sim.advance(downMs);
     }
     const overdue = stored.writes.filter(
       ({ due, columns }) =>
-        due !== null && due <= this.wallMs && !isQueuedDue(due) && columns.halted === null,
+        due !== null && due <= this.#wallMs && !isQueuedDue(due) && columns.halted === null,
     );
     await this.start();
-    await this.#pass(RESTART_MS);
+    await this.#pass(EXPLORE.restartMs);
     await this.#pass(WAKE_MS, () => !overdue.some((write) => stored.writes.includes(write)));
   }
 
@@ -201,29 +191,25 @@ export class ExploredNode {
     clock.clearTimeout(timer);
   }
 
-  #interceptedStore(): EntityStore {
-    const { store } = this.#sim;
-    return {
-      name: store.name,
-      simulation: store.simulation,
-      addressOf: (cluster) => store.addressOf(cluster),
-      open: async (cluster, clock) => {
-        const session = await store.open(cluster, clock);
-        const commit = session.write.bind(session);
-        // Writes run one at a time. Otherwise a crash could drop the reply to a committed write,
-        // and the run would not know the stored state.
-        let previous: Promise<unknown> = Promise.resolve();
-        session.write = (request) => {
-          const result = previous.then(() => {
-            this.#writes += 1;
-            return this.#host.write(request, commit);
-          });
-          previous = result.catch(() => {});
-          return result;
-        };
-        this.#session = session;
-        return session;
-      },
+  #intercept(session: StoreSession): void {
+    const [read, commit] = [session.read.bind(session), session.write.bind(session)];
+    session.read = async (request) => {
+      const [found, id] = [await read(request), `${request.kind}/${request.key}`];
+      this.#inboxes.set(id, [...found.inbox, ...(this.#inboxes.get(id) ?? [])]);
+      return found;
     };
+    // Writes run one at a time. Otherwise a crash could drop the reply to a committed write, and
+    // the run would not know the stored state.
+    let previous: Promise<unknown> = Promise.resolve();
+    session.write = (request) => {
+      const result = previous.then(() => {
+        this.#writes += 1;
+        const inbox = this.#inboxes.get(`${request.kind}/${request.key}`) ?? [];
+        return this.#host.write({ request, inbox }, (sent) => commit({ ...request, sent }));
+      });
+      previous = result.catch(() => {});
+      return result;
+    };
+    this.#session = session;
   }
 }

@@ -1,12 +1,12 @@
 /** Copies the kinds of a scenario, with a fake in place of all logic that could reach a service. */
-import { type AnyActorLogic, type AnyStateMachine, enqueueActions } from 'xstate';
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { type AnyKind, kindWith } from '../../durable/kind.ts';
 import type { StepArgs, StepRules } from '../../durable/machine/attempts.ts';
 import { askedBy } from '../../durable/machine/other-entities.ts';
 import { rulesOf, step } from '../../durable/machine/step.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
+import { fieldsOf } from '../../fields.ts';
 import { EXPLORE } from '../../limits/explore.ts';
-import { STEPS } from '../../limits/steps.ts';
 import {
   coreOf,
   invokedBy,
@@ -17,10 +17,11 @@ import {
 } from '../../xstate/machines.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { ExploreError } from './explore-error.ts';
+import type { Findings } from './findings.ts';
 import { formatError } from './format.ts';
 import type { Fake, UntypedScenario } from './scenario.ts';
 
-export interface FakedStep extends Pick<StepRules, 'retries' | 'timeoutMs'> {
+export interface FakedStep extends Omit<StepRules, 'run'> {
   readonly name: string;
   readonly fake: Fake;
 }
@@ -29,15 +30,23 @@ type Call = (step: FakedStep, args: StepArgs<unknown>) => Promise<unknown>;
 
 export class FakedKinds {
   readonly kinds: readonly AnyKind[];
-  /** The states that have not been entered yet. */
-  readonly unreached = new Set<string>();
+  readonly #findings: Findings | null;
   readonly #fakes: NonNullable<UntypedScenario['steps']>;
   readonly #call: Call;
   readonly #faked = new Set<string>();
   readonly #copies = new Map<AnyStateMachine, AnyStateMachine>();
 
-  /** @throws ExploreError `missing_fake`, SimulationError for a fake that replaces nothing */
-  constructor({ kinds, steps = {} }: UntypedScenario, call: Call) {
+  /**
+   * With `findings`, the copies report their states and transitions to it, and keep a history.
+   *
+   * @throws ExploreError `missing_fake`, SimulationError for a fake that replaces nothing
+   */
+  constructor(
+    { kinds, steps = {} }: Pick<UntypedScenario, 'kinds' | 'steps'>,
+    call: Call,
+    findings: Findings | null,
+  ) {
+    this.#findings = findings;
     this.#fakes = steps;
     this.#call = call;
     // The history rows of each write give the trace its events and states.
@@ -46,7 +55,7 @@ export class FakedKinds {
       this.#copies.clear();
       const machine = this.#replace(kind.machine, [kind.name]);
       try {
-        return kindWith(kind, { machine, history });
+        return kindWith(kind, { machine, ...(findings && { history }) });
       } catch (error) {
         assertSpawnsByName(formatError(error));
         throw error;
@@ -70,7 +79,7 @@ export class FakedKinds {
     this.#faked.add(name);
     if (typeof fake !== 'function') return fake;
     const { run: _, ...options } = rulesOf(logic) ?? PROMISE_RULES;
-    const faked = { name, fake, retries: options.retries, timeoutMs: options.timeoutMs };
+    const faked = { ...options, name, fake };
     // `step` refuses `concurrency` beside `limit`, even with its default value.
     const concurrency = Number.isFinite(options.concurrency) ? options.concurrency : undefined;
     return step((args) => this.#call(faked, args), { ...options, concurrency });
@@ -95,10 +104,7 @@ export class FakedKinds {
         const summary = `'${name}' invokes inline logic, which no fake can replace`;
         throw new ExploreError('missing_fake', summary);
       }
-      if (state === root || state.type === 'history') continue;
-      this.unreached.add(name);
-      // An entry action also sees the states that are left within one write.
-      state.entry.push(enqueueActions(() => void this.unreached.delete(name)));
+      this.#findings?.watch(name, state);
     }
     const { actors } = implementations;
     for (const [name, logic] of Object.entries(actors)) {
@@ -119,13 +125,21 @@ export function assertSpawnsByName(text: string): void {
   throw new ExploreError('missing_fake', summary);
 }
 
+/** Returns the name. @throws SimulationError if none of the kinds has it */
+export function assertListed(kinds: readonly AnyKind[], name: string): string {
+  if (kinds.some((kind) => kind.name === name)) return name;
+  throw new SimulationError('invalid_argument', `the kind '${name}' is not in \`kinds\``);
+}
+
+const MISTAKES: readonly unknown[] = ['TypeError', 'ReferenceError', 'AssertionError'];
+
+/** Whether an error comes from a mistake in a fake, and must not pass for a provider's failure. */
+export function isMistake(error: unknown): boolean {
+  return MISTAKES.includes(fieldsOf(error).name);
+}
+
 /** A promise behaves like a step without retries: only a crash repeats it, under the same key. */
-const PROMISE_RULES = {
-  run: null,
-  retries: 0,
-  timeoutMs: STEPS.timeoutMs,
-  concurrency: Number.POSITIVE_INFINITY,
-};
+const PROMISE_RULES = rulesOf(step(async () => {}, { retries: 0 })) as StepRules;
 
 /** True for steps, promises, callbacks and observables. */
 function runsCode(logic: AnyActorLogic): boolean {

@@ -1,5 +1,4 @@
-/** Formats values, events and durations for traces, and hashes values for comparing runs. */
-import { createHash } from 'node:crypto';
+/** Formats values, events and durations for traces. */
 import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
 import { cut } from '../../errors.ts';
@@ -19,15 +18,6 @@ export function serialize(value: unknown): string {
 /** A value on one line of a trace. */
 export function formatValue(value: unknown): string {
   return cut(serialize(value), EXPLORE.maxValueLength);
-}
-
-/** Rounds a time, for comparing states. */
-export function coarse(ms: number): number {
-  return Math.round(ms / EXPLORE.timeGrainMs);
-}
-
-export function hashOf(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 32);
 }
 
 export function formatError(error: unknown): string {

@@ -1,21 +1,27 @@
 /** Delays messages between entities. Those from one sender to one receiver keep their order. */
-import { readMessage } from '../../durable/record/message.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
-import { fieldsOf } from '../../fields.ts';
 import type { Agenda } from './agenda.ts';
-import { type Choices, fault } from './choices.ts';
-import { decodeEvent } from './stored-entities.ts';
+import type { Choices } from './choices.ts';
+import { contentOf } from './decode.ts';
+import { entryOf, type TraceEntry } from './trace.ts';
 
 export interface MessageHost {
   readonly agenda: Agenda;
   readonly choices: Choices;
-  readonly trace: string[];
+  readonly trace: TraceEntry[];
+  normalize(text: string): string;
   deliver(rows: readonly SentRow[]): Promise<void>;
 }
 
+interface Route {
+  readonly from: string;
+  readonly to: string;
+  readonly name: string;
+}
+
 export class Messages {
-  /** The delayed messages, by sender and receiver. */
+  /** The delayed messages, by the name of their route. */
   readonly #delayed = new Map<string, SentRow[]>();
   readonly #host: MessageHost;
 
@@ -24,7 +30,10 @@ export class Messages {
   }
 
   get fingerprint(): unknown {
-    return [...this.#delayed].map(([route, rows]) => [route, rows.map(contentOf)]);
+    return [...this.#delayed].map(([route, rows]) => [
+      route,
+      rows.map(({ body }) => contentOf(body).key),
+    ]);
   }
 
   /**
@@ -32,41 +41,39 @@ export class Messages {
    * the write is stored.
    */
   divert({ kind, key, sent = [] }: WriteRequest): { sent: SentRow[]; commit(): void } {
-    const diverted = new Map<string, SentRow[]>();
+    const { choices, normalize } = this.#host;
+    const diverted: [Route, SentRow][] = [];
     const prompt = sent.filter((row) => {
       if (isFeedKind(row.kind) || (row.kind === kind && row.key === key)) return true;
-      const route = `from ${kind}/${key} to ${row.kind}/${row.key}`;
-      const isBehind = this.#delayed.has(route) || diverted.has(route);
-      if (!isBehind && !this.#host.choices.choose([fault(`delay ${route}`)])) return true;
-      diverted.set(route, [...(diverted.get(route) ?? []), row]);
+      const [from, to] = [normalize(`${kind}/${key}`), normalize(`${row.kind}/${row.key}`)];
+      const route = { from, to, name: `from ${from} to ${to}` };
+      const isBehind = this.#delayed.has(route.name) || diverted.some(([each]) => each.to === to);
+      const name = `${contentOf(row.body).name} ${route.name} is delayed`;
+      const delay = { label: `delay ${route.name}`, name, cost: 'fault' } as const;
+      if (!isBehind && !choices.choose(() => [delay])) return true;
+      diverted.push([route, row]);
       return false;
     });
     const commit = () => {
-      for (const [route, rows] of diverted) for (const row of rows) this.#delay(route, row);
+      for (const [route, row] of diverted) this.#delay(route, row);
     };
     return { sent: prompt, commit };
   }
 
-  #delay(route: string, row: SentRow): void {
-    const waiting = this.#delayed.get(route);
+  #delay(route: Route, row: SentRow): void {
+    const waiting = this.#delayed.get(route.name);
     if (waiting) {
       waiting.push(row);
       return;
     }
-    const name = `${fieldsOf(contentOf(row)).type} ${route}`;
-    this.#host.trace.push(`! ${name} is delayed`);
+    const name = `${contentOf(row.body).name} ${route.name}`;
+    this.#host.trace.push(entryOf('delivery', `${name} is delayed`, route, 'fault'));
     const rows = [row];
-    this.#delayed.set(route, rows);
+    this.#delayed.set(route.name, rows);
     const run = () => {
-      this.#delayed.delete(route);
+      this.#delayed.delete(route.name);
       return this.#host.deliver(rows);
     };
-    this.#host.agenda.late.push({ name: `${name} arrives`, run });
+    this.#host.agenda.late.push({ ...route, type: 'delivery', name: `${name} arrives`, run });
   }
-}
-
-function contentOf({ body }: SentRow): unknown {
-  const message = readMessage(body);
-  if (message.type !== 'answer') return decodeEvent(message.event);
-  return { type: 'the reply', id: message.id, answer: message.answer };
 }

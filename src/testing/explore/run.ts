@@ -2,98 +2,121 @@
  * Executes a scenario once, by one plan. The node works until it is idle. Then the invariants are
  * checked, and the world makes one move, or time passes.
  */
-import type { AnyKind } from '../../durable/kind.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
-import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
+import type { SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
 import { fieldsOf } from '../../fields.ts';
+import { kindOf } from '../../inspect/dead-letter.ts';
 import { EXPLORE } from '../../limits/explore.ts';
 import { Actions } from './actions.ts';
 import { Agenda, type Move } from './agenda.ts';
+import { checkWillOptions } from './arguments.ts';
 import { Calls } from './calls.ts';
-import { type Alternative, Choices, fault, type Plan, tokenOf } from './choices.ts';
-import { ExploreError, type ExploreErrorReason } from './explore-error.ts';
-import { ExploredNode } from './explored-node.ts';
-import { assertSpawnsByName } from './faked-kinds.ts';
-import { coarse, formatDuration, formatError, formatValue, hashOf, serialize } from './format.ts';
+import { Choices, type Plan, type Scope, tokenOf } from './choices.ts';
+import { evaluate } from './conditions.ts';
+import { ExploreError, type ExploreErrorReason, notDeterministic } from './explore-error.ts';
+import { assertListed, assertSpawnsByName } from './faked-kinds.ts';
+import type { Findings } from './findings.ts';
+import { formatDuration, formatError, formatValue } from './format.ts';
+import { hashOf, keyOf } from './keys.ts';
 import { Messages } from './messages.ts';
-import type { Play, UntypedScenario } from './scenario.ts';
+import type { NodeHost, RunNode, Write } from './node.ts';
+import type { Play, ScenarioFailure, UntypedScenario } from './scenario.ts';
 import { StoredEntities } from './stored-entities.ts';
+import { entryOf, type TraceEntry } from './trace.ts';
+import { crashesAt, DELAYED, POSTPONED, type Turn, turnsOf } from './turns.ts';
 
-const DELAYED = 'it is delayed';
 const STAYS_HALTED = 'no entity stays halted';
 /** A deadline that is nearer than this gets no separate race. */
 const MIN_RACE_MS = 1_500;
 
-const CRASHES = [false, true].flatMap((isLong) =>
-  (['before', 'after'] as const).map((when) => ({ ...fault(`${when} ${isLong}`), when, isLong })),
-);
-
-interface Turn extends Alternative {
-  readonly move: Move;
-  readonly fault?: string;
-  /** The move happens just before the next deadline. */
-  readonly isRace?: boolean;
+/** What all runs of a search have in common. */
+export interface RunRules {
+  readonly scenario: UntypedScenario;
+  /** The budget against which `may` and `maybe` count. */
+  readonly choiceCost: 'fault' | 'choice';
+  /** The actions that the run without faults has refused. */
+  readonly refused: ReadonlySet<string>;
 }
 
-export interface Search {
-  readonly scenario: UntypedScenario;
-  readonly kinds: readonly AnyKind[];
-  readonly maxFaults: number;
+export interface RunOrder {
+  readonly plan: Plan;
+  readonly scope: Scope;
+  /** Whether an earlier run has gone on from this state, so that this one can stop. */
+  isSeen(state: string): boolean;
 }
 
 export class Run {
   readonly choices: Choices;
   readonly calls: Calls;
-  readonly trace: string[] = [];
+  readonly trace: TraceEntry[] = [];
   /**
    * The fingerprints of the run's states. They count as seen only after the run: times are rounded,
    * so a loop with a short delay would otherwise stop the run before a later deadline.
    */
   readonly visited: string[] = [];
-  readonly #scenario: UntypedScenario;
-  readonly #plan: Plan;
+  readonly #rules: RunRules;
+  readonly #order: RunOrder;
+  readonly #findings: Findings;
   readonly #agenda = new Agenda();
   readonly #stored = new StoredEntities();
   readonly #actions = new Actions(this.#agenda, this.trace);
   readonly #messages: Messages;
-  readonly #node: ExploredNode;
+  readonly #node: RunNode;
   readonly #play: Play<unknown>;
   #phase: 'setup' | 'moving' | 'waiting' = 'setup';
   /** How often the operator has retried each entity. */
   readonly #operatorRetries = new Map<string, number>();
   /** A hash of all that the current move can read, and so can capture in a new action. */
   #inputs = '';
+  /** The fingerprint of the state in which the run was stopped as seen. */
+  #prunedAt: string | null = null;
   /** The kinds to which entities have sent messages. */
   readonly #receivers = new Set<string>();
+  #checkedEntries = 0;
 
-  constructor({ scenario, kinds, maxFaults }: Search, plan: Plan) {
+  constructor(
+    rules: RunRules,
+    order: RunOrder,
+    findings: Findings,
+    createNode: (host: NodeHost) => RunNode,
+  ) {
     const [agenda, stored, trace] = [this.#agenda, this.#stored, this.trace];
-    const choices = new Choices(plan, maxFaults);
-    this.#scenario = scenario;
-    this.#plan = plan;
+    const { scenario } = rules;
+    const situation = () => `${stored.states} ${agenda.next[0]?.name}`;
+    const choices = new Choices(order.plan, order.scope, situation);
+    this.#rules = rules;
+    this.#order = order;
+    this.#findings = findings;
     this.choices = choices;
-    this.#node = new ExploredNode({
-      kinds,
+    this.#play = {
+      world: scenario.world?.(),
+      of: ({ name }) => this.#node.of(assertListed(scenario.kinds, name)) as never,
+      state: ({ name }, key) => stored.state(assertListed(scenario.kinds, name), key) as never,
+      will: (name, act, options) => this.#will(name, act, options),
+      may: (name, act) => void agenda.optional.push(this.#actions.move(name, act, this.#inputs)),
+      maybe: (name) => this.#maybe(name),
+    };
+    this.calls = new Calls({
+      agenda,
+      trace,
+      stored,
+      play: this.#play,
+      now: () => this.#node.nowMs,
+    });
+    this.#node = createNode({
       stored,
       trace,
+      calls: this.calls,
       endMs: scenario.forMs ?? Number.POSITIVE_INFINITY,
-      write: (request, store) => this.#write(request, store),
+      write: (write, commit) => this.#write(write, commit),
       crashed: () => {
         this.calls.abandon();
         this.#actions.repeatAfterCrash();
       },
+      dropped: (entity, event, error) => this.#dropped(stored.normalize(entity), event, error),
     });
-    const deliver = this.#node.deliver.bind(this.#node);
-    this.#messages = new Messages({ agenda, choices, trace, deliver });
-    this.#play = {
-      world: scenario.world?.(),
-      of: ({ name }) => this.#node.of(name) as never,
-      state: ({ name }, key) => this.#node.of(name) && (stored.state(name, key) as never),
-      will: (name, act) => void agenda.next.push(this.#actions.move(name, act, this.#inputs)),
-      may: (name, act) => void agenda.optional.push(this.#actions.move(name, act, this.#inputs)),
-      maybe: (name) => this.#maybe(name),
-    };
-    this.calls = new Calls({ agenda, trace, play: this.#play, now: () => this.#node.nowMs });
+    const deliver = (rows: readonly SentRow[]) => this.#node.deliver(rows);
+    this.#messages = new Messages({ agenda, choices, trace, normalize: stored.normalize, deliver });
   }
 
   /** The data of the world and the entities, which the trace does not show. */
@@ -103,32 +126,40 @@ export class Run {
     return [...lines, ...this.#stored.summary].map((line) => `  ${this.#stored.normalize(line)}`);
   }
 
-  normalizeKey(key: string): string {
-    return this.#stored.normalize(key);
+  /** The names of the actions whose events were refused. */
+  get refused(): ReadonlySet<string> {
+    return this.#actions.refused;
+  }
+
+  /** Whether both runs have made the same moves, and passed through the same states. */
+  repeats(other: Run): boolean {
+    const [own, others] = [this, other].map((run) =>
+      [run.choices.digest, run.#prunedAt, run.visited].join(),
+    );
+    return own === others;
   }
 
   /**
-   * Runs to the end, or to a state in `seen`.
+   * Runs to the end, or to a state that has been seen.
    *
    * @throws ExploreError
    */
-  async execute(seen: ReadonlySet<string> | null): Promise<void> {
+  async execute(): Promise<void> {
     try {
       await this.#setUp();
       for (let moves = 0; moves < EXPLORE.maxMoves; moves += 1) {
         await this.#runUntilIdle();
-        const state = this.#fingerprint();
-        this.choices.observe(state);
-        this.choices.assertFollowed(false, this.trace);
-        this.#check(this.#scenario.always);
-        // The state omits the inbox, in which messages wait while their receiver is halted.
-        if (this.choices.isPastPlan && seen?.has(state) && !this.#halted()) return;
-        this.visited.push(state);
+        this.#assertFollowed(false);
+        // The run from which this one was forked has checked the states before the last deviation.
+        if (this.choices.isPastPlan || this.choices.isReplay) {
+          this.#check(this.#rules.scenario.always);
+          if (!this.#visit()) return;
+        }
         if (await this.#takeTurn()) continue;
-        this.choices.assertFollowed(true, this.trace);
+        this.#assertFollowed(true);
         this.#check({ [STAYS_HALTED]: () => this.#halted() === undefined });
         this.#assertActionsSettled();
-        return this.#check(this.#scenario.atEnd);
+        return this.#check(this.#rules.scenario.atEnd);
       }
       throw this.#endless(`${EXPLORE.maxMoves} moves. If a machine never stops, set \`forMs\``);
     } finally {
@@ -139,10 +170,10 @@ export class Run {
   async #setUp(): Promise<void> {
     await this.#node.start();
     try {
-      await this.#node.settle(this.#scenario.start(this.#play));
+      await this.#node.settle(this.#rules.scenario.start(this.#play));
     } catch (cause) {
       assertSpawnsByName(formatError(fieldsOf(cause).cause));
-      throw this.#error('scenario_failed', `\`start\` failed: ${formatError(cause)}`, { cause });
+      throw this.#mistake({ summary: `\`start\` failed: ${formatError(cause)}`, cause });
     }
     this.#phase = 'moving';
   }
@@ -150,12 +181,36 @@ export class Run {
   async #runUntilIdle(): Promise<void> {
     const isIdle = await this.#node.runUntilIdle();
     if (!isIdle) throw this.#endless(`${EXPLORE.maxWritesPerMove} writes without a pause`);
-    // `of` throws for a kind that the scenario lacks, whose messages would wait unnoticed.
-    for (const kind of this.#receivers) this.#node.of(kind);
+    // The messages for a kind that the scenario lacks would wait unnoticed.
+    for (const kind of this.#receivers) assertListed(this.#rules.scenario.kinds, kind);
     this.#agenda.remove((move) => move.isObsolete?.());
-    assertSpawnsByName(this.trace.join());
+    for (const { type, text } of this.trace.slice(this.#checkedEntries)) {
+      if (type === 'note') assertSpawnsByName(text);
+    }
+    this.#checkedEntries = this.trace.length;
     const failure = this.#actions.failure ?? this.calls.failure;
-    if (failure) throw this.#error('scenario_failed', failure.summary, { cause: failure.cause });
+    if (failure) throw this.#mistake(failure);
+    this.#agenda.release();
+  }
+
+  /** Notes the current state. Returns false if an earlier run has gone on from it. */
+  #visit(): boolean {
+    const parts = [this.#node, this.#agenda, this.calls, this.#actions, this.#messages];
+    const state = this.#hash([
+      [this.#node.timeprint, this.#operatorRetries, this.#play.world],
+      parts.map(({ fingerprint }) => fingerprint),
+    ]);
+    const isSeen = this.#order.isSeen(state) && !(this.#node.hidesInbox && this.#halted());
+    if (isSeen) this.#prunedAt = state;
+    else this.visited.push(state);
+    return !isSeen;
+  }
+
+  #assertFollowed(isOver: boolean): void {
+    if (this.choices.hasFollowed(isOver)) return;
+    if (!this.choices.isReplay) throw notDeterministic(this.trace);
+    const summary = 'The replay token does not fit this scenario';
+    throw new ExploreError('stale_replay', summary, { entries: this.trace });
   }
 
   /** The rest of an unfinished action would go untested, and the search would still pass. */
@@ -163,46 +218,80 @@ export class Run {
     const [name] = this.#actions.running;
     if (name === undefined || this.#node.leftMs === 0) return;
     const summary = `"${name}" never finishes. An action must not wait for real timers or I/O`;
-    throw this.#error('scenario_failed', summary);
+    throw this.#mistake({ summary });
+  }
+
+  #will(name: string, act: () => unknown, options: unknown): void {
+    const { when } = checkWillOptions(options);
+    const move = this.#actions.move(name, act, this.#inputs);
+    if (when === undefined) return void this.#agenda.next.push(move);
+    this.#agenda.waiting.set(move, () => {
+      const { holds, mistake } = evaluate('The `when` of', name, () => when(this.#play) ?? false);
+      if (mistake) throw this.#mistake(mistake);
+      this.#findings.condition(name, holds);
+      return holds;
+    });
   }
 
   #maybe(name: string): boolean {
-    if (this.choices.choose([fault(name)]) === undefined) return false;
-    this.trace.push(`! ${name}`);
+    const cost = this.#rules.choiceCost;
+    if (this.choices.choose(() => [{ label: name, name, cost }]) === undefined) return false;
+    this.trace.push(entryOf('choice', name, {}, cost));
     this.#inputs = hashOf(this.#inputs + name);
     return true;
   }
 
-  async #write(request: WriteRequest, store: StoreSession['write']): Promise<boolean> {
-    for (const { kind } of request.sent ?? []) if (!isFeedKind(kind)) this.#receivers.add(kind);
+  async #write(write: Write, commit: Parameters<NodeHost['write']>[1]): Promise<boolean> {
+    const { kind, key, sent = [], history, columns } = write.request;
+    for (const row of sent) if (!isFeedKind(row.kind)) this.#receivers.add(row.kind);
     // The retries within an outage are all alike, so they are no crash points.
     const isRetry =
       this.#phase === 'waiting' &&
       this.calls.hasOutage &&
-      !request.history?.length &&
-      request.columns.halted === null;
-    const crash = this.#phase === 'setup' || isRetry ? undefined : this.choices.choose(CRASHES);
+      !history?.length &&
+      columns.halted === null;
+    const entity = () => this.#stored.normalize(`${kind}/${key}`);
+    const mayCrash = this.#phase !== 'setup' && !isRetry;
+    const crash = mayCrash ? this.choices.choose(() => crashesAt(entity())) : undefined;
     let isStored = false;
     if (crash?.when !== 'before') {
-      const diverted = this.#phase === 'setup' ? null : this.#messages.divert(request);
-      isStored = await store(diverted ? { ...request, sent: diverted.sent } : request);
-      if (isStored) this.trace.push(...this.#stored.add(request));
+      const diverted = this.#phase === 'setup' ? null : this.#messages.divert(write.request);
+      isStored = await commit(diverted?.sent ?? sent);
+      if (isStored) this.#record(write);
       if (isStored) diverted?.commit();
     }
     if (crash === undefined) return isStored;
-    this.trace.push(
-      `! the process crashes ${crash.when} a write of ${request.kind}/${request.key}`,
-    );
+    const text = `the process crashes ${crash.when} a write of ${entity()}`;
+    this.trace.push(entryOf('crash', text, { from: entity() }, 'fault'));
     return this.#node.crash(crash.isLong);
+  }
+
+  #record(write: Write): void {
+    const { entity, entries, halt, deadLetters } = this.#stored.add(write);
+    this.trace.push(...entries);
+    if (halt) this.#findings.halted(halt.where, halt.error);
+    for (const { event, reason, from } of deadLetters) {
+      this.#findings.deadLetter(entity, event, reason);
+      if (from === null || !this.#stored.has(from)) this.#actions.blameLatest();
+    }
+  }
+
+  #dropped(entity: string, sent: unknown, error: unknown): void {
+    const [event, reason] = [kindOf(sent), String(fieldsOf(error).reason ?? formatError(error))];
+    const text = `${entity} refuses ${event}, which becomes a dead letter: ${reason}`;
+    this.trace.push(entryOf('note', text, { from: entity }));
+    this.#findings.deadLetter(entity, event, reason);
+    this.#actions.blameLatest();
   }
 
   /** Returns false if nothing more can happen. */
   async #takeTurn(): Promise<boolean> {
     const { next, late } = this.#agenda;
-    const turn = this.choices.choose(this.#alternatives());
+    const turn = this.choices.choose(() => this.#turns());
     if (turn?.isRace) {
-      this.trace.push(`  ${formatDuration(this.#deadlineInMs)} later, just before a deadline`);
-      await this.#node.approach(this.#deadlineInMs, this.calls.timeoutsMs.length === 0);
+      const inMs = this.#deadlineInMs;
+      this.trace.push(entryOf('time', `${formatDuration(inMs)} later, just before a deadline`));
+      await this.#node.approach(inMs, this.calls.timeoutsMs.length > 0);
       await this.#runUntilIdle();
     }
     const prompt = turn?.move ?? next[0];
@@ -210,29 +299,27 @@ export class Run {
     // The operator comes first, since a late move before the retry is among the alternatives.
     const move = prompt ?? this.#operatorRetry() ?? late[0];
     if (move === undefined) return false;
-    const name = late.includes(move) ? `late: ${move.name}` : move.name;
-    this.trace.push(`${turn?.isFault ? '!' : ' '} ${name}${turn?.fault ? `: ${turn.fault}` : ''}`);
+    const name = `${late.includes(move) ? 'late: ' : ''}${move.name}${move.remark?.() ?? ''}`;
+    const text = turn?.fault ? `${name}: ${turn.fault}` : name;
+    this.trace.push(entryOf(move.type, text, move, turn?.cost));
     this.#agenda.remove((each) => each === move);
-    const stored = this.#stored.fingerprint(this.#node.wallMs);
-    this.#inputs = this.#hash([move.name, move.data, this.#play.world, stored]);
-    if (turn?.fault === DELAYED) this.#agenda.late.push(move);
+    this.#inputs = this.#hash([move.name, move.data, this.#play.world, this.#node.fingerprint]);
+    this.choices.observe(this.#inputs);
+    if (turn?.fault === DELAYED || turn?.fault === POSTPONED) this.#agenda.late.push(move);
     else await move.run(turn?.fault);
     return true;
   }
 
-  #alternatives(): readonly Turn[] {
-    const { next, late, optional } = this.#agenda;
-    const anyTime = [...late, ...optional].map((move) => {
-      return { move, label: move.name, isFault: optional.includes(move) };
+  #turns(): readonly Turn[] {
+    const { choiceCost, refused } = this.#rules;
+    const inMs = this.#agenda.next.length > 0 ? 0 : this.#deadlineInMs;
+    return turnsOf(this.#agenda, {
+      choiceCost,
+      mayRace: inMs >= MIN_RACE_MS && inMs < this.#node.leftMs,
+      // A replay has no run without faults before it, so it does not know what that run refuses.
+      mayPostpone: ({ type, name }) =>
+        type === 'action' && (this.choices.isReplay || refused.has(name)),
     });
-    const [move] = next;
-    if (move !== undefined) {
-      const faults = [...(move.faults?.() ?? []), DELAYED];
-      return [...faults.map((each) => ({ ...fault(each), move, fault: each })), ...anyTime];
-    }
-    const inMs = this.#deadlineInMs;
-    if (inMs < MIN_RACE_MS || inMs >= this.#node.leftMs) return anyTime;
-    return [...anyTime, ...anyTime.map((turn) => ({ ...turn, isRace: true }))];
   }
 
   /** The time until the next stored deadline, or the next timeout of a call. */
@@ -257,11 +344,12 @@ export class Run {
       if (!this.calls.hasOutage || this.trace.length > lines || this.#agenda.next.length > 0) break;
     }
     this.#phase = 'moving';
-    if (waits === 0 && this.#stored.hasQueuedStep && this.#scenario.forMs === undefined) {
+    if (waits === 0 && this.#stored.hasQueuedStep && this.#rules.scenario.forMs === undefined) {
       throw this.#endless(`a step has waited ${formatDuration(EXPLORE.maxQueueMs)} for a permit`);
     }
     if (waits === 0) return false;
-    this.trace.splice(lines, 0, `  ${formatDuration(this.#node.nowMs - fromMs)} later`);
+    const passed = entryOf('time', `${formatDuration(this.#node.nowMs - fromMs)} later`);
+    this.trace.splice(lines, 0, passed);
     return true;
   }
 
@@ -273,58 +361,42 @@ export class Run {
     const halted = this.#halted();
     if (halted === undefined) return;
     const { kind, key } = halted;
-    const retries = this.#operatorRetries.get(`${kind}/${key}`) ?? 0;
+    const entity = this.#stored.normalize(`${kind}/${key}`);
+    const retries = this.#operatorRetries.get(entity) ?? 0;
     if (retries === EXPLORE.maxOperatorRetries) return;
-    this.#operatorRetries.set(`${kind}/${key}`, retries + 1);
+    this.#operatorRetries.set(entity, retries + 1);
     const retry = () => this.#node.of(kind).retry(key);
-    return this.#actions.move(`an operator retries ${kind}/${key}`, retry);
-  }
-
-  #fingerprint(): string {
-    const parts = [this.#agenda, this.calls, this.#actions, this.#messages];
-    const state = [
-      [coarse(this.#node.nowMs), coarse(this.#node.idleMs), this.#operatorRetries],
-      [this.#play.world, this.#stored.fingerprint(this.#node.wallMs)],
-      parts.map(({ fingerprint }) => fingerprint),
-    ];
-    return this.#hash(state);
+    return this.#actions.move(`an operator retries ${entity}`, retry);
   }
 
   #hash(value: unknown): string {
-    return hashOf(this.#stored.normalize(serialize(value)));
+    return hashOf(this.#stored.normalize(keyOf(value)));
   }
 
   #check(invariants: UntypedScenario['always'] = {}): void {
-    for (const [invariant, holds] of Object.entries(invariants)) {
-      let result: unknown;
-      try {
-        result = holds(this.#play);
-      } catch (cause) {
-        if (fieldsOf(cause).name === 'AssertionError') throw this.#violation(invariant, cause);
-        const summary = `The invariant "${invariant}" threw: ${formatError(cause)}`;
-        throw this.#error('scenario_failed', summary, { cause });
-      }
-      if (result === true) continue;
-      if (result === false) throw this.#violation(invariant);
-      const summary = `The invariant "${invariant}" returned ${serialize(result)}, not a boolean. After assertions, return true`;
-      throw this.#error('scenario_failed', summary);
+    for (const [invariant, condition] of Object.entries(invariants)) {
+      const verdict = evaluate('The invariant', invariant, () => condition(this.#play));
+      if (verdict.mistake) throw this.#mistake(verdict.mistake);
+      if (verdict.holds) continue;
+      const cause = verdict.assertion;
+      const summary = `Violated: ${invariant}${cause ? `\n${formatError(cause)}` : ''}`;
+      throw this.#error('violation', summary, { invariant, cause, ending: this.ending });
     }
   }
 
-  #violation(invariant: string, cause?: unknown): ExploreError {
-    const summary = `Violated: ${invariant}${cause ? `\n${formatError(cause)}` : ''}`;
-    return this.#error('violation', summary, { invariant, cause, ending: this.ending });
+  #mistake({ summary, cause }: ScenarioFailure): ExploreError {
+    return this.#error('scenario_failed', summary, { cause });
   }
 
   #endless(bound: string): ExploreError {
-    const trace = this.trace.slice(0, EXPLORE.endlessTraceLines);
-    return this.#error('incomplete', `The search is incomplete: a run goes on after ${bound}`, {
-      trace: [...trace, '  ...'],
-    });
+    const entries = [...this.trace.slice(0, EXPLORE.endlessTraceLines), entryOf('time', '...')];
+    const summary = `The search is incomplete: a run goes on after ${bound}`;
+    return this.#error('incomplete', summary, { entries });
   }
 
   #error(reason: ExploreErrorReason, summary: string, details: object = {}): ExploreError {
-    const replay = tokenOf(this.#plan);
-    return new ExploreError(reason, summary, { trace: this.trace, replay, ...details });
+    const { plan, names: only } = this.choices;
+    const run = { entries: this.trace, replay: tokenOf(plan), only };
+    return new ExploreError(reason, summary, { ...run, ...details });
   }
 }

@@ -16,12 +16,28 @@ export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
 export interface Play<TWorld, TKinds extends AnyKind = AnyKind> extends RunState<TWorld, TKinds> {
   /** The entities of a kind. Call it at each use, because a crash replaces the node. */
   of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
-  /** Adds an action that happens for certain, but perhaps late or twice. */
-  will(name: string, act: () => unknown): void;
-  /** Adds an action that happens at any moment, or never. It counts as a fault if it happens. */
+  /**
+   * Adds an action that happens for certain, in the order of these calls, but perhaps late or
+   * twice. Use it for what a customer does, and inside a fake for the provider's webhook.
+   *
+   * An `EntityError` from `act` appears in the trace, and is no failure. If the run without faults
+   * refuses the action's event, the action is also tried at each later moment, at no cost in
+   * faults, and the result lists it in `refused`. `act` must not wait for real timers or I/O.
+   */
+  will(name: string, act: () => unknown, options?: WillOptions<TWorld, TKinds>): void;
+  /** Adds an action that happens at any moment, or never. It counts as a choice if it happens. */
   may(name: string, act: () => unknown): void;
-  /** Returns false in one run and true in another. True counts as a fault. */
+  /** Returns false in one run and true in another. True counts as a choice. */
   maybe(name: string): boolean;
+}
+
+export interface WillOptions<TWorld, TKinds extends AnyKind = AnyKind> {
+  /**
+   * Holds the action back until this condition is true while the node is idle. Later actions do not
+   * wait for it. In a run in which the condition stays false, the action does not happen. If that
+   * is so in every run, the search fails.
+   */
+  readonly when?: (run: RunState<TWorld, TKinds>) => boolean | undefined;
 }
 
 /** The logic in a machine's `setup({ actors })` and in its child machines, as `[name, logic]`. */
@@ -35,20 +51,26 @@ type ActorsOf<TMachine, TDepth extends readonly unknown[] = []> = TDepth['length
       }[keyof TActors]
     : never;
 
-type FakesOf<TActors, TPlay> = {
+/** A fake for each step of the kinds. A function gets `TMore` after the step's arguments. */
+export type Fakes<TKinds extends AnyKind, TMore extends unknown[]> = FakesOf<
+  ActorsOf<TKinds['machine']>,
+  TMore
+>;
+
+type FakesOf<TActors, TMore extends unknown[]> = {
   readonly [TActor in TActors as TActor extends [infer TName extends string, unknown]
     ? TName
     : never]?: TActor extends [unknown, infer TLogic extends AnyActorLogic]
     ?
         | ((
             args: StepArgs<InputFrom<TLogic>>,
-            play: TPlay,
+            ...more: TMore
           ) => OutputFrom<TLogic> | PromiseLike<OutputFrom<TLogic>>)
         | TLogic
     : never;
 };
 
-/** Conditions by name. Each has to return true. */
+/** Conditions by name. Each has to return true. It may also throw a failed assertion. */
 type Invariants<TState> = Readonly<Record<string, (run: TState) => boolean>>;
 
 export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
@@ -58,25 +80,47 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   readonly world?: () => TWorld;
   /**
    * A fake for each step and invoked promise, by its name in `setup({ actors })`. A step keeps its
-   * options. For a callback or an observable, pass the logic that replaces it.
+   * options, and a promise times out after a minute. For a callback or an observable, pass the logic
+   * that replaces it. Spawn children by their names, as in `spawn('worker')`.
+   *
+   * Write a fake for a provider that works, since the search adds the failures. It must not wait
+   * for real timers or I/O. A `TypeError`, a `ReferenceError` or a failed assertion in a fake ends
+   * the search, and any other error is the provider's response.
+   *
+   * The actions of a machine are not faked. Replace those that reach a service with
+   * `kind.provide({ actions })`.
    */
-  readonly steps?: NoInfer<FakesOf<ActorsOf<TKinds['machine']>, Play<TWorld, TKinds>>>;
+  readonly steps?: NoInfer<Fakes<TKinds, [play: Play<TWorld, TKinds>]>>;
   /** Sets up each run. Faults begin once it has resolved. */
   readonly start: (play: NoInfer<Play<TWorld, TKinds>>) => unknown;
   /** Invariants that are checked whenever the node is idle. */
   readonly always?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
   /** Invariants that are checked when nothing more can happen. */
   readonly atEnd?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
-  /** Ends each run after this much virtual time. Machines that never stop need it. */
+  /** Ends each run this long after 1 January 2026. Machines that never stop need it. */
   readonly forMs?: number;
 }
 
 export interface ExploreOptions {
   /** The most faults in one run. Default: 1. */
   readonly faults?: number;
+  /**
+   * The most choices in one run: actions of `may` that happen, and calls of `maybe` that return
+   * true. Without this option, each choice counts as a fault.
+   */
+  readonly choices?: number;
+  /**
+   * Searches only the runs with these faults and choices, in this order, each at every moment at
+   * which it can occur. Take the list from an `ExploreError`, to keep a bug as a regression test.
+   * The search fails as `stale_replay` if they no longer occur. `faults` and `choices` are ignored.
+   */
+  readonly only?: readonly string[];
   /** The search fails as `incomplete` if it needs more runs than this. Default: 10,000. */
   readonly maxRuns?: number;
-  /** The token of an `ExploreError`. Only that run is executed. */
+  /**
+   * The token of an `ExploreError`. Only that run is executed. A token counts writes and moves, so
+   * it rarely survives a change of the machine.
+   */
   readonly replay?: string;
   /** Whether a run stops in a state that an earlier run has reached. Default: true. */
   readonly prune?: boolean;
@@ -90,9 +134,21 @@ export interface ExploreOptions {
 }
 
 export interface ExploreResult {
+  /** The number of runs in the search. */
   readonly runs: number;
   /** The states that no run has entered, such as `orders.refunding`. */
   readonly unreached: readonly string[];
+  /** The transitions that no run has taken, such as `orders.open: cancel -> cancelled`. */
+  readonly unreachedTransitions: readonly string[];
+  /** The actions of `will` that were refused in the run without faults, and so also tried later. */
+  readonly refused: readonly string[];
+  /** Where an entity halted and needed an operator, such as `orders/o-1 in charging: no response`. */
+  readonly halts: readonly string[];
+  /**
+   * The events that were refused in some run without their sender learning of it, such as
+   * `orders/o-1: settled (no_transition)`.
+   */
+  readonly deadLetters: readonly string[];
 }
 
 /** A mistake in a function of the scenario, as opposed to a bug in a machine. */

@@ -164,7 +164,7 @@ test('the operator retries each entity, however many have halted', { tags: 'slow
     },
     NONE,
   );
-  expect(await result).toEqual({ runs: 1, unreached: [] });
+  expect(await result).toMatchObject({ runs: 1, unreached: [] });
 });
 
 const tolerant = (actions = assign({})) =>

@@ -34,7 +34,7 @@ const cart: Scenario<typeof carts> = {
 const NONE = { faults: 0 };
 
 test('lists the states that no run has entered, but not those that a run has passed through', async () => {
-  expect(await explore(cart, NONE)).toEqual({ runs: 1, unreached: ['carts.free'] });
+  expect(await explore(cart, NONE)).toMatchObject({ runs: 1, unreached: ['carts.free'] });
   expect(machine.root.states.free?.entry).toEqual([]);
 });
 
@@ -47,7 +47,7 @@ test('a violation has a trace, and a token that reproduces it', { tags: 'slow' }
     '    orders/o: pay -> charging',
     '! charge is called with the key orders/o#1: it takes effect, but no attempt gets a response',
     '  1 s later',
-    '    orders/o: onError -> cancelled',
+    '    orders/o: onError of charge -> cancelled',
   ]);
   const { replay, message } = error;
   await expect(order('cancels after any error', { replay })).rejects.toMatchObject({ message });
@@ -161,7 +161,7 @@ test('a message waits for a halted entity until its retry', async () => {
     },
     NONE,
   );
-  expect(await search).toEqual({ runs: 1, unreached: [] });
+  expect(await search).toMatchObject({ runs: 1, unreached: [] });
 });
 
 test('a crash hides no concurrent write from the invariants', { tags: 'slow' }, async () => {

@@ -7,7 +7,7 @@ const SCENARIOS = { order, webhook, booking, trip, importing, reminder };
 const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])[] = [
   ['order', 'cancels after any error', 'paid exactly if charged', 'no attempt gets a response'],
   ['order', 'retries under a new key', 'one charge at most', 'orders/o#2'],
-  ['order', 'takes an error for a payment', 'paid exactly if charged', 'onError -> paid'],
+  ['order', 'takes an error for a payment', 'paid exactly if charged', 'onError of charge -> paid'],
   ['order', 'can be cancelled during the charge', 'paid exactly if charged', '! Ann cancels'],
   ['order', 'has a deadline during the charge', 'paid exactly if charged', 'after 30000'],
   ['order', 'can be paid again', 'one charge at most', 'Ann pays, again'],

@@ -9,6 +9,11 @@ export { type EventWatcher, TestClock, type TestClockOptions } from './clock/clo
 export { NodeClock } from './clock/node-clock.ts';
 export { type SeededRandom, seededRandom } from './clock/random.ts';
 export { SimulationError, type SimulationReason } from './clock/simulation-error.ts';
+export {
+  type TestEntities,
+  type TestEntitiesOptions,
+  testEntities,
+} from './entities/test-entities.ts';
 export { explore } from './explore/explore.ts';
 export { ExploreError, type ExploreErrorReason } from './explore/explore-error.ts';
 export type {
@@ -17,7 +22,9 @@ export type {
   Play,
   RunState,
   Scenario,
+  WillOptions,
 } from './explore/scenario.ts';
+export type { TraceEntry } from './explore/trace.ts';
 export {
   createMemoryNetwork,
   type MemoryNetwork,

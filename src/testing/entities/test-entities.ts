@@ -1,0 +1,110 @@
+/** Runs kinds with faked steps on one simulated node, for ordinary tests of workflows. */
+import { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { EntitiesOf } from '../../durable/entities.ts';
+import type { AnyKind } from '../../durable/kind.ts';
+import { fieldsOf } from '../../fields.ts';
+import { assertValid, SPAN } from '../clock/simulation-schema.ts';
+import { checkTestOptions } from '../explore/arguments.ts';
+import { assertListed } from '../explore/faked-kinds.ts';
+import type { Fakes } from '../explore/scenario.ts';
+import { TestNode } from './test-node.ts';
+import { TimeDriver } from './time-driver.ts';
+
+export interface TestEntitiesOptions<TKinds extends AnyKind = AnyKind> {
+  /** All kinds that take part. */
+  readonly kinds: readonly TKinds[];
+  /**
+   * A fake for each step and invoked promise, by its name in `setup({ actors })`, also in child
+   * machines. A step keeps its options, such as `retries` and `timeoutMs`, and a promise times out
+   * after a minute. For a callback or an observable, pass the logic that replaces it.
+   *
+   * A `TypeError`, a `ReferenceError` or a failed assertion in a fake fails the test's call. Any
+   * other error fails the attempt. Before virtual time passes, a fake gets one real second to
+   * settle. After that it counts as hanging, and its attempt can time out.
+   */
+  readonly steps?: NoInfer<Fakes<TKinds, []>>;
+}
+
+/** The type of `Symbol.asyncDispose`, if the program's TypeScript libraries have it. */
+type AsyncDispose = typeof Symbol extends { readonly asyncDispose: infer T extends symbol }
+  ? T
+  : never;
+
+export interface TestEntities<TKinds extends AnyKind = AnyKind>
+  extends Record<AsyncDispose, () => Promise<void>> {
+  /**
+   * The entities of a kind, with the same methods as in production. Each call resolves once the
+   * entities have done all that needs no waiting. `result()` also skips from deadline to deadline.
+   * It rejects with the `SimulationError` `not_in_time` if nothing more can happen, or after 2,000
+   * deadlines.
+   */
+  of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
+  /** Lets virtual time pass. Each delay and each retry on the way happens at its time. */
+  skip(ms: number): Promise<void>;
+  /** Ends the node. `await using` calls it too. */
+  dispose(): Promise<void>;
+}
+
+/**
+ * Starts the kinds on one node with a virtual clock and a store in memory. The date begins at
+ * 1 January 2026, and stands still between the calls of the test.
+ *
+ * @example
+ * ```ts
+ * import { defineKind } from 'chartmesh/durable';
+ * import { testEntities } from 'chartmesh/testing';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'running',
+ *   states: { running: { after: { 86400000: 'over' } }, over: {} },
+ * });
+ * const trials = defineKind({ name: 'trials', machine });
+ *
+ * const { of, skip, dispose } = await testEntities({ kinds: [trials] });
+ * const trial = await of(trials).create('ann');
+ * await skip(86_400_000);
+ * console.log((await trial.snapshot())?.value); // over
+ * await dispose();
+ * ```
+ *
+ * @throws SimulationError `invalid_argument`, also for a step without a fake
+ */
+export function testEntities<TKinds extends AnyKind>(
+  options: TestEntitiesOptions<TKinds>,
+): Promise<TestEntities<TKinds>>;
+export async function testEntities(options: object): Promise<object> {
+  const checked = checkTestOptions(options);
+  const node = new TestNode(checked);
+  const driver = new TimeDriver(node);
+  await driver.call(node.start());
+  const dispose = async () => driver.stop();
+  return {
+    of: ({ name }: AnyKind) => driven(node.of(assertListed(checked.kinds, name)), driver),
+    skip: async (ms: number) => {
+      assertValid('the time to skip', SPAN, ms);
+      await driver.skip(ms);
+    },
+    dispose,
+    [Reflect.get(Symbol, 'asyncDispose')]: dispose,
+  };
+}
+
+/** Wraps the handle of a kind or an entity, so that each of its calls moves the virtual time. */
+function driven<T extends object>(target: T, driver: TimeDriver): T {
+  const wrap = (value: unknown) => (value instanceof EntityRef ? driven(value, driver) : value);
+  return new Proxy(target, {
+    get: (_, name) => {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function' || name === 'constructor') return member;
+      return (...args: unknown[]) => {
+        const value: unknown = Reflect.apply(member, target, args);
+        // `send` returns no promise. An error of the loop also fails the test's next call.
+        if (name === 'send') driver.call(Promise.resolve()).catch(() => {});
+        if (!(value instanceof Promise)) return wrap(value);
+        if (name !== 'result') return driver.call(value).then(wrap);
+        return driver.result(value, String(target), Number(fieldsOf(args[0]).timeoutMs));
+      };
+    },
+  });
+}

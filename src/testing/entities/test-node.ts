@@ -1,0 +1,166 @@
+/** The simulated node of `testEntities`. It knows when virtual time can be skipped safely. */
+import { type EntitiesOf, entities } from '../../durable/entities.ts';
+import type { AnyKind } from '../../durable/kind.ts';
+import type { StepArgs } from '../../durable/machine/attempts.ts';
+import { isQueuedDue } from '../../durable/record/due-times.ts';
+import { isFeedKind } from '../../durable/record/transition-entry.ts';
+import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
+import { EXPLORE, TEST_ENTITIES } from '../../limits/explore.ts';
+import { systemClock } from '../../system/clock.ts';
+import { SimulationError } from '../clock/simulation-error.ts';
+import { ExploreError } from '../explore/explore-error.ts';
+import { assertListed, FakedKinds, type FakedStep, isMistake } from '../explore/faked-kinds.ts';
+import { formatError } from '../explore/format.ts';
+import type { UntypedScenario } from '../explore/scenario.ts';
+import { observedStore } from '../simulation/observed-store.ts';
+import { createSimulation, type Simulation } from '../simulation/simulation.ts';
+
+const NODE = 'n1';
+const { awakeMs } = TEST_ENTITIES;
+
+interface Attempt {
+  /** The real time until which virtual time waits for the fake. */
+  readonly patientUntil: number;
+}
+
+export class TestNode {
+  readonly #kinds: readonly AnyKind[];
+  readonly #sim: Simulation;
+  readonly #served = new Map<string, EntitiesOf<AnyKind>>();
+  readonly #attempts = new Set<Attempt>();
+  readonly #latestWrites = new Map<string, WriteRequest>();
+  readonly #receivers = new Set<string>();
+  /** Counts writes, and fakes that have settled. */
+  #activity = 0;
+  #mistake: SimulationError | null = null;
+
+  constructor(options: Pick<UntypedScenario, 'kinds' | 'steps'>) {
+    try {
+      this.#kinds = new FakedKinds(options, (step, args) => this.#attempt(step, args), null).kinds;
+    } catch (error) {
+      if (!(error instanceof ExploreError)) throw error;
+      throw new SimulationError('invalid_argument', `${error.message}. ${error.hint}`);
+    }
+    this.#sim = createSimulation({
+      nodes: 1,
+      maxTraceLines: 1,
+      ports: () => ({
+        storeOfKinds: observedStore(this.#sim.store, (session) => this.#observe(session)),
+      }),
+      onStart: ({ cluster }) => {
+        for (const kind of this.#kinds) this.#served.set(kind.name, entities(cluster, kind));
+      },
+    });
+  }
+
+  get nowMs(): number {
+    return this.#sim.clock.now();
+  }
+
+  /** Whether no entity has work, now or later. */
+  get isAtRest(): boolean {
+    return !this.#isBusy && !Number.isFinite(this.#idleMs);
+  }
+
+  start(): Promise<unknown> {
+    this.#sim.start();
+    return Promise.all([...this.#served.values()].map(({ started }) => started));
+  }
+
+  stop(): void {
+    this.#sim.kill(NODE);
+  }
+
+  of(kind: string): EntitiesOf<AnyKind> {
+    return this.#served.get(kind) as EntitiesOf<AnyKind>;
+  }
+
+  /** The stored state of an entity (`kind/key`), for error messages. */
+  stateOf(entity: string): string | undefined {
+    return this.#latestWrites.get(entity)?.columns.state;
+  }
+
+  /**
+   * Lets the entities do all that needs no waiting.
+   *
+   * @throws SimulationError for a mistake in a fake, and a message to a kind that is not served
+   */
+  async work(): Promise<void> {
+    for (let [before, rounds] = [-1, 0]; before !== this.#activity; rounds += 1) {
+      if (rounds === TEST_ENTITIES.maxBusyRounds) break;
+      before = this.#activity;
+      await this.#sim.advance(EXPLORE.quietMs);
+    }
+    for (const kind of this.#receivers) assertListed(this.#kinds, kind);
+    if (this.#mistake) throw this.#mistake;
+  }
+
+  /**
+   * Lets at most `ms` pass, and ends early if something happens or `isOver` holds. With `maySkip`,
+   * it jumps over a time in which no entity has work.
+   */
+  async pass(ms: number, maySkip: boolean, isOver: () => boolean): Promise<void> {
+    const before = this.#activity;
+    const isDone = () => this.#activity !== before || isOver();
+    while (!isDone() && this.#hasPendingFake) {
+      await new Promise<void>((resolve) => systemClock.setTimeout(resolve, 1));
+    }
+    if (isDone()) return;
+    const idleMs = Math.min(this.#idleMs, ms);
+    if (maySkip && !this.#isBusy && Number.isFinite(idleMs) && idleMs > 2 * awakeMs) {
+      this.#sim.freeze(NODE);
+      await this.#sim.advance(idleMs - awakeMs);
+      this.#sim.thaw();
+      return;
+    }
+    const spanMs = Math.min(ms, 2 * awakeMs);
+    let isTime = false;
+    const timer = this.#sim.clock.setTimeout(() => {
+      isTime = true;
+    }, spanMs);
+    await this.#sim.until(() => isTime || isDone(), { withinMs: spanMs + 1 });
+    this.#sim.clock.clearTimeout(timer);
+  }
+
+  get #idleMs(): number {
+    return this.#sim.store.idleMs([this.#sim.clock.wallNow()], awakeMs);
+  }
+
+  /** A jump makes the node lose its lease, which aborts attempts and forfeits queued permits. */
+  get #isBusy(): boolean {
+    const writes = [...this.#latestWrites.values()];
+    return this.#attempts.size > 0 || writes.some(({ due }) => isQueuedDue(due));
+  }
+
+  get #hasPendingFake(): boolean {
+    return [...this.#attempts].some(({ patientUntil }) => systemClock.now() < patientUntil);
+  }
+
+  async #attempt({ name, fake }: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
+    const attempt = { patientUntil: systemClock.now() + TEST_ENTITIES.fakeMs };
+    this.#attempts.add(attempt);
+    args.signal.addEventListener('abort', () => this.#attempts.delete(attempt));
+    try {
+      return await Reflect.apply(fake, undefined, [args]);
+    } catch (cause) {
+      if (isMistake(cause)) {
+        const message = `The fake '${name}' threw: ${formatError(cause)}`;
+        this.#mistake ??= new SimulationError('observer_failed', message, { cause });
+      }
+      throw cause;
+    } finally {
+      this.#attempts.delete(attempt);
+      this.#activity += 1;
+    }
+  }
+
+  #observe(session: StoreSession): void {
+    const write = session.write.bind(session);
+    session.write = (request) => {
+      this.#activity += 1;
+      this.#latestWrites.set(`${request.kind}/${request.key}`, request);
+      for (const { kind } of request.sent ?? []) if (!isFeedKind(kind)) this.#receivers.add(kind);
+      return write(request);
+    };
+  }
+}

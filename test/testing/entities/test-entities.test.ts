@@ -1,0 +1,189 @@
+import { setTimeout } from 'node:timers/promises';
+import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
+import { assign, createMachine, sendTo, setup } from 'xstate';
+import { defineKind } from '../../../src/durable/index.ts';
+import type { AnyKind } from '../../../src/durable/kind.ts';
+import { entity, limit, now, type StepOptions, step } from '../../../src/machine.ts';
+import { type TestEntitiesOptions, testEntities } from '../../../src/testing/index.ts';
+
+const DAY_MS = 86_400_000;
+const START_MS = Date.UTC(2026, 0, 1);
+const SLOW = { tags: 'slow' };
+
+async function started<TKinds extends AnyKind>(options: TestEntitiesOptions<TKinds>) {
+  const entities = await testEntities(options);
+  onTestFinished(entities.dispose);
+  return entities;
+}
+
+function ordersWith(options: StepOptions = { retries: 4 }) {
+  const charge = step<string, number>(() => Promise.reject(new Error('real')), options);
+  const machine = setup({
+    types: { context: {} as { outcome: string; at: number } },
+    actors: { charge },
+  }).createMachine({
+    context: { outcome: 'expired', at: 0 },
+    initial: 'open',
+    states: {
+      open: { on: { pay: 'charging' }, after: { [30 * DAY_MS]: 'over' } },
+      charging: {
+        invoke: {
+          src: 'charge',
+          input: 900,
+          onDone: { target: 'over', actions: assign({ outcome: ({ event }) => event.output }) },
+          onError: { target: 'over', actions: assign({ outcome: 'failed' }) },
+        },
+      },
+      over: { type: 'final', entry: assign({ at: ({ self }) => now(self) }) },
+    },
+    output: ({ context }) => context.outcome,
+  });
+  return defineKind({ name: 'orders', machine });
+}
+const orders = ordersWith();
+const paying = { kinds: [orders], steps: { charge: () => 'paid' } };
+
+test('a call resolves once the steps that it starts have run', async () => {
+  const { of } = await started(paying);
+  const order = await of(orders).create('o');
+  await order.post({ type: 'pay' });
+  expect(await of(orders).list()).toMatchObject([{ key: 'o', value: 'over', output: 'paid' }]);
+  await expect(of(orders).get('none').ask({ type: 'pay' })).rejects.toMatchObject({
+    reason: 'not_found',
+  });
+});
+
+test('skip fires a delay at its time, and not before', async () => {
+  const { of, skip } = await started(paying);
+  const order = await of(orders).create('o');
+  await skip(30 * DAY_MS - 1_000);
+  expect((await order.snapshot())?.value).toBe('open');
+  await skip(10 * DAY_MS);
+  const { context } = (await order.snapshot()) ?? {};
+  expect(Math.floor(((context?.at ?? 0) - START_MS) / 1_000)).toBe(30 * 86_400);
+});
+
+test('a fake keeps the retries and the idempotency key of its step', SLOW, async () => {
+  const calls: [number, string][] = [];
+  const { of } = await started({
+    kinds: [orders],
+    steps: {
+      charge: ({ attempt, key }) => {
+        calls.push([attempt, key]);
+        throw new Error('503');
+      },
+    },
+  });
+  const order = await of(orders).create('o');
+  await order.ask({ type: 'pay' });
+  expect(calls).toHaveLength(1);
+  expect(await order.result()).toBe('failed');
+  expect(calls).toEqual([1, 2, 3, 4, 5].map((attempt) => [attempt, calls[0]?.[1]]));
+});
+
+test('result() skips to the end, but lets the calls of the test go first', async () => {
+  const { of } = await started(paying);
+  const [left, paid] = await Promise.all([of(orders).create('a'), of(orders).create('b')]);
+  const results = Promise.all([left.result(), paid.result()]);
+  await paid.snapshot();
+  await paid.ask({ type: 'pay' });
+  expect(await results).toEqual(['expired', 'paid']);
+});
+
+test('result() does not skip beyond its timeout', SLOW, async () => {
+  const { of } = await started(paying);
+  const order = await of(orders).create('o');
+  await expect(order.result({ timeoutMs: DAY_MS })).rejects.toMatchObject({ reason: 'timeout' });
+  expect((await order.snapshot())?.value).toBe('open');
+});
+
+test('result() fails for an entity that waits for an event', async () => {
+  const machine = createMachine({ initial: 'waiting', states: { waiting: {} } });
+  const kind = defineKind({ name: 'k', machine });
+  const { of } = await started({ kinds: [kind] });
+  await expect((await of(kind).create('a')).result()).rejects.toThrow(
+    'result() cannot finish: k/a is in the state waiting, and no step runs and no deadline is ahead',
+  );
+});
+
+test('result() fails for an entity that never stops', { tags: 'full' }, async () => {
+  const states = { on: { after: { [DAY_MS]: { target: 'on', reenter: true } } } };
+  const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });
+  const { of } = await started({ kinds: [kind] });
+  await expect((await of(kind).create('a')).result()).rejects.toThrow('the deadlines do not end');
+});
+
+test('virtual time waits for a fake that takes real time', async () => {
+  const kind = ordersWith({ retries: 0, timeoutMs: 1_000 });
+  const { of } = await started({ kinds: [kind], steps: { charge: () => setTimeout(50, 'paid') } });
+  const order = await of(kind).create('o');
+  order.send({ type: 'pay' });
+  expect(await order.result()).toBe('paid');
+});
+
+test('a fake that hangs gets the timeout of its step', SLOW, async () => {
+  const kind = ordersWith({ retries: 0, timeoutMs: 30_000 });
+  const reasons: unknown[] = [];
+  const { of, skip } = await started({
+    kinds: [kind],
+    steps: {
+      charge: ({ signal }) =>
+        new Promise(() =>
+          signal.addEventListener('abort', () => reasons.push(signal.reason.reason)),
+        ),
+    },
+  });
+  const order = await of(kind).create('o');
+  await order.ask({ type: 'pay' });
+  await skip(DAY_MS);
+  expect([reasons, await order.result()]).toEqual([['timeout'], 'failed']);
+});
+
+test('steps wait for the permits of their limit', SLOW, async () => {
+  const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: 30_000 } }) });
+  const { of } = await started({ kinds: [kind], steps: { charge: () => 'paid' } });
+  for (const key of 'ab') await (await of(kind).create(key)).ask({ type: 'pay' });
+  expect(await of(kind).count({ in: 'charging' })).toBe(1);
+  expect(await of(kind).get('b').result()).toBe('paid');
+});
+
+test('a mistake in a fake fails the call', async () => {
+  const charge = () => String(expect(1).toBe(2));
+  const { of } = await started({ kinds: [orders], steps: { charge } });
+  const order = await of(orders).create('o');
+  await expect(order.ask({ type: 'pay' })).rejects.toThrow("The fake 'charge' threw");
+});
+
+test('a message to a kind that is not listed fails the call', async () => {
+  const machine = createMachine({ entry: sendTo(entity('shows', 's'), { type: 'hold' }) });
+  const kind = defineKind({ name: 'k', machine });
+  const { of } = await started({ kinds: [kind] });
+  await expect(of(kind).create('a')).rejects.toThrow("the kind 'shows' is not in `kinds`");
+});
+
+test.each([
+  [{ kinds: [orders] }, "'orders/charge' has no fake in `steps`"],
+  [{ ...paying, steps: { ...paying.steps, chrage: () => '' } }, "no kind has a step 'chrage'"],
+  [{ ...paying, world: () => 1 }, 'is unknown'],
+])('refuses invalid options (%#)', async (options, text) => {
+  await expect(testEntities(options)).rejects.toMatchObject({
+    reason: 'invalid_argument',
+    message: expect.stringContaining(text),
+  });
+});
+
+test('`await using` ends the entities', async () => {
+  const entities = await testEntities(paying);
+  await Reflect.get(entities, Reflect.get(Symbol, 'asyncDispose'))();
+  await expect(entities.skip(1)).rejects.toThrow('dispose() has ended these entities');
+});
+
+test('fakes are typed', () => {
+  expectTypeOf(() =>
+    testEntities({
+      kinds: [orders],
+      // @ts-expect-error The step returns a string.
+      steps: { charge: ({ input }) => input + 1 },
+    }),
+  ).returns.resolves.toHaveProperty('skip');
+});

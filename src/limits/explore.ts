@@ -40,6 +40,6 @@ export const TEST_ENTITIES = {
   fakeMs: 1_000,
   /** About ten virtual seconds. A call must resolve even if some machine never pauses. */
   maxBusyRounds: 300,
-  /** `result()` needs about two rounds for each deadline, so this covers five years of daily ones. */
+  /** `result()` needs about two rounds for each deadline, so this covers 2,000 of them. */
   maxResultRounds: 4_000,
 } as const;

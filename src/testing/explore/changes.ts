@@ -2,12 +2,18 @@
 import type { AnyEventObject, StateValue } from 'xstate';
 import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
 import { isFeedKind, readEntry } from '../../durable/record/transition-entry.ts';
-import type { WriteRequest } from '../../durable/store/entity-store.ts';
+import type { InboxRow, WriteRequest } from '../../durable/store/entity-store.ts';
 import { slotInId } from '../../xstate/ids.ts';
 import { contentOf, recordOf } from './decode.ts';
 import { formatEvent, formatState, formatValue } from './format.ts';
-import type { Write } from './node.ts';
 import { entryOf, type TraceEntry } from './trace.ts';
+
+/** A write that an entity is about to make. */
+export interface Write {
+  readonly request: WriteRequest;
+  /** Inbox rows that the entity has read, among them those that the write refuses. */
+  readonly inbox: readonly InboxRow[];
+}
 
 export interface Changes {
   readonly entity: string;

@@ -1,17 +1,11 @@
 /** What a run needs of the node on which its entities live. */
 import type { EntitiesOf } from '../../durable/entities.ts';
 import type { AnyKind } from '../../durable/kind.ts';
-import type { InboxRow, SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
+import type { SentRow } from '../../durable/store/entity-store.ts';
 import type { Calls } from './calls.ts';
+import type { Write } from './changes.ts';
 import type { StoredEntities } from './stored-entities.ts';
 import type { TraceEntry } from './trace.ts';
-
-/** A write that an entity is about to make. */
-export interface Write {
-  readonly request: WriteRequest;
-  /** Inbox rows that the entity has read, among them those that the write refuses. */
-  readonly inbox: readonly InboxRow[];
-}
 
 /** The run, as its node sees it. */
 export interface NodeHost {

@@ -80,8 +80,8 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   readonly world?: () => TWorld;
   /**
    * A fake for each step and invoked promise, by its name in `setup({ actors })`. A step keeps its
-   * options, and a promise times out after a minute. For a callback or an observable, pass the logic
-   * that replaces it. Spawn children by their names, as in `spawn('worker')`.
+   * options, and a promise times out after a minute. For a callback or an observable, pass the
+   * logic that replaces it. Spawn children by their names, as in `spawn('worker')`.
    *
    * Write a fake for a provider that works, since the search adds the failures. It must not wait
    * for real timers or I/O. A `TypeError`, a `ReferenceError` or a failed assertion in a fake ends
@@ -142,7 +142,7 @@ export interface ExploreResult {
   readonly unreachedTransitions: readonly string[];
   /** The actions of `will` that were refused in the run without faults, and so also tried later. */
   readonly refused: readonly string[];
-  /** Where an entity halted and needed an operator, such as `orders/o-1 in charging: no response`. */
+  /** Where an entity halted in some run, such as `orders/o-1 in charging: no response`. */
   readonly halts: readonly string[];
   /**
    * The events that were refused in some run without their sender learning of it, such as

@@ -4,11 +4,10 @@ import { withMatches } from '../../actors/refs/matches.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
 import type { StoredReceipt, WriteRequest } from '../../durable/store/entity-store.ts';
-import { type Changes, changesOf } from './changes.ts';
+import { type Changes, changesOf, type Write } from './changes.ts';
 import { recordOf, stateOf } from './decode.ts';
 import { formatState, formatValue } from './format.ts';
 import { coarse } from './keys.ts';
-import type { Write } from './node.ts';
 
 interface Stored {
   readonly write: WriteRequest;

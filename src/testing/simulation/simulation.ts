@@ -120,7 +120,9 @@ export class Simulation extends SimulatedWorld {
     this.record.check('the options', WAIT, options);
     const { withinMs = this.#longest(convergenceLimitMs) } = options;
     if (await this.#pass(withinMs, () => isSettled)) return promise;
-    throw this.record.error('not_in_time', `after ${withinMs} ms the promise is still pending`);
+    const advice = 'To wait for a later deadline of an entity, call skip() first';
+    const problem = `after ${withinMs} ms the promise is still pending. ${advice}`;
+    throw this.record.error('not_in_time', problem);
   }
 
   /**

@@ -17,6 +17,7 @@ const COMMITS = {
   '1a1867f': '1a1867fbefab16968fc83556b7be455532da5233',
   '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
   '1e0283a1': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
+  '121bcbef': '121bcbefb535580d472dbec372ddbeb464a5d23e',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
@@ -24,9 +25,12 @@ const PARTS = [
   ...['src', 'scripts/build.mjs', 'campaigns/support/parts.ts'],
   ...['examples', 'test/examples/examples.test.ts'],
 ];
+/** Further programs that the tests use: those of the manual, and those that only compile. */
+const PROGRAMS = { '121bcbef': ['docs', 'test/types'] };
 /** Packages of the build; the release imports others. */
 const BUILD_TOOLS = ['esbuild', 'typescript', '@types/node'];
 
+/** Oldest first. */
 export const RELEASES = Object.keys(COMMITS);
 
 export function releaseFolder(release, checkout = ROOT) {
@@ -56,7 +60,8 @@ export function buildRelease(release) {
   const fresh = `${folder}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...PARTS);
+    const parts = [...PARTS, ...(PROGRAMS[release] ?? [])];
+    const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...parts);
     execFileSync('tar', ['-x', '-C', fresh], { input: archive });
     provideModules(fresh);
     execFileSync(process.execPath, ['scripts/build.mjs'], { cwd: fresh, stdio: 'inherit' });

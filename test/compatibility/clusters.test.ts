@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import {
   type ClusterConfig,
   type ClusterEvent,
@@ -45,7 +46,10 @@ const start = async (build: Build, config: ClusterConfig) => {
 };
 afterAll(() => Promise.all(started.map((member) => member.kill())));
 
-describeReleases('clusters with nodes of release', (release) => {
+// The gate tests the releases before and after 66eb89d5.
+describeReleases('clusters with nodes of release', testClusters, { full: ['66eb89d5'] });
+
+function testClusters(release: Release): void {
   const orders: readonly (readonly [first: Build, second: Build])[] = [
     [release, 'today'],
     ['today', release],
@@ -400,7 +404,7 @@ describeReleases('clusters with nodes of release', (release) => {
     const refused = plain.run(({ cluster }, id) => cluster.connect(id), a.id);
     await expect(refused).rejects.toMatchObject({ code: 'CONNECT_FAILED', reason: 'plaintext' });
   });
-});
+}
 
 describeRelease('1a1867f', 'what came after release', () => {
   test('a node of the release ignores address updates, and keeps the link', async () => {

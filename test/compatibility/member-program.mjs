@@ -1,6 +1,6 @@
 // Runs one node of the build whose folder and name are the arguments. The parent process sends
 // functions as text; each is called with a `Scene` (see member.ts) and its result is sent back.
-import { existsSync } from 'node:fs';
+import { appendFileSync, existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { createKinds } from './kinds.mjs';
@@ -77,6 +77,10 @@ const openStore = async (store) =>
 const parts = { build: buildName, cluster, chartmesh, durable, machine, xstate, openStore };
 
 const scene = {
+  build: buildName,
+  chartmesh,
+  machine,
+  xstate,
   cluster,
   actors: cluster.actors,
   sharding,
@@ -87,6 +91,7 @@ const scene = {
   kinds: createKinds(parts),
   shop: createShop(parts),
   openStore,
+  appendFileSync,
   until: (values$, accept) =>
     firstValueFrom(values$.pipe(filter(accept), timeout({ first: 30_000 }))),
 };

@@ -1,13 +1,16 @@
 /** Starts a node of any build in a child process, which runs member-program.mjs. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import type { appendFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { Observable } from 'rxjs';
-import type { AnyStateMachine } from 'xstate';
+import type * as xstate from 'xstate';
 import { fork } from '../../campaigns/support/child-process.mjs';
 import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
 import type * as durable from '../../src/durable/index.ts';
+import type * as chartmesh from '../../src/index.ts';
 import type { ClusterConfig, ClusterEvent, LocalCluster, NodeId } from '../../src/index.ts';
+import type * as machine from '../../src/machine.ts';
 import type * as sharding from '../../src/sharding/index.ts';
 import type { Kinds, Place } from './kinds.mjs';
 import type { Shop } from './shop.mjs';
@@ -22,6 +25,12 @@ export const folderOf = (build: Build) => (build === 'today' ? TODAY : releaseFo
 
 /** The first argument of a task, in the process of the node. */
 export interface Scene {
+  readonly build: Build;
+  readonly chartmesh: typeof chartmesh;
+  /** The releases before 1e0283a1 lack this. */
+  readonly machine: typeof machine;
+  readonly xstate: typeof xstate;
+  readonly appendFileSync: typeof appendFileSync;
   readonly cluster: LocalCluster;
   readonly actors: LocalCluster['actors'];
   readonly sharding: typeof sharding;
@@ -32,7 +41,7 @@ export interface Scene {
   /** The kinds of `defineKind`, which the releases before 1e0283a1 cannot serve. */
   readonly shop: Shop;
   /** The machine of the behavior `counter`. */
-  readonly counter: AnyStateMachine;
+  readonly counter: xstate.AnyStateMachine;
   /** Replays all events since the process began. */
   readonly events$: Observable<ClusterEvent>;
   /** Transports that one task opens and a later task closes. */
@@ -71,15 +80,21 @@ export class Member {
     this.#process.on('message', (reply: Reply) => this.#replies.get(reply.number)?.(reply));
   }
 
+  /** Starts the process, but not its node. */
+  static async fork(build: Build): Promise<Member> {
+    const member = new Member(build);
+    await member.#reply(0, 'start');
+    return member;
+  }
+
   /** Starts the node on a port that the system chooses. */
   static async start(
     build: Build,
     config: ClusterConfig,
     store?: Place['store'],
   ): Promise<StartedMember> {
-    const member = new Member(build);
-    await member.#reply(0, 'start');
-    const id = await member.run(
+    const member = await Member.fork(build);
+    const starting = member.run(
       async ({ cluster, openStore }, given, place) => {
         const opened = place === undefined ? {} : { store: await openStore(place) };
         await cluster.start({ host: '127.0.0.1', port: 0, ...given, ...opened });
@@ -88,6 +103,10 @@ export class Member {
       config,
       store,
     );
+    const id = await starting.catch(async (error) => {
+      await member.kill();
+      throw error;
+    });
     return Object.assign(member, { id });
   }
 

@@ -1,21 +1,20 @@
-/** Nodes of release 1e0283a1 and of today's build find each other in a store, and share a kind. */
+/** Nodes of a release and of today's build find each other in a store, and share a kind. */
 
-import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { run } from '../../campaigns/support/child-process.mjs';
+import type { Release } from '../../campaigns/support/release.mjs';
 import { describeSqlite } from '../support/sqlite.ts';
-import { type Build, folderOf, type StartedMember } from './member.ts';
+import { command } from './command.ts';
+import type { Build, StartedMember } from './member.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
-import { describeRelease } from './release.ts';
-import { describeStores, SECRET, type Site, sqliteSite } from './site.ts';
+import { describeReleases, fullIf } from './release.ts';
+import { describeStores, type Site, sqliteSite } from './site.ts';
 
-const OLD = '1e0283a1';
 const PROBES = Array.from({ length: 16 }, (_, index) => `o-${index}`);
 
 /** Resolves once both builds run entities, with the key of an order that each of them runs. */
-async function startBoth(site: Site, first: Build) {
+async function startBoth(site: Site, release: Release, first: Build = release) {
   const a = await site.startShop(first, 'a');
-  const b = await site.startShop(first === OLD ? 'today' : OLD, 'b');
+  const b = await site.startShop(first === release ? 'today' : release, 'b');
   const orders = ordersAt(a);
   await Promise.all(PROBES.map((key) => orders.create(key, key)));
   const owners = () => Promise.all(PROBES.map((key) => orders.ask(key, { type: 'whichBuild' })));
@@ -27,28 +26,21 @@ async function startBoth(site: Site, first: Build) {
   };
   await expect.poll(haveSettled, { interval: 500 }).toBe(true);
   const keyOn = (build: Build) => String(PROBES[builds.indexOf(build)]);
-  return { a, b, keys: [keyOn(OLD), keyOn('today')] };
+  return { a, b, keys: [keyOn(release), keyOn('today')] };
 }
 
-/** The JSON lines that the command of this build prints. A failure of the command rejects. */
-async function command(build: Build, seed: StartedMember, args: readonly string[]) {
-  const { status, stdout, stderr } = await run(
-    process.execPath,
-    [join(folderOf(build), 'dist/cli/main.js'), ...args, '--json', '--timeout=30'],
-    { env: { ...process.env, CHARTMESH_SECRET: SECRET, CHARTMESH_SEEDS: seed.id } },
-  );
-  if (status !== 0) throw new Error(`the command has ended with ${status}: ${stderr}`);
-  return stdout
-    .trimEnd()
-    .split('\n')
-    .map((line) => JSON.parse(line));
-}
+describeReleases('entities in one cluster with release', testEntities, { since: '1e0283a1' });
 
-describeRelease(OLD, 'entities in one cluster with release', () => {
+function testEntities(release: Release): void {
   describeStores((openSite) => {
-    test.each<Build>([OLD, 'today'])('%s starts first, and is killed later', async (first) => {
+    test('the release starts first, and is killed later', () => shareOrders(release));
+    test('today starts first, and is killed later', { tags: fullIf(release === '1e0283a1') }, () =>
+      shareOrders('today'),
+    );
+
+    async function shareOrders(first: Build): Promise<void> {
       const site = await openSite();
-      const { a, b, keys } = await startBoth(site, first);
+      const { a, b, keys } = await startBoth(site, release, first);
       const [viaA, viaB] = [ordersAt(a), ordersAt(b)];
       const logAt = (key: string) =>
         expect.poll(async () => (await viaB.snapshot(key))?.context.log);
@@ -89,30 +81,32 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
         await logAt(key).toEqual(['asked', 'charged', '1 booked', 'posted', 'refunded']);
       }
       await expectAuditOfHistories(site, b);
-    });
+    }
   });
 
   describeSqlite('the command of each build', () => {
     test('prints the fields that the release prints, whichever build runs the entity', {
-      tags: 'full',
+      tags: fullIf(release === '1e0283a1'),
     }, async () => {
-      const { a, keys } = await startBoth(sqliteSite(), OLD);
+      const { a, keys } = await startBoth(sqliteSite(), release);
       for (const key of keys) {
         const ask = ['ask', `orders/${key}`, '{"type":"note","text":"typed"}', '--once', 'typed'];
         for (const args of [ask, ['snapshot', `orders/${key}`], ['history', `orders/${key}`]]) {
-          expect(await command('today', a, args)).toMatchObject(await command(OLD, a, args));
+          expect(await command('today', a, args)).toMatchObject(await command(release, a, args));
         }
         expect((await ordersAt(a).snapshot(key))?.context.log).toEqual(['typed']);
-        for (const build of [OLD, 'today'] as const) {
+        for (const build of [release, 'today'] as const) {
           const list = ['ls', 'entities', 'orders', '--where', `customer=${key}`];
           expect(await command(build, a, list)).toMatchObject([{ id: `orders/${key}` }]);
         }
       }
     });
 
-    test('lists the same entities in the same order, whichever build answers', async () => {
+    test('lists the same entities in the same order, whichever build answers', {
+      tags: fullIf(release === '1e0283a1'),
+    }, async () => {
       const site = sqliteSite();
-      const old = await site.startShop(OLD, 'a');
+      const old = await site.startShop(release, 'a');
       for (const key of ['c', 'a', 'd', 'b']) await ordersAt(old).create(key, key);
       for (const key of ['d', 'c']) await ordersAt(old).ask(key, { type: 'reserve' });
       // Each command converts times to its own clock, so they differ by a few milliseconds.
@@ -124,20 +118,20 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
         await list(build, node),
         await list(build, node, '--state', 'reserved'),
       ];
-      const released = await listsOf(OLD, old);
+      const released = await listsOf(release, old);
       expect(released.map(({ length }) => length)).toEqual([4, 2]);
       expect(await listsOf('today', old)).toEqual(released);
       await old.kill();
       const today = await site.startShop('today', 'a', old);
-      for (const build of [OLD, 'today'] as const) {
+      for (const build of [release, 'today'] as const) {
         expect(await listsOf(build, today)).toEqual(released);
       }
     });
   });
 
   describeSqlite('the options of `retry`', () => {
-    test('an owner that runs the release accepts `restart`, and refuses `resetAttempts`', async () => {
-      const { b, keys } = await startBoth(sqliteSite(), OLD);
+    test('an owner that runs the release accepts those that it has, and refuses others', async () => {
+      const { b, keys } = await startBoth(sqliteSite(), release);
       const retry = (key: string, options: object) =>
         b.run(
           ({ shop }, id, given) => shop.orders.retry(id, given).catch(({ reason }) => reason),
@@ -145,7 +139,8 @@ describeRelease(OLD, 'entities in one cluster with release', () => {
         );
       const outcomes = (options: object) => Promise.all(keys.map((key) => retry(key, options)));
       expect(await outcomes({ restart: true })).toEqual([false, false]);
-      expect(await outcomes({ resetAttempts: true })).toEqual(['not_served', false]);
+      const released = release === '1e0283a1' ? 'not_served' : false;
+      expect(await outcomes({ resetAttempts: true })).toEqual([released, false]);
     });
   });
-});
+}

@@ -38,7 +38,15 @@ export function ordersAt(member: Member) {
 export async function expectAuditOfHistories(site: Site, member: Member): Promise<void> {
   const orders = ordersAt(member);
   const histories = await Promise.all((await orders.keys({})).map(orders.history));
-  const entries = histories.flat().map(({ key, seq, event }) => `${key} ${seq} ${event.type}`);
+  await expectAudit(site, histories.flat());
+}
+
+/** Expects the table `audit` to have these transitions, and no others. */
+export async function expectAudit(
+  site: Site,
+  transitions: readonly { key: string; seq: number; event: { type: string } }[],
+): Promise<void> {
+  const entries = transitions.map(({ key, seq, event }) => `${key} ${seq} ${event.type}`);
   expect(entries).not.toEqual([]);
   const audit = async () => {
     const rows = await site.query('select key, seq, type from audit');

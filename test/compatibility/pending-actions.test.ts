@@ -50,6 +50,13 @@ async function expectToContinue(before: string, after: string): Promise<void> {
 }
 
 describePostgres('pending inline actions', () => {
+  describeRelease('121bcbef', 'and the release', () => {
+    test('run after an upgrade', () => expectToContinue(releaseFolder('121bcbef'), ROOT));
+    test('run after a rollback', { tags: 'full' }, () =>
+      expectToContinue(ROOT, releaseFolder('121bcbef')),
+    );
+  });
+
   describeRelease('1e0283a1', 'and the release', () => {
     test('run after an upgrade', () => expectToContinue(releaseFolder('1e0283a1'), ROOT));
     test('run after a rollback', { tags: 'full' }, () =>

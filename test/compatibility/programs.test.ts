@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { RELEASES, type Release, releaseFolder } from '../../campaigns/support/release.mjs';
 import { type Consumer, installConsumer, packTarball } from '../package/packed.ts';
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { namesProgram } from './names.ts';
-import { describeReleases } from './release.ts';
+import { describeReleases, fullIf } from './release.ts';
 
 const OLD_NAME = 'chartmesh-release';
 const PACKAGES = [
@@ -41,6 +41,8 @@ export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 
 /** An application with compiler options and tests of its own. */
 const SHOP = 'examples/shop';
+/** Another one. Only its folder `lib` compiles without Next.js. */
+const NEXT = 'examples/next';
 
 /** The tests of the releases run this example without SQLite. Here it has to do its work. */
 const ORDERS = ['the service was killed', 'the bank has taken 420 cents'];
@@ -51,6 +53,16 @@ function readExamples(folder: string): [name: string, lines: readonly string[]][
   const text = readFileSync(join(folder, 'test/examples/examples.test.ts'), 'utf8');
   const [, table] = /^const EXPECTED = (\{.*?^\});/ms.exec(text) ?? [];
   return Object.entries(JSON.parse(runInNewContext(`JSON.stringify(${table})`)));
+}
+
+/** Whether the next release has the same example, which makes the tests of this one redundant. */
+function isUnchanged(release: Release, name: string): boolean {
+  const next = RELEASES[RELEASES.indexOf(release) + 1];
+  const sourceIn = (each: Release) => {
+    const file = join(releaseFolder(each), 'examples', `${name}.ts`);
+    return existsSync(file) ? readFileSync(file, 'utf8') : null;
+  };
+  return next !== undefined && sourceIn(next) === sourceIn(release);
 }
 
 /** The commands and flags that `chartmesh --help` of a build lists. */
@@ -88,9 +100,9 @@ describeReleases('programs written for release', (release) => {
     const config = {
       extends: join(folder, base),
       // The `paths` of the release would lead the name of the package to its own sources.
-      compilerOptions: { noErrorTruncation: true, paths: {} },
+      compilerOptions: { noErrorTruncation: true, paths: {}, types: ['node'] },
       include: [file],
-      exclude: file === SHOP ? [] : [SHOP],
+      exclude: [SHOP, NEXT].filter((each) => !file.startsWith(each)),
     };
     consumer.write('tsconfig.json', JSON.stringify(config));
     return consumer.tsc();
@@ -119,7 +131,13 @@ describeReleases('programs written for release', (release) => {
     });
   }
 
-  if (release === '1e0283a1') {
+  if (existsSync(join(folder, NEXT))) {
+    test('compile, like the entities of its Next.js example', () => {
+      expect(compile(`${NEXT}/lib`, `${NEXT}/tsconfig.json`)).toEqual([]);
+    });
+  }
+
+  if (release === '1e0283a1' || release === '121bcbef') {
     test('compile and pass their tests, like its shop', () => {
       expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
       consumer.bundle(`${SHOP}/shop.test.ts`, 'built/shop.js', ['chartmesh', 'xstate']);
@@ -129,21 +147,24 @@ describeReleases('programs written for release', (release) => {
     });
   }
 
-  test.concurrent.for(readExamples(folder))(
-    'behave as before, like its example %s',
-    // An example looks for free ports before it listens, and another one may take them meanwhile.
-    { retry: { count: 2, condition: /EADDRINUSE/ } },
-    async ([name, lines], { expect, onTestFinished, skip }) => {
+  // An example looks for free ports before it listens, and another one may take them meanwhile.
+  const retry = { count: 2, condition: /EADDRINUSE/ };
+  for (const [name, lines] of readExamples(folder)) {
+    const options = { concurrent: true, retry, tags: fullIf(isUnchanged(release, name)) };
+    test(`behave as before, like its example ${name}`, options, async (context) => {
+      const { expect, onTestFinished, skip } = context;
       if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
       // Node.js 22 prints a warning about its built-in SQLite.
       const quiet = '--disable-warning=ExperimentalWarning';
       const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
       onTestFinished(() => example.dispose());
       expect(await example.exit(), example.log).toBe(0);
-      expect(example.stderr).toBe('');
+      // The default log of 0.2.0 reports the process that this example kills.
+      const logged = release === '121bcbef' && name === 'orders';
+      expect(example.stderr).toMatch(logged ? /^chartmesh \[NODE_DOWN] .*\n$/ : /^$/);
       const missing = [...(name === 'orders' ? ORDERS : lines)];
       for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();
       expect(missing, example.log).toEqual([]);
-    },
-  );
+    });
+  }
 });

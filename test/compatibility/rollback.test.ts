@@ -1,11 +1,11 @@
-/** Release 1e0283a1 and today's build take turns on one store, and finish each other's work. */
+/** A release and today's build take turns on one store, and finish each other's work. */
 import { expect, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import type { Build, StartedMember } from './member.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
-import { describeRelease } from './release.ts';
+import { describeRelease, describeReleases } from './release.ts';
 import { describeStores, type Site } from './site.ts';
 
-const OLD = '1e0283a1';
 const ROLES = ['asking', 'done', 'halted', 'long', 'paused', 'queued', 'running', 'short'];
 
 /** Creates an order `NAME-ROLE` for each role, and crashes while all their work is unfinished. */
@@ -101,14 +101,16 @@ function deadLetters(member: StartedMember, key: string) {
   );
 }
 
-describeRelease(OLD, 'the data of release', () => {
+describeReleases('the data of release', testDeploys, { since: '1e0283a1' });
+
+function testDeploys(release: Release): void {
   describeStores((openSite) => {
     test('survives an upgrade, a rollback and another upgrade', async () => {
       const site = await openSite();
-      let member = await site.startShop(OLD, 'first');
+      let member = await site.startShop(release, 'first');
       const deploys: readonly (readonly [leaver: string, next: Build, name: string])[] = [
         ['first', 'today', 'upgrade'],
-        ['upgrade', OLD, 'rollback'],
+        ['upgrade', release, 'rollback'],
         ['rollback', 'today', 'last'],
       ];
       for (const [leaver, build, name] of deploys) {
@@ -117,10 +119,14 @@ describeRelease(OLD, 'the data of release', () => {
         await expectWorkToFinish(site, member, work);
       }
     }, 300_000);
+  });
+}
 
+describeRelease('1e0283a1', 'stored format 3 and release', () => {
+  describeStores((openSite) => {
     test('blocks a rollback only while deferred events wait, which then survive', async () => {
       const site = await openSite();
-      let member = await site.startShop(OLD, 'first');
+      let member = await site.startShop('1e0283a1', 'first');
       const deploy = async (build: Build) => {
         await member.kill();
         member = await site.startShop(build, build, member);
@@ -139,7 +145,7 @@ describeRelease(OLD, 'the data of release', () => {
       await expect.poll(() => site.query('select 1 from chartmesh_inbox')).toEqual([]);
       await orders.ask('emptied', { type: 'resume' });
 
-      orders = await deploy(OLD);
+      orders = await deploy('1e0283a1');
       expect(await orders.ask('emptied', { type: 'note', text: 'c' })).toBe(3);
       await expect(orders.ask('waiting', { type: 'resume' })).rejects.toThrow('does not fit');
       await orders.post('waiting', { type: 'note', text: 'c' }, 'c');

@@ -2,12 +2,14 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { blake2b } from '@noble/hashes/blake2.js';
 import pg from 'pg';
-import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
 import { type ClusterConfig, NodeId } from '../../src/index.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { describeSqlite } from '../support/sqlite.ts';
+import { type App, type AppProgram, runApp } from './app.ts';
 import type { Effect, KindName, Place } from './kinds.mjs';
 import { type Build, Member, type StartedMember } from './member.ts';
 
@@ -23,8 +25,25 @@ const CONFIG = {
 };
 const ALL: readonly KindName[] = ['tellers', 'ledgers', 'orders'];
 
+const SHARDS = 256;
+
+type SiteTests = (openSite: () => Promise<Site>) => void;
+
+interface AppOptions<TInput> {
+  /** The second argument of the program. */
+  readonly input?: TInput;
+  readonly config?: Partial<ClusterConfig>;
+  /** An ended node, whose name and port the new one takes so that it need not wait for a lease. */
+  readonly replaces?: StartedMember;
+}
+
 /** The same tests for PostgreSQL and for SQLite. */
-export function describeStores(tests: (openSite: () => Promise<Site>) => void): void {
+export function describeStores(tests: SiteTests): void {
+  describePostgresSites(tests);
+  describeSqlite('in SQLite', () => tests(async () => sqliteSite()));
+}
+
+export function describePostgresSites(tests: SiteTests): void {
   describePostgres('in PostgreSQL', () => {
     let server: PostgresServer;
     let databases = 0;
@@ -39,7 +58,6 @@ export function describeStores(tests: (openSite: () => Promise<Site>) => void): 
       return new Site(() => ({ ...server.options, database }));
     });
   });
-  describeSqlite('in SQLite', () => tests(async () => sqliteSite()));
 }
 
 export const sqliteSite = () => new Site((folder) => join(folder, 'entities.db'));
@@ -47,14 +65,20 @@ export const sqliteSite = () => new Site((folder) => join(folder, 'entities.db')
 export class Site {
   readonly #place: Place;
   readonly #members: StartedMember[] = [];
+  readonly #guests: Member[] = [];
 
   constructor(storeIn: (folder: string) => Place['store']) {
     const folder = mkdtempSync(join(tmpdir(), 'chartmesh-upgrade-'));
     this.#place = { store: storeIn(folder), effects: join(folder, 'effects') };
     onTestFinished(async () => {
-      await Promise.all(this.#members.map((member) => member.kill()));
+      await Promise.all([...this.#members, ...this.#guests].map((member) => member.kill()));
       rmSync(folder, { recursive: true });
     });
+  }
+
+  /** The options of `pg`, or the path of the SQLite file. */
+  get store(): Place['store'] {
+    return this.#place.store;
   }
 
   /** Resolves once the node serves. Its seeds are the nodes that run at that time. */
@@ -85,13 +109,63 @@ export class Site {
    * port of `ended`, so that it need not wait for the lease of that node to expire.
    */
   async startShop(build: Build, name: string, ended?: StartedMember): Promise<StartedMember> {
-    const { store, effects } = this.#place;
-    const { name: nodeName, port } = ended ? NodeId.components(ended.id) : { name, port: 0 };
-    const member = await Member.start(build, { ...CONFIG, nodeName, port }, store);
-    this.#members.push(member);
-    await this.query('create table if not exists audit (key text, seq integer, type text)');
+    const { effects } = this.#place;
+    const member = await this.#join(build, name, ended);
     await member.run(({ shop }, ...args) => shop.serve(...args), ...([effects, name] as const));
     return member;
+  }
+
+  /** Starts a node that finds the others in the store, and runs a program of the test. */
+  async startApp<T, TInput>(
+    build: Build,
+    name: string,
+    program: AppProgram<T, TInput>,
+    { input, config, replaces }: AppOptions<TInput> = {},
+  ): Promise<StartedMember & App<T>> {
+    const member = await this.#join(build, name, replaces, config);
+    return runApp(member, program, { ...this.#place, name, input, isGuest: false });
+  }
+
+  /** Like `startApp`, but the `cluster` of the program is a guest. */
+  async startGuest<T>(build: Build, program: AppProgram<T>): Promise<Member & App<T>> {
+    const member = await Member.fork(build);
+    this.#guests.push(member);
+    const options = { name: 'guest', isGuest: true, clusterSecret: SECRET };
+    return runApp(member, program, { ...this.#place, ...options });
+  }
+
+  async #join(build: Build, name: string, ended?: StartedMember, config?: Partial<ClusterConfig>) {
+    const { name: nodeName, port } = ended ? NodeId.components(ended.id) : { name, port: 0 };
+    const { store } = this.#place;
+    const member = await Member.start(build, { ...CONFIG, nodeName, port, ...config }, store);
+    this.#members.push(member);
+    await this.query('create table if not exists audit (key text, seq integer, type text)');
+    return member;
+  }
+
+  /**
+   * Waits until these nodes share the kind evenly. Resolves to a function that returns a new key
+   * whose entity runs on the given node, for as long as no node joins or leaves.
+   */
+  async keysOf(kind: string, nodes: readonly StartedMember[]) {
+    let rows: readonly Row[] = [];
+    const shardsOf = ({ id }: StartedMember) =>
+      rows.filter(({ name }) => name === id).map(({ shard }) => Number(shard));
+    const isEven = async () => {
+      rows = await this.query(`select shard, name from chartmesh_shard
+        join chartmesh_life using (cluster, life) where kind = '${kind}' and not gone`);
+      const counts = nodes.map((node) => shardsOf(node).length);
+      const total = counts.reduce((sum, count) => sum + count);
+      return total === SHARDS && Math.max(...counts) - Math.min(...counts) <= 1;
+    };
+    await expect.poll(isEven, { interval: 100 }).toBe(true);
+    const candidates = Array.from({ length: 1_000 }, (_, index) => `k${index}`);
+    return (node: StartedMember): string => {
+      const shards = shardsOf(node);
+      const index = candidates.findIndex((key) => shards.includes(shardOf(key)));
+      if (index === -1) throw new Error(`no further key of ${kind} runs on ${node.id}`);
+      return String(candidates.splice(index, 1)[0]);
+    };
   }
 
   effects(): readonly Effect[] {
@@ -146,6 +220,11 @@ export function snapshot(member: Member, kind: KindName, key: string) {
 export async function stop(member: Member): Promise<void> {
   await member.run(({ cluster }) => cluster.stop());
   await member.kill();
+}
+
+/** The stored format defines this: the 8-byte digest as a big-endian number, modulo 256. */
+function shardOf(key: string): number {
+  return Number(blake2b(Buffer.from(key), { dkLen: 8 }).at(-1));
 }
 
 async function queryPostgres(options: object, text: string): Promise<readonly Row[]> {

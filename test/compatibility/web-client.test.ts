@@ -1,19 +1,24 @@
 /** A page that was loaded before the deploy talks to today's handler. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import { Chat } from '../web/chat.ts';
 import { folderOf } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeReleases } from './release.ts';
 
-describeRelease('1e0283a1', 'the browser client of release', () => {
+describeReleases('the browser client of release', testClient, { since: '1e0283a1' });
+
+function testClient(release: Release): void {
   test('follows an entity whose steps report progress', async () => {
-    const { connect } = await import(join(folderOf('1e0283a1'), 'dist/client/index.js'));
+    const { connect } = await import(join(folderOf(release), 'dist/client/index.js'));
     const chat = await Chat.open();
     await chat.report('Hello');
     const page = await chat.page('ann', connect);
     await chat.report('Hello, Ann');
     expect(page.getSnapshot()).toMatchObject({ value: 'writing', stale: false });
+    if (release !== '1e0283a1')
+      expect(page.getSnapshot().progress).toEqual({ write: 'Hello, Ann' });
     await chat.end();
     expect(page.getSnapshot()).toMatchObject({ value: 'written', stale: false });
   });
-});
+}

@@ -1,0 +1,19 @@
+/** Runs the command line of any build. */
+import { join } from 'node:path';
+import { run } from '../../campaigns/support/child-process.mjs';
+import { type Build, folderOf, type StartedMember } from './member.ts';
+import { SECRET } from './site.ts';
+
+/** The JSON lines that the command of this build prints. A failure of the command rejects. */
+export async function command(build: Build, seed: StartedMember, args: readonly string[]) {
+  const { status, stdout, stderr } = await run(
+    process.execPath,
+    [join(folderOf(build), 'dist/cli/main.js'), ...args, '--json', '--timeout=30'],
+    { env: { ...process.env, CHARTMESH_SECRET: SECRET, CHARTMESH_SEEDS: seed.id } },
+  );
+  if (status !== 0) throw new Error(`the command has ended with ${status}: ${stderr}`);
+  return stdout
+    .trimEnd()
+    .split('\n')
+    .map((line) => JSON.parse(line));
+}

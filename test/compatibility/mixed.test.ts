@@ -86,7 +86,7 @@ function testEntities(release: Release): void {
 
   describeSqlite('the command of each build', () => {
     test('prints the fields that the release prints, whichever build runs the entity', {
-      tags: fullIf(release === '1e0283a1'),
+      tags: 'full',
     }, async () => {
       const { a, keys } = await startBoth(sqliteSite(), release);
       for (const key of keys) {

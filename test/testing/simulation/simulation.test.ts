@@ -206,7 +206,9 @@ describe('a promise passed to `settle`', () => {
     const trip = sim.node('n1').cluster.roundTrip('n2@10.0.0.2:4369', { timeoutMs: 50 });
     await expect(sim.settle(trip, { withinMs: 10 })).rejects.toMatchObject({
       reason: 'not_in_time',
-      message: expect.stringMatching(/^after 10 ms the promise is still pending \(at .*, seed 1\)/),
+      message: expect.stringMatching(
+        /^after 10 ms the promise is still pending\. .*skip\(\) first \(at .*, seed 1\)/,
+      ),
     });
     await sim.advance(1_000);
   });

@@ -97,6 +97,10 @@ export interface UnregisterOptions extends RegisterOptions {
  * receives a larger message. Raise it everywhere before you send more. Keep `limits.maxNamesInAll`
  * above the number of names and group memberships in the cluster, or some stay unknown to this
  * node.
+ *
+ * An ask fails with `busy` if the actor's mailbox has reached `limits.maxMailbox`, or if its node
+ * has `limits.maxPendingAsks` asks from this node. A message sent to a full mailbox is a dead
+ * letter.
  */
 export class ClusterActors extends ActorsOwner {
   /**

@@ -19,8 +19,11 @@ import { type ClusterPorts, systemPorts } from './config/cluster-ports.ts';
  *   logic, use `sendTo(other, ({ event }) => event)`. When an invoked actor throws, its own
  *   children keep running, so handle `onError`.
  * - A function (`Handler`) takes any value. To forward an ask, it returns `other.ask(message)`.
+ *   Unless it declares `replyTo`, a result of `undefined` is its reply.
  * - A `Server` takes any value, one at a time. Its snapshot is its state. Return a new object for a
  *   new state, since `snapshots$` misses changes inside the same object.
+ *
+ * `chartmesh/machine` exports the same `reply`, for machines that a browser imports too.
  *
  * An exception ends XState logic or a server. A function keeps running: its exception fails the
  * ask, or makes a dead letter of a sent message.

@@ -330,6 +330,8 @@ export interface StoreClusterConfig extends Omit<ClusterConfig, 'nodeName'> {
    * `start` rejects with the reason `store` if it cannot read the store. Once the node is running,
    * its TCP links do not depend on the store.
    *
+   * The store is `postgresStore`, `sqliteStore` or `memoryStore` from `chartmesh/durable`.
+   *
    * Each node renews its entry in the table `chartmesh_node` every second, and dials the nodes that
    * it finds there. Nodes that start at the same moment form one cluster. An entry only leads to a
    * dial: the handshake decides who joins, and accepts only the process that wrote the entry.

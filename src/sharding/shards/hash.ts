@@ -42,6 +42,8 @@ export function hash64(bytes: Uint8Array): Hash64 {
  * result. Strings are not normalised: `é` as one code point and as two code points are different
  * keys.
  *
+ * The hash is BLAKE2b with an 8-byte digest.
+ *
  * @throws UnhashableTextError, InvalidShardCountError
  */
 export function shardFromString(key: string, numShards: number, seed = ''): number {

@@ -9,6 +9,9 @@ import { checkPart, checkShardCount, type Hash64, hash64, seededText } from './h
 /**
  * The owner of a shard, or undefined without nodes.
  *
+ * It uses rendezvous hashing with BLAKE2b and an 8-byte digest, so every process computes the same
+ * owner from the same nodes.
+ *
  * @throws UnhashableTextError, InvalidShardingOptionError
  */
 export function ownerOfShard(

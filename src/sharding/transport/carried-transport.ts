@@ -225,6 +225,7 @@ export class CarriedTransport implements Transport {
     return subscription;
   }
 
+  /** Counts the pending, running and queued requests, and the replies that came too late. */
   load(): TransportLoad {
     const { pending, lateAnswers } = this.#requester;
     const { working, waiting } = this.#responder.slots;

@@ -129,7 +129,7 @@ export class Dispatcher {
    */
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
-    if (ask) this.execution?.close(ask, reply);
+    if (ask) this.execution?.replies.close(ask, reply);
     else if (isOfInvocation(id)) this.execution?.receiveReply(id, reply, entry.refusal);
     else return;
     this.hasOwnWork = true;
@@ -280,7 +280,7 @@ export class Dispatcher {
       const typo = misspeltFirst(event.type, source.events);
       if (typo) this.#host.troubled(this.#record.id, typo);
     }
-    if (ask) execution.close(ask, execution.output());
+    if (ask) execution.replies.close(ask, execution.replies.output());
     return null;
   }
 }

@@ -9,12 +9,12 @@ import { kindOf } from '../../inspect/dead-letter.ts';
 import type { Work } from '../../ports.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Arrival } from '../executor/deferred-events.ts';
-import { type Execution, idOf, type Refusal } from '../executor/execution.ts';
+import type { Execution, Refusal } from '../executor/execution.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { type EventMessage, readMessage } from '../record/message.ts';
-import { isOnce, onceId } from '../record/request-id.ts';
+import { forwardedId, isOnce, onceId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
 import { checkEvent, passSchema } from './event-checks.ts';
@@ -125,7 +125,7 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
       // Add no `replyTo` to a `send`, which expects no reply. Also keep an existing `replyTo`: an
       // actor has forwarded that request, and the reply must go to the original caller.
       if (isSent || Reflect.get(event, 'replyTo') instanceof ActorRefBase) return checked;
-      const replyTo = execution.replyTo({ id, from, timeoutMs, back: null });
+      const replyTo = execution.replies.replyTo({ id, from, timeoutMs, back: null });
       // Use `Object.assign`. With a spread and a further field, V8 would create a new hidden class
       // for each object.
       return Object.assign({}, checked, { replyTo });
@@ -193,7 +193,7 @@ function fromMessage(
     id,
     hash: id !== null && isOnce(id) ? eventHash(event, form.outside) : null,
     callId: null,
-    askId: back && idOf(back),
+    askId: back && forwardedId(back),
     by: message?.from ?? null,
     expect: undefined,
     arrival: () => ({
@@ -209,11 +209,11 @@ function fromMessage(
     open: (execution) => {
       // `fromRow` has decoded the event without a running machine, so a `replyTo` in it cannot send
       // a reply. Decode the event again, to bind each `replyTo` to the running machine.
-      const own = message ? (execution.readEvent(message.event) as EventObject) : event;
+      const own = message ? (execution.replies.readEvent(message.event) as EventObject) : event;
       const checked = validated(own, kind);
-      if (back && execution.asks.get(idOf(back))?.answer !== null) {
+      if (back && execution.asks.get(forwardedId(back))?.answer !== null) {
         const until = clock.wallNow() + kind.onceForMs;
-        execution.asks.begin({ id: idOf(back), print: null, until, back });
+        execution.asks.begin({ id: forwardedId(back), print: null, until, back });
       }
       return checked;
     },

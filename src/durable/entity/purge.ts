@@ -1,10 +1,10 @@
 /** Deletes an entity together with the messages that wait in its inbox. */
 import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
-import { idOf } from '../executor/execution.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { ReturnAddress, StoredRequest } from '../record/entity-record.ts';
 import { answerTo, type Outgoing, readMessage } from '../record/message.ts';
+import { forwardedId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
@@ -61,7 +61,7 @@ export async function purge(
  */
 function callersOf({ body }: InboxRow, form: RecordForm): readonly ReturnAddress[] {
   const callers = new Map<string, ReturnAddress>();
-  const add = (back: ReturnAddress | null) => back && callers.set(idOf(back), back);
+  const add = (back: ReturnAddress | null) => back && callers.set(forwardedId(back), back);
   const replyTo = (request: StoredRequest) => {
     add(request.back);
     return request;

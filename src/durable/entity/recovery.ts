@@ -137,17 +137,17 @@ export class Recovery {
    */
   attemptsToStore(execution: Execution | null): number {
     if (this.#crashes.deaths === 0 || this.#parts.isLeaving()) return 0;
-    return this.#crashes.count(execution, this.#parts.queue.hasRows);
+    return this.#crashes.count(execution?.recovered ?? null, this.#parts.queue.hasRows);
   }
 
   /**
    * Whether the machine is about to restart an invocation that a dead process left unfinished. That
    * attempt must be counted in the store first.
    */
-  startsNewAttempt(execution: Execution): boolean {
+  startsNewAttempt({ recovered }: Execution): boolean {
     const crashes = this.#crashes;
-    if (crashes.deaths === 0 || !crashes.retries(execution, execution.startingCode)) return false;
-    execution.treatStartsAsRecovered();
+    if (crashes.deaths === 0 || !crashes.retries(recovered, recovered.startingCode)) return false;
+    recovered.treatStartsAsRecovered();
     return true;
   }
 }

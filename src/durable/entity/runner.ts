@@ -129,7 +129,7 @@ export class Runner {
         isRestarting: execution.isInputStopped,
         hasUnstoredWork: execution.isDirty || execution.hasUnrecordedEffects,
         hasActed: execution.hasActed,
-        hasRecoveredActions: execution.hasRecoveredActions,
+        hasRecoveredActions: execution.recovered.hasActions,
         hasDueDelays: execution.hasDueDelays(this.#queue.delaysPrecede(first)),
       },
       first: first
@@ -447,7 +447,7 @@ export class Runner {
     const { batch, written } = this.#computed ?? unreachable();
     const [sentAt, wallSentAt] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
-    if (batch.parts.ran.length > 0 && !batch.execution?.hasRecoveredEffects)
+    if (batch.parts.ran.length > 0 && !batch.execution?.recovered.hasEffects)
       this.#recovery.progressed();
     const attempts = this.#recovery.attemptsToStore(this.#execution);
     this.#computed = null;

@@ -73,14 +73,14 @@ function refuse(
   const { event, id, hash, isSent, isCreation } = request;
   const getsOutput =
     refusal.reason === 'finished' && answersWithOutput(settlement, request) && !isSent;
-  const output = getsOutput ? execution?.output() : undefined;
+  const output = getsOutput ? execution?.replies.output() : undefined;
   if (output) parts.deadLetters.push({ event, refusal });
   const ask = execution?.asks.get(id);
   // A finished entity registers no new asks. So if this ask is pending, it has just created the
   // entity, and the machine finished as it started, before it could take the event. Store the
   // reply, so that a retry does not create the entity again.
   if (output && ask?.answer === null) {
-    execution?.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
+    execution?.replies.close(ask, host.form.reply({ ...output.answer, isUnrun: true }));
     return id;
   }
   execution?.asks.drop(id);

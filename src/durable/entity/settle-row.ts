@@ -2,10 +2,11 @@
  * Carries out the `Dispatcher`'s decision on an inbox row. The row is deleted or becomes a dead
  * letter, and senders that wait for a reply get one.
  */
-import { idOf, type Refusal } from '../executor/execution.ts';
+import type { Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import type { ReturnAddress, StoredRequest } from '../record/entity-record.ts';
 import { answerTo, readMessage } from '../record/message.ts';
+import { forwardedId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Decision } from './dispatcher.ts';
 import { type Incoming, requestIdOf } from './incoming.ts';
@@ -28,7 +29,7 @@ export function settleRow(
   const { execution } = dispatcher;
   const { row, back } = received;
   if (decision.type === 'refused') {
-    if (back) execution?.asks.drop(idOf(back));
+    if (back) execution?.asks.drop(forwardedId(back));
     // A message with an id but no event hash was created by the release with storage format 1. Its
     // sender resends it until the sender has recorded the outcome. So store the refusal as a
     // receipt, which makes each resent copy a duplicate instead of a new event.
@@ -64,7 +65,7 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
   parts.refuseRow(row.id, requestIdOf({ type: 'row', row }), host.clock.wallNow(), refusal);
   parts.deadLetters.push({ event, refusal });
   for (const nested of nestedInvocationsOf(settlement, received)) {
-    execution?.nested.settle(idOf(nested));
+    execution?.nested.settle(forwardedId(nested));
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
   if (back === null) return;
@@ -77,7 +78,7 @@ export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal
     refusal.reason === 'finished' &&
     kind.policies.finishedEntity === 'answers_with_output' &&
     !isInvocation;
-  const output = getsOutput ? execution?.output() : undefined;
+  const output = getsOutput ? execution?.replies.output() : undefined;
   const reply = output ?? replyOfRefusal(settlement, refusal, isInvocation);
   parts.messages.push(answerTo(back, reply.bytes));
 }

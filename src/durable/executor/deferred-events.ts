@@ -42,6 +42,7 @@ interface Execution {
   readonly root: AnyActorRef;
   readonly asks: Asks;
   readonly nested: NestedRequests;
+  readonly messages: { add(message: Outgoing): void };
   readonly transitions: TransitionLog | null;
   readonly isInputStopped: boolean;
   readonly isDirty: boolean;
@@ -50,7 +51,6 @@ interface Execution {
   invalidation: Refusal | null;
   take(event: EventObject, work: undefined, mustGoOn: true): Refusal | null;
   shown(value: unknown): unknown;
-  addMessage(message: Outgoing): void;
   markDirty(): void;
 }
 
@@ -222,7 +222,7 @@ export class DeferredEvents {
     const refused = { id, once, hash, reason, error: textOf(cause ?? reason).toWellFormed() };
     this.#refused = [...this.#refused, refused];
     const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
-    execution.addMessage({ kind: self.kind, key: self.key, once, body });
+    execution.messages.add({ kind: self.kind, key: self.key, once, body });
     // The refused event may contain `replyTo` objects of requests from other entities. Decode the
     // event only to remove those requests from `nested`, which would warn that they were never
     // answered. They get their replies when the message above becomes a dead letter.

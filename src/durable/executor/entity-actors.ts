@@ -88,6 +88,11 @@ export interface ActorsHost {
 
 export interface ActorsOwner {
   readonly deferred: { release(): void };
+  /** Collects the messages and requests for other entities. */
+  readonly messages: {
+    post(to: EntityRef, event: EventObject): void;
+    ask(to: EntityRef, event: EventObject, id: string): void;
+  };
   /**
    * Marks the entity as needing a write, because an actor's state has changed or an effect is
    * waiting.
@@ -102,12 +107,6 @@ export interface ActorsOwner {
    * the machine itself should fail.
    */
   refuses(error: unknown): boolean;
-  /** Adds a message for another entity to the next write. */
-  post(to: EntityRef, event: EventObject): void;
-  /**
-   * Adds a request for another entity to the next write. The reply comes back with the same `id`.
-   */
-  ask(to: EntityRef, event: EventObject, id: string): void;
 }
 
 /**
@@ -366,12 +365,12 @@ export class EntityActors implements EffectHost {
 
   sendOut(self: AnyActorRef, to: object, event: EventObject): void {
     const sent = this.#outward(event);
-    if (to instanceof EntityRef) this.#owner.post(to, sent);
+    if (to instanceof EntityRef) this.#owner.messages.post(to, sent);
     else this.hold(sendEffect(self, to, sent));
   }
 
   ask(to: EntityRef, event: EventObject, id: string): void {
-    this.#owner.ask(to, this.#outward(event), id);
+    this.#owner.messages.ask(to, this.#outward(event), id);
   }
 
   pathOf(actor: AnyActorRef): ActorPath | null {

@@ -5,37 +5,29 @@
  * it becomes invalid.
  */
 import type { AnyActorRef, EventObject } from 'xstate';
-import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { droppedEvent } from '../../actors/running/actor-facts.ts';
-import { NotStorableError } from '../../errors/durable.ts';
 import type { AbortCause } from '../../errors/steps.ts';
-import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
-import type {
-  EntityRecord,
-  OldMessage,
-  ReturnAddress,
-  StoredRequest,
-} from '../record/entity-record.ts';
+import type { EntityRecord, StoredRequest } from '../record/entity-record.ts';
 import type { RecordFormat } from '../record/envelope.ts';
-import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
-import { isPersistent } from '../record/request-id.ts';
-import { type Answered, type Ask, Asks, type Reply, type StoredAsks } from './asks.ts';
+import { answerTo, type Outgoing } from '../record/message.ts';
+import { type Answered, Asks, type Reply, type StoredAsks } from './asks.ts';
 import { DeferredEvents } from './deferred-events.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
-import { type AnswerHost, EntityReplyTo } from './logic/entity-reply-to.ts';
-import { isInvokedCode } from './logic/invoked-logic.ts';
-import { outward } from './logic/outward.ts';
+import type { EntityReplyTo } from './logic/entity-reply-to.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { STEP_EVENT } from './logic/step-attempt.ts';
 import { halts, loss, unreadable } from './migration/incompatibilities.ts';
 import type { Reconciliation } from './migration/reconcile.ts';
 import { scheduleWarning } from './migration/schedules.ts';
 import { NestedRequests } from './nested-requests.ts';
+import { type MessagesHost, OutgoingMessages } from './outgoing-messages.ts';
 import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
 import type { RecordForm, ReferenceResolver } from './record-form.ts';
+import { RecoveredWork } from './recovered-work.ts';
 import type { Refusal } from './refusal.ts';
+import { Replies, type RepliesHost } from './replies.ts';
 import { startWork } from './restore.ts';
 import type { TransitionLog, Transitions } from './transition-log.ts';
 
@@ -54,16 +46,9 @@ const FULL_COPY_BYTES = 4_194_304;
 
 const NO_ASKS: StoredAsks = { asks: [], spilledUntil: 0, answered: [], receipts: [] };
 
-export interface ExecutionHost extends ActorsHost {
+export interface ExecutionHost extends ActorsHost, MessagesHost, RepliesHost {
   /** When this node got the entity's shard, in milliseconds since 1970. Default: now. */
   readonly ownedSince?: number;
-  /** The id of this node. */
-  readonly node: StoredRequest['from'];
-  /**
-   * How long another entity or actor may take to reply, after this entity has passed a request's
-   * `replyTo` on to it.
-   */
-  readonly delegationMs: number;
   /**
    * The deferred events that made the machine fail when they finally ran: maps each event's id to
    * the reason. After such a failure, the `Execution` is replaced by one restored from the record.
@@ -72,16 +57,6 @@ export interface ExecutionHost extends ActorsHost {
   readonly failedReleases?: Map<string, Refusal> | undefined;
   /** Returns the trace context of the running code. */
   trace(): string | undefined;
-  /**
-   * Called when the machine has passed a request's `replyTo` to an actor outside the entity. That
-   * actor may reply until the wall-clock time `until`.
-   */
-  delegated(replyTo: EntityReplyTo, until: number): void;
-  /**
-   * Called when an actor outside the entity replies to a request that was passed on to it. The
-   * reply goes through the entity's queue, since this execution may have been discarded by then.
-   */
-  answered(id: string, reply: Reply): void;
 }
 
 export interface LastRecord {
@@ -127,12 +102,15 @@ export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
 
 export type { Refusal };
 
-export class Execution implements ActorsOwner, AnswerHost {
+export class Execution implements ActorsOwner {
   /** The generation id, which distinguishes this entity from a deleted one with the same key. */
   readonly generation: string;
   readonly asks: Asks;
   readonly nested: NestedRequests;
   readonly deferred: DeferredEvents;
+  readonly messages: OutgoingMessages;
+  readonly replies: Replies;
+  readonly recovered: RecoveredWork;
   /**
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
    * cannot be stored; the execution must then be discarded.
@@ -147,22 +125,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   hasUnrecordedEffects = false;
   /** True once this execution's first write is stored and `act` has run its effects. */
   hasActed = false;
-  /**
-   * True if this execution was restored from a record with pending actions, and has not run them
-   * yet.
-   */
-  hasRecoveredActions = false;
   readonly #host: ExecutionHost;
   readonly #actors: EntityActors;
   readonly #resolver: ReferenceResolver;
-  /**
-   * The promises, callbacks, observables and steps that were still running according to the record
-   * from which this execution was restored.
-   */
-  #recovered: readonly AnyActorRef[] = [];
   #recordBytes: number;
-  #messages: Outgoing[] = [];
-  #messageBytes = 0;
   /**
    * True if the last record lists an effect other than the start of an invocation, such as an
    * action. Once that effect has run, another write must remove it from the record.
@@ -184,9 +150,11 @@ export class Execution implements ActorsOwner, AnswerHost {
   constructor(machine: PreparedMachine, host: ExecutionHost, last: LastRecord | null) {
     const { form, clock, random } = host;
     this.#host = host;
+    this.replies = new Replies(this, host);
+    this.messages = new OutgoingMessages(this, host);
     this.#resolver = {
       locate: (actor) => this.#actors.tree.locate(actor),
-      replyTo: (request) => new EntityReplyTo(request, this),
+      replyTo: (request) => this.replies.replyTo(request),
     };
     const reconciliation = last?.reconcile(this.#read(last.record));
     if (reconciliation?.incompatibilities.some(halts))
@@ -204,7 +172,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     this.#recordBytes = last?.record.length ?? 0;
     this.#actors = new EntityActors(machine, host, `${host.id}/${this.generation}`, this, stored);
     this.#actors.start(machine, stored);
-    if (stored) this.#noteRecovered(stored);
+    this.recovered = new RecoveredWork(this, this.#actors, stored);
+    for (const message of stored?.messages ?? []) this.messages.postOld(message);
     if (reconciliation) this.#follow(reconciliation);
   }
 
@@ -219,7 +188,7 @@ export class Execution implements ActorsOwner, AnswerHost {
       // (`back`): a `replyTo` that is forwarded after its request was answered loses the address.
       // Include that difference in the map key, so that the two are not merged.
       const name = `${request.back === null} ${request.id}`;
-      const found = known.get(name) ?? this.replyTo(request);
+      const found = known.get(name) ?? this.replies.replyTo(request);
       known.set(name, found);
       return found;
     };
@@ -248,12 +217,6 @@ export class Execution implements ActorsOwner, AnswerHost {
       if (incompatibility.reason === 'changed_schedule')
         this.#host.warn(scheduleWarning(incompatibility));
     }
-  }
-
-  #noteRecovered({ effects, messages }: EntityRecord): void {
-    this.#recovered = this.#actors.tree.running(isInvokedCode);
-    this.hasRecoveredActions = effects.length > 0;
-    for (const message of messages) this.#postOld(message);
   }
 
   get root(): AnyActorRef {
@@ -340,73 +303,13 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.deferred.areDue || this.#actors.delays.areDueBy(by);
   }
 
-  /**
-   * Whether the entity is still busy with work that an earlier process left unfinished. That work
-   * may have crashed the earlier process, and could crash this one too. Follow-up work also counts,
-   * such as a promise that the machine invokes after a restored promise has failed.
-   */
-  get hasRecoveredWork(): boolean {
-    // Actions that have run count as unfinished until a record says that they are done, since a
-    // crash before that would run them again.
-    if (this.hasRecoveredEffects || this.hasUnrecordedEffects || this.hasDueDelays()) return true;
-    const running = this.#actors.tree.running(isInvokedCode);
-    return !running.every(isQueued) && this.#recoveredWithStatus('done').length === 0;
-  }
-
-  /**
-   * Whether the restored record's pending actions have yet to run, or one of its invocations (a
-   * promise, a step and so on) is still running.
-   */
-  get hasRecoveredEffects(): boolean {
-    return this.hasRecoveredActions || !this.#recoveredWithStatus('active').every(isQueued);
-  }
-
-  /**
-   * The names of the invocations that an earlier process left unfinished, and that run no code now
-   * but may do so later:
-   * - Those that the machine has stopped, for example after a timeout. It may invoke them again.
-   * - Steps that wait for a concurrency permit.
-   */
-  get postponedCode(): readonly string[] {
-    return [
-      ...this.#recoveredWithStatus('stopped'),
-      ...this.#recoveredWithStatus('active').filter(isQueued),
-    ].map(({ src }) => String(src));
-  }
-
-  /** The names of the invoked code (promises, steps and so on) that starts after the next write. */
-  get startingCode(): readonly string[] {
-    return this.#starting.map(({ src }) => String(src));
-  }
-
-  /**
-   * Treats the invocations that start after the next write as if a crashed process had left them
-   * unfinished. Call it when the machine restarts code that may have caused a crash. Only such
-   * unfinished work is watched by `crash-isolation.ts`, which looks for the entity that keeps
-   * crashing the process. Another crash during these invocations then counts against this entity.
-   */
-  treatStartsAsRecovered(): void {
-    this.#recovered = this.#starting;
-  }
-
-  get #starting(): readonly AnyActorRef[] {
-    const starts = this.#actors.effects.held.filter(({ kind }) => kind === 'start');
-    return starts
-      .map(({ self }) => self)
-      .filter((actor) => isInvokedCode(actor) && actor.getSnapshot().status === 'active');
-  }
-
-  #recoveredWithStatus(status: string): readonly AnyActorRef[] {
-    return this.#recovered.filter((each) => each.getSnapshot().status === status);
-  }
-
   /** Whether the next write is so large that it should take no more events. */
   get isFull(): boolean {
     const effects = this.#actors.effects.held.length;
     return (
-      effects + this.#messages.length >= FULL_PARTS ||
+      effects + this.messages.count >= FULL_PARTS ||
       effects * this.#recordBytes >= FULL_COPY_BYTES ||
-      this.#messageBytes + this.asks.answeredBytes >= FULL_BYTES ||
+      this.messages.bytes + this.asks.answeredBytes >= FULL_BYTES ||
       this.transitions?.isFull(this.#recordBytes) === true
     );
   }
@@ -454,20 +357,10 @@ export class Execution implements ActorsOwner, AnswerHost {
     return dropped && { reason: 'no_transition', cause: dropped };
   }
 
-  replyTo(request: StoredRequest): EntityReplyTo {
-    return new EntityReplyTo(request, this);
-  }
-
-  /** Decodes the event of a message. @throws MalformedError */
-  readEvent(bytes: Uint8Array): unknown {
-    const replyTo = (request: StoredRequest) => {
-      this.nested.add(request);
-      return this.replyTo(request);
-    };
-    const event = this.#host.form.readEvent(bytes, { locate: this.#resolver.locate, replyTo });
-    const own = fieldsOf(event).replyTo;
-    if (own instanceof EntityReplyTo) this.nested.settle(own.request.id);
-    return event;
+  /** Returns the trace context of the work that the machine is doing, if any. */
+  trace(): string | undefined {
+    const { work } = this.#actors.effects;
+    return work ? work.run(this.#host.trace) : this.#host.trace();
   }
 
   /**
@@ -480,16 +373,6 @@ export class Execution implements ActorsOwner, AnswerHost {
     return this.#host.form.shown(value, this.#resolver);
   }
 
-  /** Encodes the output of the finished machine as a reply. */
-  readonly output = (): Reply => this.#replyOf(this.root.getSnapshot().output);
-
-  /** Sets the reply of a request. The first reply wins. */
-  close(ask: Ask, reply: Reply): void {
-    if (ask.answer !== null) return;
-    this.asks.close(ask, reply);
-    this.markDirty();
-  }
-
   /**
    * Delivers a reply to the `askEntity` invocation that waits for it. The reply is dropped if the
    * machine has left the invoking state.
@@ -499,7 +382,7 @@ export class Execution implements ActorsOwner, AnswerHost {
    */
   receiveReply(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [caller] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
-    if (caller && refusal) this.#invalidate(refusal);
+    if (caller && refusal) this.invalidate(refusal);
     else if (caller) giveAnswer(caller, answer);
   }
 
@@ -516,7 +399,7 @@ export class Execution implements ActorsOwner, AnswerHost {
     // actions to run. An action may still send its own reply, through a `replyTo` in the context.
     // Another record is written after the actions, and the remaining requests get the output then.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
-    const output = isOver ? this.output : null;
+    const output = isOver ? () => this.replies.output() : null;
     let stored = NO_ASKS;
     const asks: Parameters<RecordForm['write']>[0]['asks'] = (held) => {
       const nested = this.nested.store(held, isOver, this.#host.warn);
@@ -542,15 +425,13 @@ export class Execution implements ActorsOwner, AnswerHost {
     let awaitedUntil = 0;
     for (const ask of stored.asks)
       if (!ask.answer) awaitedUntil = Math.max(awaitedUntil, ask.until);
-    const messages = this.#messages;
+    const messages = this.messages.take();
     for (const { ask, reply } of answered) {
       if (ask.back) messages.push(answerTo(ask.back, reply.bytes));
     }
     const hasMoved = this.#hasMoved;
     this.#hasMoved = false;
     this.#recordBytes = body.length;
-    this.#messages = [];
-    this.#messageBytes = 0;
     this.#hasActions = effects.some(({ kind }) => kind !== 'start');
     this.isDirty = false;
     this.hasUnrecordedEffects = false;
@@ -582,7 +463,7 @@ export class Execution implements ActorsOwner, AnswerHost {
   act(): readonly Answered[] {
     this.#actors.effects.run();
     this.hasActed = true;
-    this.hasRecoveredActions = false;
+    this.recovered.hasActions = false;
     this.hasUnrecordedEffects = this.#hasActions;
     const ended = this.invalidation ? [] : this.asks.effectsRan();
     // A reply to another entity is a stored message, so it needs another write.
@@ -617,10 +498,10 @@ export class Execution implements ActorsOwner, AnswerHost {
   }
 
   threw(cause: unknown): void {
-    this.#invalidate({ reason: 'threw', cause });
+    this.invalidate({ reason: 'threw', cause });
   }
 
-  #invalidate(refusal: Refusal): void {
+  invalidate(refusal: Refusal): void {
     this.invalidation ??= refusal;
     this.markDirty();
   }
@@ -630,119 +511,8 @@ export class Execution implements ActorsOwner, AnswerHost {
     if (taking) taking.thrown = { reason: 'threw', cause };
     return taking !== null;
   }
-
-  post(to: EntityRef, event: EventObject, once: string | null = null): void {
-    const { form, id: from, trace } = this.#host;
-    const { work } = this.#actors.effects;
-    const replyTo: unknown = Reflect.get(event, 'replyTo');
-    try {
-      const bytes = form.writeEvent(event, (request) => this.#pass(request));
-      const back = replyTo instanceof EntityReplyTo ? this.#addressOf(replyTo.request) : null;
-      const traced = (work ? work.run(trace) : trace()) ?? null;
-      const body = writeMessage({ type: 'event', from, event: bytes, back, trace: traced });
-      this.addMessage({ kind: to.kind, key: to.key, once, body });
-    } catch (cause) {
-      if (!(cause instanceof NotStorableError)) throw cause;
-      this.#invalidate({ reason: 'not_storable', cause });
-    }
-  }
-
-  addMessage(message: Outgoing): void {
-    this.#messages.push(message);
-    this.#messageBytes += message.body.length;
-    this.markDirty();
-  }
-
-  ask(to: EntityRef, event: EventObject, id: string): void {
-    this.post(to, this.#withReplyTo(event, id));
-  }
-
-  #withReplyTo(event: EventObject, id: string): EventObject {
-    const { node: from, delegationMs: timeoutMs } = this.#host;
-    return Object.assign({}, event, { replyTo: this.replyTo({ id, from, timeoutMs, back: null }) });
-  }
-
-  #postOld({ key, to, event, question: id }: OldMessage): void {
-    this.post(to as EntityRef, id === null ? event : this.#withReplyTo(event, id), key);
-  }
-
-  /**
-   * Called for each `replyTo` in an event that is sent to another entity. Returns its request as
-   * the receiver will see it, with the return address for the reply. If the request came from an
-   * entity, the reply goes straight to that entity. If it came from the application, the reply
-   * comes back to this entity.
-   */
-  #pass(request: StoredRequest): StoredRequest {
-    this.nested.settle(request.id);
-    const ask = this.asks.get(request.id);
-    if (ask?.back && !isPersistent(ask.id)) this.asks.drop(ask.id);
-    else if (ask) ask.isLent = true;
-    const back = this.#addressOf(request);
-    // If the request already has its reply, drop the return address, since nobody waits for a
-    // second reply.
-    return { ...request, id: idOf(back), back: this.nested.isAnswered(request) ? null : back };
-  }
-
-  #addressOf({ id, back }: StoredRequest): ReturnAddress {
-    const { kind, key } = this.#host.self;
-    return back ?? { kind, key, life: this.generation, id };
-  }
-
-  // ---- AnswerHost: called by a `replyTo` --------------------------------------------------------
-
-  answer(request: StoredRequest, value: unknown, isDelegated: boolean): void {
-    const { id, back } = request;
-    this.nested.answer(request);
-    const ask = this.asks.get(id);
-    if (ask?.answer) return;
-    const reply = this.#replyOf(value);
-    if (isDelegated) this.#host.answered(id, reply);
-    else if (ask) this.close(ask, reply);
-    // This entity does not track the request in `asks`. Either the `replyTo` arrived nested in an
-    // event, as in `event.order.replyTo`, or the request has already been forwarded. Add the
-    // request now, so that the next write sends the reply.
-    else if (back) this.close(this.asks.begin({ id, print: null, until: 0, back }), reply);
-  }
-
-  delegate(replyTo: EntityReplyTo): boolean {
-    const { id, back } = replyTo.request;
-    this.nested.settle(id);
-    const until = this.#host.clock.wallNow() + this.#host.delegationMs;
-    const ask = this.asks.get(id) ?? (back && this.asks.begin({ id, print: null, until, back }));
-    if (!ask || ask.answer !== null) return false;
-    ask.isLent = true;
-    this.#host.delegated(replyTo, ask.until);
-    return true;
-  }
-
-  #replyOf(value: unknown): Reply {
-    const { form, self } = this.#host;
-    if (typeof value !== 'object' || value === null) return form.reply({ value });
-    try {
-      return form.reply({ value: outward(value, this.root, self) });
-    } catch (error) {
-      if (error instanceof NotStorableError) return form.reply({ refused: error.message });
-      throw error;
-    }
-  }
 }
 
 function isAttempting(actor: AnyActorRef): boolean {
   return actor.getSnapshot().step?.status === 'running';
-}
-
-/** Whether the actor is a step that waits for a permit, and so runs no code at present. */
-function isQueued(actor: AnyActorRef): boolean {
-  return actor.getSnapshot().step?.status === 'queued';
-}
-
-/**
- * The id under which other entities know a forwarded request: `<generation id>/<original id>`.
- *
- * The original id is URI-encoded to escape `=` and `#`. An id that starts with `=` or contains `#`
- * makes the receiver keep the reply long after the call, to detect duplicates (see
- * `request-id.ts`). A forwarded request does not need that.
- */
-export function idOf({ life, id }: ReturnAddress): string {
-  return `${life}/${encodeURIComponent(id)}`;
 }

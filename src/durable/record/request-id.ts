@@ -36,3 +36,14 @@ export function onceId(idempotencyKey: string): string {
 export function idempotencyKeyOf(id: string): string {
   return id.slice(1);
 }
+
+/**
+ * The id under which other entities know a forwarded request: `<generation id>/<original id>`.
+ *
+ * The original id is URI-encoded to escape `=` and `#`. An id that starts with `=` or contains `#`
+ * makes the receiver keep the reply long after the call, to detect duplicates.
+ * A forwarded request does not need that.
+ */
+export function forwardedId({ life, id }: { readonly life: string; readonly id: string }): string {
+  return `${life}/${encodeURIComponent(id)}`;
+}

@@ -8,7 +8,7 @@ export { cron } from './durable/machine/cron.ts';
 export { withDeferred } from './durable/machine/defer.ts';
 export { isDefiniteFailure } from './durable/machine/definite-failure.ts';
 export { type Limit, type LimitOptions, limit } from './durable/machine/limit.ts';
-export { now } from './durable/machine/now.ts';
+export { now, scheduledAt } from './durable/machine/now.ts';
 export {
   type AskEntityOptions,
   askEntity,
@@ -16,6 +16,12 @@ export {
   entity,
   type Kinds,
 } from './durable/machine/other-entities.ts';
+export {
+  type ChildTypes,
+  type RunEntityInput,
+  type RunEntityOptions,
+  runEntity,
+} from './durable/machine/run-entity.ts';
 export { type StepOptions, step } from './durable/machine/step.ts';
 export { EntityError } from './errors/durable.ts';
 export { StepError, type StepErrorReason } from './errors/steps.ts';

@@ -213,6 +213,12 @@ export interface Probe {
   begin(to: AskTarget, name: string, trace: string, event?: string): Work;
   /** The trace context of the running code, for one-way messages. */
   trace(): string | undefined;
+  /** Continues a stored trace, without starting a span. */
+  resume(trace: string): Work;
+  /** Starts the span of a step's attempt. Without a `trace`, it is the root of a new one. */
+  attempt(kind: string, step: string, attempt: number, trace: string | undefined): Work;
+  /** Starts a new trace for a delay that has fired, with a link to the one that scheduled it. */
+  fired(kind: string, link: string | undefined): Work;
   heartbeat(roundTripMs: number): void;
   /** Records by how much a delay of an entity has fired late. */
   delay(lateMs: number, kind: string): void;

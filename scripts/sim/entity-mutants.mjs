@@ -266,7 +266,7 @@ const MACHINES = [
   },
   {
     name: 'machines: side effects run before the commit',
-    edits: [edit(ACTORS, 'this.effects.hold(effect);', 'effect.run();')],
+    edits: [edit(ACTORS, 'this.effects.hold(effect, this.tracing.work);', 'effect.run();')],
   },
   {
     name: 'machines: timers are not restored when an entity is loaded',

@@ -1,7 +1,7 @@
 /** Answers `ls` and `show` from the store alone, while no node runs. It has no machines. */
 
 import { KindHealth } from '../durable/admin/kind-health.ts';
-import { deferredIn, delayIn, invocationsIn } from '../durable/admin/stored-kind.ts';
+import { deferredIn, delayIn, invocationsIn, linksIn } from '../durable/admin/stored-kind.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
 import { readOf } from '../durable/entity/read-of.ts';
 import { RecordForm } from '../durable/executor/record-form.ts';
@@ -113,7 +113,8 @@ export class StoreReader implements Reader {
     if (kind === undefined) return [];
     const { body, columns } = await this.#store.read(readOf(kind, checkKey(key)));
     if (body === null || columns === null) return [];
-    const { root, delays, deferred, problem } = recordIn(body);
+    const { root, delays, deferred, links, problem } = recordIn(body);
+    const halted = columns.halted ?? problem;
     const machine = PREFIX + kind;
     const view = {
       key,
@@ -121,7 +122,7 @@ export class StoreReader implements Reader {
       state: textOf(columns.state),
       since: columns.since,
       due: delayIn(columns.due),
-      halted: columns.halted ?? problem,
+      halted,
       isUnreadable: problem !== null || columns.status === 'unreadable',
       status: root.status,
       isAwake: false,
@@ -129,7 +130,8 @@ export class StoreReader implements Reader {
       context: shown(root.context, isSecretName),
       delays: delays.map(({ event, due }) => ({ event: event.type, due })),
       ...deferredIn(deferred),
-      invocations: invocationsIn(root, machine, key),
+      invocations: invocationsIn(root, machine, key, halted !== null),
+      ...links,
       events: [],
       steps: [],
       hasAllSteps: false,
@@ -140,13 +142,16 @@ export class StoreReader implements Reader {
 
 function recordIn(body: Uint8Array) {
   try {
-    const { root, delays, deferred } = form.read(envelopes.read(body).record);
-    return { root, delays, deferred, problem: null };
+    const envelope = envelopes.read(body);
+    const record = form.read(envelope.record);
+    const { root, delays, deferred } = record;
+    return { root, delays, deferred, links: linksIn(record, envelope), problem: null };
   } catch (error) {
     return {
       root: { status: 'error', context: undefined },
       delays: [],
       deferred: undefined,
+      links: {},
       problem: thrownText(error),
     };
   }

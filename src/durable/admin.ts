@@ -1,17 +1,28 @@
 /**
- * The administrative calls of a kind (an entity type): `retry`, `repair` and `forget`. They work on
- * any node, and on any guest (a client that hosts no entities).
+ * The administrative calls of a kind (an entity type): `retry`, `resolve`, `repair` and `forget`.
+ * They work on any node, and on any guest (a client that hosts no entities).
  */
+
+import type { AnyActorLogic, AnyEventObject } from 'xstate';
 import type { AskOptions } from '../actors/association/association.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { thrownText } from '../errors/short-text.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
-import { checkKey } from './entity/checked-strings.ts';
+import { checkBy, checkKey } from './entity/checked-strings.ts';
+import { checkEvent } from './entity/event-checks.ts';
 import { type RepairChanges, type RepairOptions, type RepairResult, repair } from './repair.ts';
+import {
+  type Resolution,
+  type ResolveOptions,
+  resolve,
+  type StepName,
+  type StepOutput,
+} from './resolve.ts';
 import type { Router } from './routing/router.ts';
 
-export interface RetryOptions extends AskOptions {
+export interface RetryOptions<TEvent = AnyEventObject> extends AskOptions {
   /**
    * If true, `retry` also aborts each running invocation and starts it again, with the same input
    * and idempotency key. Use it for work that hangs. Default: false.
@@ -22,6 +33,15 @@ export interface RetryOptions extends AskOptions {
    * false, which gives it one more attempt.
    */
   readonly resetAttempts?: boolean | undefined;
+  /**
+   * An event for the halted entity, such as `cancel`. It runs once, before the inbox, the delays
+   * and any attempt of a step. If the machine refuses or defers it, the call fails, and the entity
+   * stays halted. An entity that is not halted does not get the event, and `retry` resolves to
+   * false. It cannot be combined with `restart` or `resetAttempts`.
+   */
+  readonly event?: TEvent | undefined;
+  /** Who retries, as recorded in the history. */
+  readonly by?: string | undefined;
 }
 
 export interface ForgetOptions extends AskOptions {
@@ -32,7 +52,7 @@ export interface ForgetOptions extends AskOptions {
   readonly purge?: boolean | undefined;
 }
 
-export interface AdminCalls {
+export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
   /**
    * Resumes an entity that has halted (stopped after an error). Resolves to false if there was
    * nothing to retry or restart.
@@ -40,9 +60,30 @@ export interface AdminCalls {
    * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
    * the entity's node runs a release that lacks one of the given options.
    */
-  retry(key: string, options: RetryOptions): Promise<boolean>;
+  retry(key: string, options: RetryOptions<TEvent>): Promise<boolean>;
   /** Resumes an entity that has halted (stopped after an error). @throws EntityError */
   retry(key: string): Promise<void>;
+  /**
+   * Ends a step with the outcome that you have found out, as by asking the provider, and resumes
+   * the entity if it is halted. The machine takes `onDone` with `output`, or `onError` with an
+   * error for which `isDefiniteFailure` passes. The call applies once, before the inbox, the delays
+   * and any further attempt, and resolves when the new state is stored.
+   *
+   * `step` is the name in `setup({ actors })`, or an `id` from `snapshot().steps` or `questions`.
+   * The step may be halted, paused or queued. An `askEntity` or a `runEntity` can be resolved too:
+   * its real reply is dropped, and a child that is still running gets its `cancel`.
+   *
+   * @throws InvalidEntityOptionError; EntityError, after which the entity is as it was. Its reason
+   * is `unexpected` if an attempt is running or the name is unknown or ambiguous, `threw` if the
+   * machine throws or has no `onError` for the error, and `not_served` if the entity's node runs a
+   * release without `resolve`.
+   */
+  resolve<const TStep extends string>(
+    key: string,
+    step: StepName<TMachine, TStep>,
+    resolution: Resolution<StepOutput<TMachine, NoInfer<TStep>>>,
+    options?: ResolveOptions,
+  ): Promise<void>;
   /**
    * Sets fields in the context of a halted or unreadable entity, and lets it continue. Resolves
    * when the change is stored and the work has started again; the entity may still halt later.
@@ -61,7 +102,7 @@ export interface AdminCalls {
   forget(key: string): Promise<void>;
 }
 
-const RETRY_OPTIONS = ['restart', 'resetAttempts', 'timeoutMs', 'signal'];
+const RETRY_OPTIONS = ['restart', 'resetAttempts', 'event', 'by', 'timeoutMs', 'signal'];
 const FORGET_OPTIONS = ['purge', 'timeoutMs', 'signal'];
 
 export function adminCalls(router: Router, kind: string): AdminCalls {
@@ -73,7 +114,10 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     if (problem !== null) throw new InvalidEntityOptionError(`retry(): ${problem}`);
     const restarts = flagOf(options, 'restart');
     const resetsAttempts = flagOf(options, 'resetAttempts');
-    const request = { type: 'retry', restarts, resetsAttempts } as const;
+    const { event, by }: RetryOptions = options;
+    const extras = event === undefined ? { restarts, resetsAttempts } : { intervention: { event } };
+    if (event !== undefined) checkIntervening(event, restarts || resetsAttempts);
+    const request = { type: 'retry', by: checkBy(by), ...extras } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
     // Without an options object, `retry` resolves to undefined. With one, it resolves to whether
     // anything was retried or restarted. A node of an earlier release (storage format 1) does not
@@ -82,6 +126,8 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
   }
   return {
     retry,
+    resolve: (key, step, resolution, options) =>
+      resolve(router, kind, key, step, resolution, options),
     repair: (key, changes, options) => repair(router, kind, key, changes, options),
     forget: async (key: string, given?: ForgetOptions) => {
       const options = optionsOf('forget', given);
@@ -103,6 +149,19 @@ function optionsOf(call: string, given: AskOptions | undefined): AskOptions {
     throw new InvalidEntityOptionError(`${call}() takes no \`tx\`: call it after the commit`);
   }
   return typeof given === 'object' && given !== null ? given : {};
+}
+
+function checkIntervening(event: unknown, hasOtherOptions: boolean): void {
+  if (hasOtherOptions) {
+    throw new InvalidEntityOptionError(
+      'retry() takes either an event, or restart and resetAttempts',
+    );
+  }
+  try {
+    checkEvent(event);
+  } catch (error) {
+    throw new InvalidEntityOptionError(`retry(): ${thrownText(error)}`);
+  }
 }
 
 function flagOf(options: object, name: string): boolean {

@@ -1,6 +1,6 @@
 /**
- * Implements `create`. Normally it calls the node that serves the entity. With the option `tx`, it
- * instead inserts an inbox row within that transaction of the application.
+ * Implements `create`. Normally it calls the node that serves the entity. With the option `tx`
+ * or `wait: false`, it instead inserts an inbox row, as `post` does.
  */
 import { checkAskOptions } from '../actors/association/deadlines.ts';
 import type { EntityPostOptions } from '../actors/refs/entity-ref.ts';
@@ -11,7 +11,10 @@ import { checkKey } from './entity/checked-strings.ts';
 import type { ClusterEntities } from './service/cluster-entities.ts';
 import { isDatabase } from './store/sqlite/driver.ts';
 
-type Options = Omit<EntityPostOptions, 'once'> & { readonly ifExists?: 'keep' | undefined };
+type Options = Omit<EntityPostOptions, 'once'> & {
+  readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
+  readonly wait?: boolean | undefined;
+};
 
 /**
  * Creates an entity. Errors normally reject the promise. But if `tx` is a SQLite database, they are
@@ -25,21 +28,29 @@ export function createEntity(
   given: Options | undefined,
 ): Promise<void> {
   try {
-    checkAskOptions(given, 'by', 'tx', 'ifExists');
-    const { ifExists, ...options } = given ?? {};
-    if (ifExists !== undefined && ifExists !== 'keep') {
-      const reason = `ifExists must be 'keep', got ${preview(ifExists)}`;
+    checkAskOptions(given, 'by', 'tx', 'ifExists', 'wait');
+    const { ifExists, wait, ...options } = given ?? {};
+    if (ifExists !== undefined && ifExists !== 'keep' && ifExists !== 'replaceFinished') {
+      const reason = `ifExists must be 'keep' or 'replaceFinished', got ${preview(ifExists)}`;
       throw new InvalidArgumentError(reason, 'ifExists');
     }
+    if (wait !== undefined && typeof wait !== 'boolean') {
+      throw new InvalidArgumentError(`wait must be true or false, got ${preview(wait)}`, 'wait');
+    }
+    if (wait && options.tx !== undefined) {
+      const reason = 'the entity is created after the commit, so a call with tx cannot wait for it';
+      throw new InvalidArgumentError(reason, 'wait');
+    }
     const creation = ifExists ? { input, ifExists } : { input };
-    if (options.tx !== undefined) {
-      return service.post('create', kind, key, { type: 'xstate.init', ...creation }, options);
+    if (options.tx !== undefined || wait === false) {
+      const type = ifExists === 'replaceFinished' ? 'replace' : 'create';
+      return service.post(type, kind, key, { type: 'xstate.init', ...creation }, options);
     }
     return service.router.create(kind, checkKey(key), creation, options).catch((error) => {
       // A node of an earlier release ignores `ifExists: 'keep'`, and fails the call with the reason
       // `exists`. It has left the existing entity unchanged, which is what the caller asked for, so
       // treat that error as success.
-      if (!(ifExists && EntityError.is(error) && error.reason === 'exists')) throw error;
+      if (!(ifExists === 'keep' && EntityError.is(error) && error.reason === 'exists')) throw error;
     });
   } catch (error) {
     if (isDatabase(given?.tx)) throw error;

@@ -73,6 +73,8 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
      * for a healthy entity.
      */
     readonly halted?: string;
+    /** The entity whose `runEntity` has created this one, as `kind/key`. */
+    readonly parent?: string;
     /**
      * Like XState's `snapshot.matches`. The method is not enumerable, so a copy of the state lacks
      * it.
@@ -136,13 +138,26 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
   /** Your open transaction in the database of the store. The call takes effect at its commit. */
   readonly tx?: Transaction | SqliteDatabase | undefined;
   /**
-   * What to do if the entity exists. 'keep' leaves it as it is, whatever its input was. By default,
-   * the call fails with the reason `exists` if the entity was created with a different input.
+   * What to do if the entity exists. By default, the call fails with the reason `exists` if the
+   * entity was created with a different input.
+   *
+   * - `keep` leaves it as it is, whatever its input was.
+   * - `replaceFinished` leaves a running entity as it is, and replaces a finished one. That is a
+   *   `forget` and a `create` in one write, once the old entity's actions have run and its output
+   *   has been sent. Of several concurrent calls, one replaces it. A guest needs `guestsMayManage`.
+   *   If the entity's node runs 0.2.0, the call fails as `not_served`, or with `tx` or
+   *   `wait: false` becomes a dead letter.
    */
-  readonly ifExists?: 'keep' | undefined;
+  readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
+  /**
+   * If false, the call resolves once the creation is in the inbox, like `post`, and so works while
+   * no node serves the kind. A refused creation becomes a dead letter. Default: true, unless `tx`
+   * is given.
+   */
+  readonly wait?: boolean | undefined;
 }
 
-export interface PostOptions extends Omit<CreateOptions, 'ifExists'>, EntityAskOptions {}
+export interface PostOptions extends Omit<CreateOptions, 'ifExists' | 'wait'>, EntityAskOptions {}
 
 /** An open database of `node:sqlite`, `better-sqlite3` or `libsql`. */
 interface SqliteDatabase {
@@ -207,7 +222,9 @@ export type FeedEntry<TKind extends AnyKind> = HistoryEntry<TKind> & {
   readonly context: SnapshotFrom<TKind['machine']> extends { context: infer T } ? T : never;
 };
 
-export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'> {
+export interface EntitiesOf<TKind extends AnyKind>
+  extends Omit<Entities, 'get' | 'retry' | 'resolve'>,
+    Pick<AdminCalls<TKind['machine'], Question<EventOf<TKind>>>, 'retry' | 'resolve'> {
   /** Returns a reference to the entity with this key. It neither creates nor loads the entity. */
   get(key: string): Entity<TKind>;
   /**
@@ -216,7 +233,10 @@ export interface EntitiesOf<TKind extends AnyKind> extends Omit<Entities, 'get'>
    * transaction, and the entity is created after the commit. If that creation is refused, the
    * request becomes a dead letter.
    *
-   * @throws EntityError, with the reason `exists` for another input unless `ifExists` is 'keep'
+   * Once such a request is committed, every call for its key finds the entity: a read or an event
+   * waits for the creation. Only `list`, `count` and `history` may lag until it has run.
+   *
+   * @throws EntityError, with the reason `exists` for another input unless `ifExists` is set
    */
   create(
     key: string,

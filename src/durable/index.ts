@@ -60,13 +60,15 @@ export type {
 } from './executor/migration/migration.ts';
 export type { OpenQuestion, OpenStep } from './executor/shown-work.ts';
 export type { Feed, FeedOptions } from './feed/feeds.ts';
-export { defineKind, type Kind, type KindOptions } from './kind.ts';
+export { type AnyKind, defineKind, type Kind, type KindOptions } from './kind.ts';
 export type * from './machine/action-key.ts';
 export type { EntityOptions, ServeOptions } from './options.ts';
 export type { EntityDeadLetter } from './query/dead-letter-queries.ts';
+export type { HistoryNote } from './record/notes.ts';
 export type { HistoryEntry } from './record/transition-entry.ts';
 export type { RepairChanges, RepairOptions, RepairResult } from './repair.ts';
 export { RepairError, type RepairErrorReason } from './repair-error.ts';
+export type { Resolution, ResolveOptions } from './resolve.ts';
 export type { EntityStore } from './store/entity-store.ts';
 export { memoryStore } from './store/memory/memory-store.ts';
 export { type PostgresStoreOptions, postgresStore } from './store/postgres/postgres-store.ts';

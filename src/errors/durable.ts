@@ -184,7 +184,7 @@ export class OnceConflictError extends ClusterError {
 const ENTITY_ADVICE = {
   hints: {
     threw: 'See `cause`: the entity is as it was before.',
-    halted: 'See `cause`; correct the machine, then call retry(key).',
+    halted: 'See `cause`; fix it and call retry(key), or end the failed step with resolve().',
     unreadable: 'See `cause`: add a migration, or run the newer release.',
     not_storable: 'See `cause`, which names the value.',
     not_an_event: 'See `cause`: send objects with a `type` of your own.',
@@ -192,6 +192,7 @@ const ENTITY_ADVICE = {
     not_found: 'Call create(key, input) first, or give the kind an `input`.',
     outdated: 'Run migrateAll() after the deploy, with the same kind definition as the nodes.',
     exists: 'Use another key, or the same input as before.',
+    no_output: 'Give the machine of the child an `output` that says how it has ended.',
     invalid: 'See `cause`, which names the field.',
     unexpected: 'Read the state, and decide again.',
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
@@ -233,6 +234,7 @@ const TEXTS: Record<EntityErrorReason, string> = {
   not_found: 'no entity has this key',
   outdated: 'a node or a record has another version or index',
   exists: 'the entity was created with another input',
+  no_output: 'a child with several final states needs an output',
   invalid: 'the schema of the kind refuses it',
   unexpected: 'the entity has changed since the caller read it',
   too_large: 'the state is too large for a message',

@@ -35,5 +35,13 @@ export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceVi
       by: step.by && redactedText(step.by, isSecret),
     })),
   };
-  return { ...redactedRow(view, isSecret), invocations, ...(history && { history }) };
+  const notes = view.notes?.map((note) =>
+    note.by ? { ...note, by: redactedText(note.by, isSecret) } : note,
+  );
+  return {
+    ...redactedRow(view, isSecret),
+    invocations,
+    ...(history && { history }),
+    ...(notes && { notes }),
+  };
 }

@@ -23,12 +23,18 @@ export interface Invocation {
   readonly work?: readonly InvocationView[] | undefined;
 }
 
-/** A `step` or an `askEntity` that has not ended. */
+/** A `step`, an `askEntity` or a `runEntity` that has not ended. */
 export interface InvocationView {
   readonly name: string;
-  /** `asking`, or of a step `queued`, `running` or `paused`. */
+  /** The path that `resolve` takes. Missing from nodes of earlier releases. */
+  readonly id?: string;
+  /** The idempotency key of a step. Missing from nodes of earlier releases. */
+  readonly key?: string;
+  /** `asking`, or for a step `queued`, `running`, `paused` or `halted`. */
   readonly status: string;
-  /** The entity that is asked. */
+  /** Set for a `runEntity`. */
+  readonly isChild?: true;
+  /** The entity that is asked, or the child. */
   readonly entity: string | null;
   /** The last one that has begun. */
   readonly attempt: number;
@@ -60,7 +66,20 @@ export interface StoredHistory {
   readonly earlier: number;
 }
 
+/** A halt, a retry or a resolution of an entity. */
+export interface NoteView {
+  readonly type: string;
+  readonly at: number;
+  readonly by?: string | null;
+  readonly step?: string;
+  readonly error?: string;
+}
+
 export interface InstanceView extends InstanceRow {
+  /** The entity whose `runEntity` has created this one, as `kind/key`. */
+  readonly parent?: string | undefined;
+  /** The notes since the entity's last transition, oldest first. */
+  readonly notes?: readonly NoteView[] | undefined;
   readonly status: string;
   /** The record of the entity does not fit the machine, as `halted` says. */
   readonly isUnreadable?: boolean | undefined;

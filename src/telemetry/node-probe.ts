@@ -1,5 +1,6 @@
 import {
   type Attributes,
+  type Context,
   context,
   createTraceState,
   isSpanContextValid,
@@ -57,19 +58,29 @@ export class NodeProbe implements Probe {
   }
 
   begin(to: AskTarget, name: string, trace: string, event?: string): Work {
-    const asker = read(trace);
-    const within = asker ? traces.setSpanContext(ROOT_CONTEXT, asker) : ROOT_CONTEXT;
     const options = { kind: SpanKind.SERVER, attributes: attributesOf(to, name, event) };
-    const span = this.#tracer.startSpan(`handle ${name}`, options, within);
-    const own = traces.setSpan(ROOT_CONTEXT, span);
-    return {
-      run: (run) => context.with(own, run),
-      end: (hasFailed, reason = OTHER) => {
-        if (!span.isRecording()) return;
-        if (hasFailed) fail(span, reason);
-        span.end();
-      },
+    return workOf(this.#tracer.startSpan(`handle ${name}`, options, contextOf(trace)));
+  }
+
+  resume(trace: string): Work {
+    const stored = contextOf(trace);
+    return { run: (run) => context.with(stored, run), end: () => {} };
+  }
+
+  attempt(kind: string, step: string, attempt: number, trace: string | undefined): Work {
+    const attributes = {
+      'chartmesh.entity.kind': kind,
+      'chartmesh.step.name': step,
+      'chartmesh.step.attempt': attempt,
     };
+    return workOf(this.#tracer.startSpan(`step ${step}`, { attributes }, contextOf(trace)));
+  }
+
+  fired(kind: string, link: string | undefined): Work {
+    const linked = link === undefined ? undefined : read(link);
+    const links = linked ? [{ context: linked }] : [];
+    const options = { attributes: { 'chartmesh.entity.kind': kind }, links };
+    return workOf(this.#tracer.startSpan(`delay ${kind}`, options, ROOT_CONTEXT));
   }
 
   trace(): string | undefined {
@@ -108,6 +119,24 @@ function outcomeOf(error: unknown): string {
 function attributesOf(to: AskTarget, name: string, event: string | undefined): Attributes {
   if (to !== 'entity') return { 'chartmesh.to': to, 'chartmesh.event.type': name };
   return { 'chartmesh.to': to, 'chartmesh.entity.kind': name, 'chartmesh.event.type': event };
+}
+
+/** The context in which spans become children of the given trace. */
+function contextOf(trace: string | undefined): Context {
+  const parent = trace === undefined ? undefined : read(trace);
+  return parent ? traces.setSpanContext(ROOT_CONTEXT, parent) : ROOT_CONTEXT;
+}
+
+function workOf(span: Span): Work {
+  const own = traces.setSpan(ROOT_CONTEXT, span);
+  return {
+    run: (run) => context.with(own, run),
+    end: (hasFailed, reason = OTHER) => {
+      if (!span.isRecording()) return;
+      if (hasFailed) fail(span, reason);
+      span.end();
+    },
+  };
 }
 
 function endedAs(outcome: string): Attributes {

@@ -83,6 +83,8 @@ export interface ActorClock {
   now?(): number;
   /** Only in entities: the date from which their delays count. */
   wallNow?(): number;
+  /** In an entity, the deadline of the delay that fired last; 0 if none has. */
+  readonly firedAt?: number;
 }
 
 /** The class of actors has this field, and the type of `self` hides it. */

@@ -108,3 +108,16 @@ export function machineAt(
   }
   return machine;
 }
+
+/** Whether the machine can finish in several final states, and has no `output` that says which. */
+export function hasAmbiguousEnd(logic: AnyActorLogic): boolean {
+  const endsOf = (node: StateNode): number => {
+    const children = Object.values<StateNode>(node.states).filter(({ type }) => type !== 'history');
+    if (node.type !== 'parallel') return children.filter(({ type }) => type === 'final').length;
+    return children.reduce(
+      (ends, region) => ends * (region.type === 'final' ? 1 : endsOf(region)),
+      1,
+    );
+  };
+  return isMachine(logic) && logic.root.output === undefined && endsOf(logic.root) > 1;
+}

@@ -143,6 +143,7 @@ test('docs/durable.md has every reason of an EntityError', () => {
     crashed: true,
     not_found: true,
     exists: true,
+    no_output: true,
     invalid: true,
     outdated: true,
     unexpected: true,

@@ -20,6 +20,8 @@ export interface HistoryPage {
   readonly after?: number | undefined;
   /** Newest first. `after` then continues with older entries. Default: false. */
   readonly descending?: boolean | undefined;
+  /** Adds `notes` to each entry: the halts, retries and resolutions before it. Default: false. */
+  readonly notes?: boolean | undefined;
   /** Entries per page. Default 100, at most 1,000. A page of large entries has fewer. */
   readonly limit?: number | undefined;
 }

@@ -250,7 +250,8 @@ export class StoredKind implements StoredInstances {
       context: shown(root.context, isSecret),
       delays: delays.map(({ event, due: at }) => ({ event: event.type, due: at })),
       ...deferredIn(record?.deferred),
-      invocations: invocationsIn(root, machine, key),
+      invocations: invocationsIn(root, machine, key, halted !== null),
+      ...linksIn(record, envelope),
       events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
       steps: instance ? stepsOf(instance, offset) : [],
       hasAllSteps: instance?.hasAllSteps ?? false,
@@ -367,16 +368,28 @@ export function deferredIn(stored: EntityRecord['deferred']): Pick<InstanceView,
   return deferred.length > 0 ? { deferred } : {};
 }
 
+/** The entity's parent, and the notes that its history has yet to take. */
+export function linksIn(
+  record: Pick<EntityRecord, 'parent'> | undefined,
+  envelope: Pick<Envelope, 'notes'> | undefined,
+): Pick<InstanceView, 'parent' | 'notes'> {
+  return {
+    ...(record?.parent && { parent: `${record.parent.kind}/${record.parent.key}` }),
+    ...(envelope?.notes && { notes: envelope.notes }),
+  };
+}
+
 export function invocationsIn(
   { children = {} }: StoredActor,
   machine: string,
   key: string,
+  isHalted: boolean,
 ): readonly Invocation[] {
   return Object.entries(children).flatMap(([id, child]) => {
     const { src, snapshot } = child;
     if (snapshot.status !== 'active') return [];
     const isInner = snapshot.value !== undefined;
-    const work = workIn(id, child);
+    const work = workIn(id, child, isHalted);
     return [
       {
         id,
@@ -389,14 +402,17 @@ export function invocationsIn(
   });
 }
 
-function workIn(id: string, child: StoredChild): readonly InvocationView[] {
-  const { steps = [], questions = [] } = openWorkOf({
-    status: 'active',
-    children: { [id]: child },
-  });
+function workIn(id: string, child: StoredChild, isHalted: boolean): readonly InvocationView[] {
+  const { steps = [], questions = [] } = openWorkOf(
+    {
+      status: 'active',
+      children: { [id]: child },
+    },
+    isHalted,
+  );
   const asking = { status: 'asking', attempt: 1, lastError: null, retryAt: null };
   return [
-    ...steps.map(({ id: _id, key: _key, ...step }) => ({ ...step, entity: null })),
-    ...questions.map(({ name, entity }) => ({ ...asking, name, entity })),
+    ...steps.map((step) => ({ ...step, entity: null })),
+    ...questions.map((question) => ({ ...asking, ...question })),
   ];
 }

@@ -2,10 +2,12 @@
  * Collects the rows that one batch of events writes together with the entity's record, such as
  * stored replies, outgoing messages and dead letters.
  */
+
 import { textOf } from '../../errors/short-text.ts';
 import type { Receipt, Reply } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { Outgoing } from '../record/message.ts';
+import type { StoredNote } from '../record/notes.ts';
 import { isOnce } from '../record/request-id.ts';
 import type { InboxRowId, RefusedRow } from '../store/entity-store.ts';
 import type { RefusedCall } from './refusals.ts';
@@ -37,6 +39,9 @@ export class BatchParts implements Parts {
    * recognise a repeated `create`.
    */
   inputHash: string | null = null;
+  /** The rows that delete the finished entity, if this batch replaces it by a new one. */
+  removal: Parts | null = null;
+  notes: readonly StoredNote[] | undefined;
   /**
    * The request id of each refused inbox row, by row id. When an event with the same id runs later
    * in the batch, `noteRun` uses this map to find the refused row and treat it as a duplicate.

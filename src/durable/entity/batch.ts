@@ -13,7 +13,7 @@ import { BatchParts } from './batch-parts.ts';
 import { Dispatcher, type Start } from './dispatcher.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { fromCall, fromRow } from './incoming.ts';
-import { answered, DONE, type Outcome } from './outcome.ts';
+import { answered, DONE, failed, type Outcome } from './outcome.ts';
 import type { Entry, EventRequest, Queue } from './queue.ts';
 import { settleCall, type Verdict } from './settle-call.ts';
 import { refuseRow, settleRow } from './settle-row.ts';
@@ -61,8 +61,8 @@ export class Batch implements Settlement {
 
   /** Whether the batch needs a write even if the record is unchanged. */
   get hasParts(): boolean {
-    const { ran, refused, receipts, refusedCalls } = this.parts;
-    if (this.#storesRefusals && refusedCalls.length > 0) return true;
+    const { ran, refused, receipts, refusedCalls, removal } = this.parts;
+    if (removal || (this.#storesRefusals && refusedCalls.length > 0)) return true;
     return ran.length + refused.length + receipts.length > 0;
   }
 
@@ -119,17 +119,19 @@ export class Batch implements Settlement {
    */
   partsWith({ receipts, messages }: Written): Parts {
     const { parts } = this;
-    const { ran, refused, ranOnce, refusedCalls, inputHash } = parts;
-    if (!this.hasParts) return { receipts, messages, ranOnce, refusedCalls, inputHash };
+    const { ran, refused, ranOnce, refusedCalls, inputHash, notes, removal } = parts;
+    if (!this.hasParts) return { receipts, messages, ranOnce, refusedCalls, inputHash, notes };
     return {
-      receipts: [...parts.receipts, ...receipts],
-      messages: [...messages, ...parts.messages],
+      receipts: [...(removal?.receipts ?? []), ...parts.receipts, ...receipts],
+      messages: [...(removal?.messages ?? []), ...messages, ...parts.messages],
+      erases: removal?.erases,
       consumed: parts.consumed,
       ran,
       refused,
       ranOnce,
       refusedCalls,
       inputHash,
+      notes,
     };
   }
 
@@ -139,6 +141,7 @@ export class Batch implements Settlement {
    */
   commit(queue: Queue, written: Written | null): readonly Entry[] {
     const entries = queue.take(this.verdicts.length);
+    if (this.parts.removal) queue.settleOpen(failed('forgotten', 'yes', undefined));
     for (const [index, entry] of entries.entries()) {
       const verdict = this.verdicts[index] ?? DONE;
       if (typeof verdict !== 'string') entry.settle(verdict);

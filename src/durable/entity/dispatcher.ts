@@ -3,10 +3,12 @@
  * the entity, or is handled by the machine, or is refused. The same rules apply to calls and to
  * inbox rows. `settle-call.ts` and `settle-row.ts` turn the decision into outcomes and stored rows.
  */
+
 import type { EventObject } from 'xstate';
 import { NotStorableError, OnceConflictError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
+import { hasAmbiguousEnd } from '../../xstate/machines.ts';
 import type { Ask, Reply } from '../executor/asks.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
@@ -19,13 +21,15 @@ import { InvalidEventError, misspeltFirst } from './event-checks.ts';
 import { holds } from './expectation.ts';
 import { type Incoming, inputHashOf } from './incoming.ts';
 import type { Entry } from './queue.ts';
+import { DUPLICATE_WINDOW_MS } from './receipt-lookup.ts';
+import { removalOf } from './removal.ts';
 import type { StoredEntity } from './stored-entity.ts';
 
 /**
  * Starts the machine of a new entity, and returns its `Execution`. Returns a `Refusal` if the
- * machine cannot start.
+ * machine cannot start. `work` is the trace span of the request that causes the start.
  */
-export type Start = (input?: () => unknown) => Execution | Refusal;
+export type Start = (work?: Work, input?: () => unknown) => Execution | Refusal;
 
 /**
  * What is stored about an earlier run of the same request: its event hash (`print`) and its reply.
@@ -46,9 +50,12 @@ export type Decision =
   | Applied;
 
 export type Applied =
-  | { readonly type: 'created'; readonly execution: Execution }
-  /** A `create` for an existing entity, with an equal input or with `ifExists: 'keep'`. */
-  | { readonly type: 'exists' }
+  | { readonly type: 'created'; readonly execution: Execution; readonly work: Work | undefined }
+  /**
+   * There is nothing to do: a `create` finds the entity that it asks for, or a parent's `cancel`
+   * finds no child that is still running.
+   */
+  | { readonly type: 'needless'; readonly work: Work | undefined }
   | { readonly type: 'taken'; readonly work: Work | undefined }
   | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
 
@@ -116,9 +123,16 @@ export class Dispatcher {
 
   /** Runs an event that is known not to be a duplicate. */
   apply(incoming: Incoming): Applied {
-    if (incoming.isCreation) return this.#create(incoming);
     const work = incoming.trace();
-    const refusal = this.#unexpected(incoming) ?? this.#run(incoming, work);
+    if (incoming.isCreation) return this.#create(incoming, work);
+    const { fromParent } = incoming;
+    const isMisdirected = fromParent !== null && fromParent.run !== this.execution?.runId;
+    if (fromParent?.isCancel && (isMisdirected || this.execution?.isFinished)) {
+      return { type: 'needless', work };
+    }
+    const refusal = isMisdirected
+      ? ({ reason: 'not_found', cause: new Error('the child of the sender is gone') } as const)
+      : (this.#unexpected(incoming) ?? this.#run(incoming, work));
     return refusal ? { type: 'refused', refusal, work } : { type: 'taken', work };
   }
 
@@ -147,21 +161,39 @@ export class Dispatcher {
     return this.#record.exists || this.taken.length > 0 || this.hasOwnWork;
   }
 
-  #create({ entry, event, by }: Incoming): Applied {
+  #create({ entry, event, by, parent, replaces }: Incoming, work: Work | undefined): Applied {
     const { input, ifExists } = fieldsOf(event);
-    if (entry.refusal) return { type: 'refused', refusal: entry.refusal };
-    if (this.#exists) {
-      if (ifExists === 'keep' || this.#wasCreatedWith(input)) return { type: 'exists' };
-      return { type: 'refused', refusal: { reason: 'exists', cause: undefined } };
+    const refused = (refusal: Refusal) => ({ type: 'refused', refusal, work }) as const;
+    if (entry.refusal) return refused(entry.refusal);
+    const replaced = replaces && this.execution?.isFinished ? this.execution : null;
+    if (this.#exists && replaced === null) {
+      // A child has one parent, so a `runEntity` never adopts an entity.
+      if (parent) return refused({ reason: 'exists', cause: new Error('the key is in use') });
+      const isKept = replaces || ifExists === 'keep' || this.#wasCreatedWith(input);
+      return isKept ? { type: 'needless', work } : refused({ reason: 'exists', cause: undefined });
     }
-    const execution = this.#start(() => input);
+    if (parent && hasAmbiguousEnd(this.#assignment.kind.machine.source)) {
+      const cause = new Error('its machine has several final states and no `output`');
+      return refused({ reason: 'no_output', cause });
+    }
+    const execution = this.#start(work, () => input);
     this.execution = 'reason' in execution ? null : execution;
-    if ('reason' in execution) return { type: 'refused', refusal: execution };
+    if ('reason' in execution) return refused(execution);
     this.#parts.inputHash = inputHashOf(input, this.#host);
+    if (parent) execution.runFor(parent);
+    if (replaced) this.#replace(replaced, execution);
     execution.transitions?.begunBy(by);
     this.taken.push(entry);
     execution.markDirty();
-    return { type: 'created', execution };
+    return { type: 'created', execution, work };
+  }
+
+  /** Makes the write that stores the new entity also delete the finished one, as `forget` would. */
+  #replace(finished: Execution, created: Execution): void {
+    this.#parts.removal = removalOf(this.#assignment, this.#record, this.#host, true);
+    created.deferred.inherit(finished.deferred);
+    // The deletion moves the old entity's receipts to their table, where duplicates must find them.
+    created.asks.spillUntil(this.#host.clock.wallNow() + DUPLICATE_WINDOW_MS);
   }
 
   /**
@@ -202,7 +234,7 @@ export class Dispatcher {
     if (input === null && !isSingleton && !this.#exists) {
       return { reason: 'not_found', cause: undefined };
     }
-    const execution = this.execution ?? this.#start();
+    const execution = this.execution ?? this.#start(work);
     if ('reason' in execution) return execution;
     this.execution = execution;
     const isFirst = !this.#record.exists && this.taken.length === 0;
@@ -233,14 +265,19 @@ export class Dispatcher {
     incoming: Incoming,
     work: Work | undefined,
   ): Refusal | null {
-    if (execution.deferred.defers(event)) return this.#defer(execution, event, incoming);
+    if (execution.deferred.defers(event)) return this.#defer(execution, event, incoming, work);
     const { keptReplyTo } = this.#assignment.kind.policies;
     const taken = keptReplyTo === 'dropped' ? markedAsWhole(event) : event;
     execution.transitions?.expect(taken, incoming.by);
     return execution.take(taken, work, this.mustGoOn);
   }
 
-  #defer(execution: Execution, event: EventObject, incoming: Incoming): Refusal | null {
+  #defer(
+    execution: Execution,
+    event: EventObject,
+    incoming: Incoming,
+    work: Work | undefined,
+  ): Refusal | null {
     const { id, hash, expect } = incoming;
     // Refuse to defer a web request. Its access rules were checked against the current state, so it
     // must not run in a later one.
@@ -252,7 +289,14 @@ export class Dispatcher {
     }
     try {
       const once = id !== null && isPersistent(id) ? id : null;
-      return execution.deferred.add(event, { ...incoming.arrival(this.#host.form), once, hash });
+      const trace = execution.tracing.during(work, () => execution.tracing.current());
+      return execution.deferred.add(event, {
+        ...incoming.arrival(this.#host.form),
+        once,
+        hash,
+        ...(trace !== undefined && { trace }),
+        ...(incoming.fromParent?.isCancel && { isCancel: true }),
+      });
     } catch (cause) {
       if (cause instanceof NotStorableError) return { reason: 'not_storable', cause };
       throw cause;

@@ -2,11 +2,13 @@
  * Halts an entity that cannot run, and refuses its requests until an operator retries or deletes
  * it.
  */
+
 import { explainedText, thrownText } from '../../errors/short-text.ts';
 import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { type Result, unreachable } from './lifecycle.ts';
+import { commandNotes, haltNote } from './note-taking.ts';
 import { failed } from './outcome.ts';
 import { type Entry, isGivenUp, repairOf } from './queue.ts';
 import { needsRead } from './receipt-lookup.ts';
@@ -39,7 +41,7 @@ export class Halting {
    * message in the entity's row, and reports the error.
    */
   async mark(): Promise<Result<'halting'>> {
-    const { record, queue, host } = this.#parts;
+    const { record, queue, host, assignment } = this.#parts;
     const { reason: status, cause } = this.cause ?? unreachable();
     // Build the error message to store. For the status `halted`, include the messages of the
     // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
@@ -47,14 +49,24 @@ export class Halting {
     const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
+    // A `retry` may fail before its first write. The history must show that too.
+    const command = queue.isRetrying && status === 'halted' ? queue.firstCall : undefined;
+    const retried = command ? commandNotes(command, host) : [];
+    const hasNews = retried.length > 0 && assignment.kind.keepHistoryMs !== null;
     // Never change the status from `halted` to `unreadable`. An unreadable entity continues by
     // itself once some version of the machine can read it, but a halted one must wait for a
     // `retry`.
-    if (!isMarked && (status === 'halted' || record.halted === null)) {
+    if ((!isMarked || hasNews) && (status === 'halted' || record.halted === null)) {
+      const notes = status === 'halted' ? [...retried, haltNote(halted, host)] : [];
       // The last argument clears the row's due time (when to wake the entity), but only for
       // `halted`. An unreadable entity keeps it, because the next version of the application may be
       // able to read the record.
-      await record.mark({ status, halted, attempts: 0 }, NO_PARTS, status === 'halted');
+      await record.mark(
+        { status, halted, attempts: 0 },
+        { ...NO_PARTS, notes },
+        status === 'halted',
+      );
+      if (command) command.isNoted = true;
       if (!queue.isRetrying) host.halted(record.id, cause);
     }
     this.#recovery.stored(0);

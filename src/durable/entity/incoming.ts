@@ -2,6 +2,7 @@
  * An incoming event in the form that `Dispatcher` works on. Both an application's call and an inbox
  * row are converted to it.
  */
+
 import type { EventObject } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -11,6 +12,7 @@ import type { Reply } from '../executor/asks.ts';
 import type { Arrival } from '../executor/deferred-events.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import type { RecordForm } from '../executor/record-form.ts';
+import { type ForChild, isRunRequest, readForChild, unwrapped } from '../record/child-message.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { type EventMessage, readMessage } from '../record/message.ts';
@@ -30,6 +32,12 @@ export interface Incoming {
    */
   readonly event: EventObject;
   readonly isCreation: boolean;
+  /** True for a creation that replaces the entity if that has finished. */
+  readonly replaces: boolean;
+  /** For a creation by `runEntity`: the invocation that gets the output. */
+  readonly parent: ReturnAddress | null;
+  /** Set for an event that a parent sends to its child entity. */
+  readonly fromParent: ForChild | null;
   /**
    * The request id by which a duplicate of this event is recognised. Null for an inbox row that has
    * no idempotency key, or that creates the entity.
@@ -110,6 +118,9 @@ export function fromCall(entry: Entry, request: EventRequest, kind: EntityKind):
     entry,
     event,
     isCreation,
+    replaces: isReplacement(request),
+    parent: null,
+    fromParent: null,
     id,
     hash,
     callId,
@@ -149,19 +160,19 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     }
     message = read;
     event = message ? form.readEvent(message.event) : JSON.parse(row.event ?? 'null');
-    if (message?.type === 'create') {
+    if (message && isCreationBy(message, event)) {
       // The result is unused: this call throws if the input cannot be hashed, so that the row is
       // refused as malformed. `Dispatcher` hashes the input later, to recognise a repeated
       // `create`. It must not throw there, because the machine has already started.
       inputHashOf(fieldsOf(event).input, host);
     } else {
-      checkEvent(event);
+      checkEvent((message && readForChild(event)?.event) ?? event);
       // Check that an event inserted with plain SQL can be encoded like any other message. Its JSON
       // may contain something that the encoder rejects, such as a key `__proto__`.
       if (message === null) form.outside.writeAsMessage(event);
     }
     const incoming = fromMessage(entry, row, event as EventObject, message, kind, host);
-    const back = incoming.isCreation ? null : (message?.back ?? null);
+    const back = message?.type === 'event' ? message.back : null;
     return { type: 'event', incoming, back, deferredId: message?.deferredId };
   } catch (cause) {
     const refusal = { reason: 'not_an_event', cause } as const;
@@ -182,14 +193,18 @@ function fromMessage(
   { clock, counters, form }: Host,
 ): Incoming {
   const back = message?.back ?? null;
-  const isCreation = message?.type === 'create';
+  const isCreation = message !== null && isCreationBy(message, event);
+  const fromParent = readForChild(event);
   // A creation needs no deduplication id. A repeated one is recognised because the entity already
   // exists and was created with the same input.
   const id = isCreation ? null : requestIdOf(entry.request);
   return {
     entry,
-    event,
+    event: unwrapped(event) as EventObject,
     isCreation,
+    replaces: message?.type === 'replace',
+    parent: isRunRequest(event) ? back : null,
+    fromParent,
     id,
     hash: id !== null && isOnce(id) ? eventHash(event, form.outside) : null,
     callId: null,
@@ -209,8 +224,8 @@ function fromMessage(
     open: (execution) => {
       // `fromRow` has decoded the event without a running machine, so a `replyTo` in it cannot send
       // a reply. Decode the event again, to bind each `replyTo` to the running machine.
-      const own = message ? (execution.replies.readEvent(message.event) as EventObject) : event;
-      const checked = validated(own, kind);
+      const own = message ? unwrapped(execution.replies.readEvent(message.event)) : event;
+      const checked = validated(own as EventObject, kind);
       if (back && execution.asks.get(forwardedId(back))?.answer !== null) {
         const until = clock.wallNow() + kind.onceForMs;
         execution.asks.begin({ id: forwardedId(back), print: null, until, back });
@@ -218,6 +233,24 @@ function fromMessage(
       return checked;
     },
   };
+}
+
+function isCreationBy({ type }: EventMessage, event: unknown): boolean {
+  return type !== 'event' || isRunRequest(event);
+}
+
+/** Whether the request is a `create` with `ifExists: 'replaceFinished'`. */
+export function isReplacement(request: Request): boolean {
+  if (request.type === 'event') {
+    return request.isCreation && fieldsOf(request.event).ifExists === 'replaceFinished';
+  }
+  if (request.type !== 'row' || request.row.body === null) return false;
+  try {
+    return readMessage(request.row.body).type === 'replace';
+  } catch {
+    // `fromRow` refuses an unreadable row, with its cause.
+    return false;
+  }
 }
 
 function messageOf(event: EventObject, from: string | null, form: RecordForm): Arrival['message'] {

@@ -1,7 +1,9 @@
 /** Restores an entity's machine from its record, or starts a new one. */
+import type { Work } from '../../ports.ts';
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { NOT_KEPT_AWAKE, scheduleWarning } from '../executor/migration/schedules.ts';
+import { Tracing } from '../executor/tracing.ts';
 import { TransitionLog } from '../executor/transition-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
@@ -28,6 +30,8 @@ export function launch(
     readonly gate: AttemptGate;
     readonly claim: NonNullable<PermitSource['claim']>;
     readonly repair: Repair | undefined;
+    /** The trace span of the request that creates the entity. */
+    readonly work: Work | undefined;
   },
 ): Execution {
   const { clock, random, form, node, counters, inventory } = host;
@@ -51,6 +55,7 @@ export function launch(
   // one (`lastTransition`). So the numbering continues while the history is turned off. If it is
   // turned on again, the gap in the numbers shows that transitions are missing.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastTransition;
+  const tracing = new Tracing(counters, kind.name);
   const executionHost: ExecutionHost = {
     id,
     input: envelope ? undefined : input(),
@@ -76,7 +81,7 @@ export function launch(
     delegated,
     answered,
     failedReleases: given.failedReleases,
-    trace: () => counters.probe?.trace(),
+    tracing,
     delayed: (lateMs) => counters.probe?.delay(lateMs, kind.name),
     warn,
     attemptFailed: (failure) => {
@@ -90,7 +95,10 @@ export function launch(
       inventory?.watch(root, `entity:${kind.name}`, key, restored);
     },
   };
-  const execution = new Execution(kind.machine, executionHost, last);
+  const execution = tracing.during(
+    given.work,
+    () => new Execution(kind.machine, executionHost, last),
+  );
   const fields = row?.columns.fields;
   if (envelope && isLeftRunning(kind, key, fields, envelope)) warn(scheduleWarning(NOT_KEPT_AWAKE));
   // The row of an entity records that its key is in the option `keepAwake`, so that nodes can warn

@@ -30,6 +30,8 @@ export interface RunFacts {
    * event was running during a crash.
    */
   readonly isIsolated: boolean;
+  /** True if a `retry` command with a step's result or an event has begun to resume the entity. */
+  readonly isIntervening: boolean;
   /** Facts about the running machine. Null while it is not in memory. */
   readonly machine: MachineFacts | null;
   /** Facts about the first entry of the queue; null if the queue is empty. */
@@ -71,6 +73,13 @@ export interface EntryFacts {
    */
   readonly needsRead: boolean;
   /**
+   * True if the entry is a call for a missing or finished entity, and the inbox may hold a creation
+   * that was committed before the call. That creation must run first.
+   */
+  readonly needsInbox: boolean;
+  /** True if the entry is a creation that replaces the finished entity. */
+  readonly replaces: boolean;
+  /**
    * True if a write that included this entry has failed. The entry then gets a write of its own, to
    * find out whether it was the cause.
    */
@@ -92,6 +101,9 @@ export type RunAction =
   /** Drop the machine, and read the record again. */
   | 'reload'
   | 'read'
+  /** Read the inbox, and run its rows before the queued calls. */
+  | 'readInbox'
+  | 'intervene'
   | 'forget'
   /** Halt the entity: the machine has failed without a queued event, as when a delay fired. */
   | 'halt'
@@ -115,11 +127,16 @@ export function nextAction(facts: RunFacts): RunAction {
   if (machine === null && record === 'present') return 'restore';
   if (machine === null && facts.startsByItself) return 'start';
   if (machine?.isInvalid) return 'halt';
+  // An intervention precedes the inbox, the delays and the attempts of steps, any of which may halt
+  // the entity again.
+  if (facts.isIntervening) return 'intervene';
   if (first?.needsRead) return 'read';
+  if (first?.needsInbox) return 'readInbox';
   if (machine !== null && !facts.hasRunDelays) return 'runDelays';
   if (machine?.isRestarting) return 'restart';
   if (first === null || machine?.hasDueDelays) return 'storeOwnWork';
-  const runsAlone = first.type === 'forget' || first.type === 'retry' || first.needsOwnWrite;
+  const runsAlone =
+    first.type === 'forget' || first.type === 'retry' || first.needsOwnWrite || first.replaces;
   if (runsAlone && machine?.hasUnstoredWork && mustFlushBefore(first, machine)) return 'flush';
   if (first.type === 'forget') return 'forget';
   if (first.type === 'retry') return 'finishRetry';
@@ -130,8 +147,12 @@ export function nextAction(facts: RunFacts): RunAction {
  * Whether the machine's pending changes must be written before this entry runs. An entry normally
  * waits for one such write only, since a machine may produce new work without end.
  */
-function mustFlushBefore({ type, hasWaited }: EntryFacts, machine: MachineFacts): boolean {
-  if (!hasWaited) return true;
+function mustFlushBefore(
+  { type, hasWaited, replaces }: EntryFacts,
+  machine: MachineFacts,
+): boolean {
+  // A finished machine runs out of work, so its replacement can wait for all of it.
+  if (!hasWaited || replaces) return true;
   // One write was attempted before this queue entry, which is enough for most entries. But that
   // write may have failed, so two commands wait for further writes:
   // - `retry`, until a write has succeeded. The work that it resumes starts only after a write.

@@ -12,6 +12,7 @@ import type { Execution, Refusal } from '../executor/execution.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
 import type { Expectation } from './expectation.ts';
+import type { Intervention } from './intervention.ts';
 import { failed, type Outcome } from './outcome.ts';
 import type { Repair } from './repair/request.ts';
 
@@ -76,6 +77,9 @@ export type AdminCommand =
        */
       readonly resetsAttempts?: boolean;
       readonly repair?: Repair;
+      readonly intervention?: Intervention;
+      /** Who has sent the command, as recorded in the history. */
+      readonly by?: string | undefined;
     };
 
 export type Request =
@@ -89,6 +93,8 @@ export type Request =
   | { readonly type: 'row'; readonly row: InboxRow }
   /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
+  /** Does nothing. A reader queues it to wait for a creation that is still in the inbox. */
+  | { readonly type: 'barrier' }
   /**
    * The reply to request `id`, which the entity had left to another actor by forwarding the
    * request's `replyTo`. That actor is not an entity, so its reply does not come through the inbox.
@@ -154,6 +160,8 @@ export class Entry {
    * field differs from the new machine, so the reset is repeated.
    */
   resetIn: Execution | null = null;
+  /** For a `retry` command: true once a write has stored its note for the history. */
+  isNoted = false;
   isNotified = false;
 
   constructor(request: Request, caller: Caller | null, order: number) {
@@ -205,6 +213,8 @@ export class Queue {
   #expectsRows = true;
   #last = 0;
   #inboxRead = NEVER_READ;
+  /** The `order` of the newest entry that was queued before a read of the whole inbox began. */
+  #wholeInboxUpTo = -1;
 
   at(index: number): Entry | undefined {
     return this.#entries[index];
@@ -287,6 +297,7 @@ export class Queue {
   /** Replaces the inbox placeholder at the head of the queue with the rows that were read. */
   putRows(rows: readonly InboxRow[], hasMore: boolean, read: InboxRead): void {
     this.#inboxRead = read;
+    if (!hasMore) this.#wholeInboxUpTo = read.order;
     const entries = rows.map((row) => new Entry({ type: 'row', row }, null, 0));
     this.#entries.splice(0, 1, ...entries);
     if (hasMore) this.expectRows();
@@ -301,6 +312,12 @@ export class Queue {
     if (isFirst) this.#entries.unshift(new Entry(INBOX, null, 0));
     this.#expectsRows = isFirst;
     this.#inboxRead = NEVER_READ;
+    this.#wholeInboxUpTo = -1;
+  }
+
+  /** Whether a row that was committed before this call arrived may not have run before it. */
+  mayOvertakeRows(entry: Entry): boolean {
+    return !isInboxEntry(entry) && entry.order > this.#wholeInboxUpTo;
   }
 
   /**
@@ -433,6 +450,10 @@ export class Queue {
 
 export function repairOf({ request }: Entry): Repair | undefined {
   return request.type === 'retry' ? request.repair : undefined;
+}
+
+export function interventionOf({ request }: Entry): Intervention | undefined {
+  return request.type === 'retry' ? request.intervention : undefined;
 }
 
 function isInboxEntry({ request: { type } }: Entry): boolean {

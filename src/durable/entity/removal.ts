@@ -1,10 +1,12 @@
 /**
  * Builds the replies and receipts that are written when an entity is deleted, so that no caller
- * waits forever and no event runs twice.
+ * waits forever, no event runs twice and no child entity runs on.
  */
+
 import type { EventObject } from 'xstate';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Receipt } from '../executor/asks.ts';
+import { cancellationsOf } from '../executor/child-entities.ts';
 import { withActors } from '../executor/logic/placeholders.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { stateOf, transitionOf } from '../executor/transition-log.ts';
@@ -60,6 +62,9 @@ export function removalOf(
   for (const { key: once, to, event } of record?.messages ?? []) {
     if (!(to instanceof EntityRef)) continue;
     messages.push({ kind: to.kind, key: to.key, once, body: bodyOf(entity, event, form) });
+  }
+  for (const { to, wrapped } of record ? cancellationsOf(record.life, record.root) : []) {
+    messages.push({ ...to, once: null, body: bodyOf(entity, wrapped, form) });
   }
   const event = { type: FORGET_EVENT, isExpired: !isErased };
   messages.push(

@@ -2,9 +2,11 @@
  * Runs an entity's machine on its queued requests, and stores the result before any effect runs.
  * The machine may be discarded at any time, and is then restored from the stored record.
  */
+
 import type { AbortCause } from '../../errors/steps.ts';
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import type { Work } from '../../ports.ts';
 import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { Ticket } from '../machine/permits.ts';
@@ -15,12 +17,15 @@ import type { EntityHost } from './entity-host.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { isExpired } from './forgetting.ts';
 import type { HaltCause, Halting } from './halting.ts';
+import { isReplacement } from './incoming.ts';
+import { intervene } from './intervention.ts';
 import { launch } from './launch.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
-import { answered, failed } from './outcome.ts';
-import { type Entry, isGivenUp, type Queue, repairOf } from './queue.ts';
-import { needsRead } from './receipt-lookup.ts';
+import { commandNotes } from './note-taking.ts';
+import { answered, failed, type Outcome } from './outcome.ts';
+import { type Entry, interventionOf, isGivenUp, type Queue, repairOf } from './queue.ts';
+import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
 import type { Recovery } from './recovery.ts';
 import { MovedError, type StoredEntity } from './stored-entity.ts';
 
@@ -124,6 +129,7 @@ export class Runner {
       startsByItself: kind.keepAwake.has(key) && this.#startFailure === null,
       hasRunDelays,
       isIsolated: this.#recovery.isAlone,
+      isIntervening: this.#isIntervening,
       machine: execution && {
         isInvalid: execution.invalidation !== null,
         isRestarting: execution.isInputStopped,
@@ -136,11 +142,30 @@ export class Runner {
         ? {
             type: first.request.type,
             needsRead: needsRead(first, this.#parts, execution),
+            needsInbox: this.#needsInbox(first),
+            replaces: this.#replaces(first),
             needsOwnWrite: first.needsOwnWrite,
             hasWaited: first.hasWaited,
           }
         : null,
     };
+  }
+
+  /**
+   * A creation that the application has committed waits in the inbox until it runs. So a call that
+   * finds the entity missing or finished must let the inbox go first.
+   */
+  #needsInbox(entry: Entry): boolean {
+    return this.#record.mayBeCreated && this.#queue.mayOvertakeRows(entry);
+  }
+
+  #replaces({ request }: Entry): boolean {
+    return this.#execution?.isFinished === true && isReplacement(request);
+  }
+
+  get #isIntervening(): boolean {
+    const command = this.#queue.isRetrying ? this.#queue.firstCall : undefined;
+    return command !== undefined && interventionOf(command) !== undefined;
   }
 
   /**
@@ -166,6 +191,12 @@ export class Runner {
         return 'mustRead';
       case 'read':
         return 'mustRead';
+      case 'readInbox':
+        this.#queue.dropRows(true);
+        return 'mustRead';
+      case 'intervene':
+        this.#queue.dropRows(false);
+        return this.#intervene(this.#queue.at(0) ?? unreachable());
       case 'forget':
         return 'forget';
       case 'halt':
@@ -189,7 +220,7 @@ export class Runner {
 
   #restore(): 'mustHalt' | null {
     try {
-      this.#execution = this.#launch();
+      this.#execution = this.#launch(this.#record);
     } catch (error) {
       return this.requestHalt('unreadable', error);
     }
@@ -231,6 +262,8 @@ export class Runner {
    * have already run, so that the new owner does not repeat them.
    */
   #runLast(): Result<'running'> {
+    // Storing a restored machine would resume the halted entity without the intervention.
+    if (this.#isIntervening && this.#record.halted !== null) this.discard();
     const execution = this.#execution;
     if (execution?.invalidation && this.#record.exists)
       return this.#failOwnWork(execution.invalidation.cause);
@@ -261,9 +294,10 @@ export class Runner {
 
   /**
    * Runs up to `limit` queued entries, and builds the record to write. The record also includes
-   * what the machine has done without an entry, such as fired delays.
+   * what the machine has done without an entry, such as fired delays. `applied` is the command
+   * at the head of the queue, if its intervention has just run.
    */
-  #compute(limit: number): Result<'running'> {
+  #compute(limit: number, applied?: Entry): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
     const batch = new Batch(
       this.#parts.assignment,
@@ -273,6 +307,11 @@ export class Runner {
       this.#start,
     );
     const { dispatcher } = batch;
+    const command = applied ?? queue.firstCall;
+    if (command && (applied || command.hasBegun || command.resetIn)) {
+      batch.parts.notes = commandNotes(command, this.#host);
+    }
+    if (applied) batch.skip(answered({ value: true }));
     const now = this.#host.clock.now();
     for (
       let index = 0, failedEvents = 0;
@@ -280,7 +319,7 @@ export class Runner {
       index += 1
     ) {
       const entry = queue.at(index);
-      if (entry === undefined || (index > 0 && !this.#mayFollow(entry))) break;
+      if (entry === undefined || (index > 0 && !this.#mayFollow(entry, batch))) break;
       if (entry.refusal !== null) failedEvents += 1;
       if (isGivenUp(entry, now)) batch.skip(failed('timeout', 'no', undefined));
       else batch.add(entry);
@@ -320,9 +359,11 @@ export class Runner {
     }
   }
 
-  #mayFollow(entry: Entry): boolean {
+  #mayFollow(entry: Entry, { dispatcher }: Batch): boolean {
     const { type } = entry.request;
     if (type === 'forget' || type === 'retry' || entry.needsOwnWrite) return false;
+    const isActive = dispatcher.taken.length > 0 && !this.#execution?.isFinished;
+    if (this.#replaces(entry) || (!isActive && this.#needsInbox(entry))) return false;
     if (this.#execution?.hasDueDelays(this.#queue.delaysPrecede(entry))) return false;
     return !this.#execution?.isFull && !needsRead(entry, this.#parts, this.#execution);
   }
@@ -334,8 +375,10 @@ export class Runner {
   #bisect({ dispatcher, verdicts }: Batch, cause: unknown): 'again' | 'mustHalt' {
     const { taken, hasOwnWork } = dispatcher;
     const [only] = taken;
-    if (only === undefined) return this.#failOwnWork(cause);
-    if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
+    const command = verdicts.length > 0 ? this.#queue.at(0) : undefined;
+    if (command && interventionOf(command)) command.refusal = { reason: 'not_storable', cause };
+    else if (only === undefined) return this.#failOwnWork(cause);
+    else if (taken.length > 1) this.#batchSize = Math.ceil(verdicts.length / 2);
     else if (hasOwnWork && !only.needsOwnWrite) only.needsOwnWrite = true;
     else only.refusal = { reason: 'not_storable', cause };
     return this.#discardBatch();
@@ -376,7 +419,8 @@ export class Runner {
    * If the command has to start the entity again after a failed start, or to restart its
    * invocations, the first call only triggers that. The command stays queued for a second call.
    */
-  #endRetry(entry: Entry): 'again' {
+  #endRetry(entry: Entry): Result<'running'> {
+    if (interventionOf(entry)) return this.#intervene(entry);
     const failure = this.#startFailure;
     const { request, hasBegun } = entry;
     const restarts =
@@ -393,11 +437,52 @@ export class Runner {
     return 'again';
   }
 
+  /**
+   * Runs the step's result or the event that the first entry, a `retry` command, carries. It gets a
+   * write of its own, together with the command's receipt, so that it applies once.
+   */
+  #intervene(entry: Entry): Result<'running'> {
+    const execution = this.#execution;
+    const { request } = entry;
+    if (request.type !== 'retry' || !request.intervention || request.id === null) unreachable();
+    if (needsRead(entry, this.#parts, execution)) return 'mustRead';
+    const { id, intervention, by = null } = request;
+    if (execution?.asks.get(id) ?? this.#record.answerTo(id)) {
+      return this.#endIntervention(entry, answered({ value: true }));
+    }
+    if ('event' in intervention && this.#record.halted === null) {
+      return this.#endIntervention(entry, answered({ value: false }));
+    }
+    if (execution === null)
+      return this.#endIntervention(entry, failed('not_found', 'no', undefined));
+    const { assignment } = this.#parts;
+    const refusal = entry.refusal ?? intervene(execution, intervention, by, assignment.kind);
+    if (refusal) return this.#endIntervention(entry, failed(refusal.reason, 'no', refusal.cause));
+    const { clock, form } = this.#host;
+    const remainingMs = Math.max(0, (entry.caller?.givenUpAt ?? 0) - clock.now());
+    const until = clock.wallNow() + remainingMs + DUPLICATE_WINDOW_MS;
+    execution.replies.close(
+      execution.asks.begin({ id, print: null, until, back: null }),
+      form.nothing,
+    );
+    execution.deferred.release();
+    return execution.invalidation ? this.#discardBatch() : this.#compute(0, entry);
+  }
+
+  /** Ends a command whose intervention has had no effect. A halted entity stays halted. */
+  #endIntervention(entry: Entry, outcome: Outcome): 'again' {
+    if (this.#execution?.invalidation || this.#record.halted !== null) this.discard();
+    this.#queue.take(1);
+    entry.settle(outcome);
+    this.#queue.dropRows(true);
+    return 'again';
+  }
+
   /** Starts the machine of a new entity, or returns why it cannot start. */
-  readonly #start = (input?: () => unknown): Execution | Refusal => {
+  readonly #start = (work?: Work, input?: () => unknown): Execution | Refusal => {
     this.discard();
     try {
-      this.#execution = this.#launch(input);
+      this.#execution = this.#launch({ envelope: null, row: this.#record.row }, work, input);
     } catch (cause) {
       return { reason: 'threw', cause };
     }
@@ -407,11 +492,14 @@ export class Runner {
   };
 
   #launch(
+    stored: Pick<StoredEntity, 'envelope' | 'row'>,
+    work?: Work,
     input = () => this.#parts.assignment.kind.input?.(this.#parts.assignment.key),
   ): Execution {
-    return launch(this.#parts.assignment, this.#host, this.#record, input, {
+    return launch(this.#parts.assignment, this.#host, stored, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
+      work,
       gate: this.#owner.gate,
       claim: this.#owner.claim,
       failedReleases: this.#failedReleases,
@@ -470,6 +558,8 @@ export class Runner {
     this.#owner.stored();
     this.#batchSize = Math.min(2 * this.#batchSize, DURABLE.maxEventsInWrite);
     this.#recovery.stored(attempts);
+    const command = written && batch.parts.notes?.length ? queue.firstCall : undefined;
+    if (command) command.isNoted = true;
     const opened = batch.commit(queue, written);
     if (written === null) return 'stored';
     this.#startFailure = null;

@@ -48,7 +48,7 @@ export function settleCall(
       // survives a deletion of the entity, so a late duplicate cannot create the entity again.
       decision.execution.asks.begin({ id, print: hash, until, back: null });
       return id;
-    case 'exists':
+    case 'needless':
       // The entity exists already, so this `create` does nothing. If it has an idempotency key,
       // store a receipt anyway. The receipt outlives a `forget`, and keeps a repeat of this
       // `create` from creating the deleted entity again.

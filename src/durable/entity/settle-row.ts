@@ -45,6 +45,8 @@ export function settleRow(
     parts.noteRun(id);
   }
   parts.ran.push(row.id);
+  if (decision.type === 'needless' && back)
+    parts.messages.push(answerTo(back, host.form.nothing.bytes));
   if (decision.type !== 'duplicate' || back === null || id === null) return;
   const { answer } = decision.earlier;
   const ask = execution?.asks.get(id);

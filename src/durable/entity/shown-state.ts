@@ -105,7 +105,8 @@ function readState(
     type: 'state',
     tag,
     state: {
-      ...form.state(root),
+      ...form.state(root, halted !== null),
+      ...(stored.parent && { parent: `${stored.parent.kind}/${stored.parent.key}` }),
       ...(kind.policies.snapshotRevision === 'included' && { revision }),
       ...(halted !== null && { halted }),
     },

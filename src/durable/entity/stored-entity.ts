@@ -2,12 +2,14 @@
  * This node's copy of one entity's row, and all reads and writes of that row. Each write is a
  * compare-and-swap on the row's tag, so a node with an outdated copy changes nothing.
  */
+
 import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
+import { type StoredNote, withNotes } from '../record/notes.ts';
 import { isOnce, isPersistent, typeOfId } from '../record/request-id.ts';
 import {
   type HistoryRow,
@@ -51,9 +53,12 @@ export interface Parts {
   readonly ran?: readonly number[] | undefined;
   readonly refused?: readonly RefusedRow[] | undefined;
   readonly ranOnce?: readonly string[] | undefined;
+  /** The generation to delete. If the write has a record, that starts a new generation. */
   readonly erases?: number | undefined;
   readonly erasesHistory?: boolean | undefined;
   readonly history?: readonly HistoryRow[] | undefined;
+  /** The halts and commands to add to the history, if the kind has one. */
+  readonly notes?: readonly StoredNote[] | undefined;
   /**
    * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
    * with the same input is recognised. Only the write that creates the entity sets it.
@@ -173,6 +178,11 @@ export class StoredEntity {
     }
   }
 
+  /** True if the entity is missing or has finished, so that a creation could start a new one. */
+  get mayBeCreated(): boolean {
+    return !this.exists || this.row?.columns.status === 'done';
+  }
+
   /** True if the row is marked as halted or as unreadable. */
   get isStopped(): boolean {
     return (this.row?.columns.halted ?? null) !== null;
@@ -251,7 +261,7 @@ export class StoredEntity {
     const { body, due, nextDelay, awaitedUntil, snapshot } = written;
     const { version, forgetAfterMs } = this.#assignment.kind;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
-    const before = this.envelope;
+    const before = parts.erases === undefined ? this.envelope : null;
     const state = textOf(snapshot);
     // `since` is the time at which the machine entered its state, so it is reset only if:
     // - A transition has changed the state (`hasMoved`).
@@ -269,9 +279,17 @@ export class StoredEntity {
     const forgetAt = expires ? Math.max(since + forgetAfterMs, awaitedUntil) : null;
     const inputHash = before?.inputHash ?? parts.inputHash ?? null;
     const feeds = feedsOf(this.#assignment.kind, this.row?.columns.feeds);
+    const notes = this.#notesWith(parts) ?? before?.notes;
     const transitions =
       written.transitions &&
-      rowsOfTransitions(this.#assignment, written.transitions, before?.lastTransition, feeds);
+      rowsOfTransitions(
+        this.#assignment,
+        written.transitions,
+        before?.lastTransition,
+        feeds,
+        version,
+        notes,
+      );
     const envelope = {
       version,
       inputHash,
@@ -281,6 +299,7 @@ export class StoredEntity {
       due: due ?? forgetAt,
       record: body,
       lastTransition: transitions?.last ?? before?.lastTransition,
+      notes: transitions ? undefined : notes,
     };
     const bytes = this.#host.envelopes.write(envelope, written.format);
     const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
@@ -302,9 +321,10 @@ export class StoredEntity {
     // Point `envelope.record` to the copy of `body` inside `bytes`, to save memory. `body` itself
     // is a slice of a larger buffer that other records share, and the envelope would keep that
     // whole buffer alive.
-    envelope.record = envelope.lastTransition
-      ? this.#host.envelopes.read(bytes).record
-      : bytes.subarray(bytes.length - body.length);
+    envelope.record =
+      envelope.lastTransition || envelope.notes
+        ? this.#host.envelopes.read(bytes).record
+        : bytes.subarray(bytes.length - body.length);
     const row = { body: bytes, due: halted === null ? envelope.due : null, columns };
     const all = transitions
       ? {
@@ -339,8 +359,21 @@ export class StoredEntity {
    */
   async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
     const row = this.#sameRow();
-    const marked = { ...row, columns: { ...row.columns, ...columns } };
-    await this.#write(isNeverDue ? { ...marked, due: null } : marked, parts, this.#envelope);
+    const notes = this.#notesWith(parts);
+    const body = notes && row.body ? this.#host.envelopes.withNotes(row.body, notes) : row.body;
+    const marked = {
+      body,
+      due: isNeverDue ? null : row.due,
+      columns: { ...row.columns, ...columns },
+    };
+    await this.#write(marked, parts, notes ? null : this.#envelope);
+  }
+
+  /** The stored notes and the new ones. Undefined if there are no new ones, or no history. */
+  #notesWith({ notes }: Parts): readonly StoredNote[] | undefined {
+    if (!notes?.length || this.#assignment.kind.keepHistoryMs === null) return undefined;
+    const envelope = this.readableEnvelope;
+    return envelope ? withNotes(envelope.notes, notes) : undefined;
   }
 
   /**

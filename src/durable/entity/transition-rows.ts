@@ -3,10 +3,12 @@
  * and the feeds. The last number is stored in the entity's record. The record is written by
  * compare-and-swap, so no number can be skipped or used twice.
  */
+
 import { type IsSecret, isSecretName } from '../../inventory/redaction.ts';
 import type { TransitionReaders, Transitions } from '../executor/transition-log.ts';
 import type { LastTransition } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
+import type { StoredNote } from '../record/notes.ts';
 import { feedKindOf, writeEntry } from '../record/transition-entry.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { EntityAssignment } from './entity-host.ts';
@@ -48,7 +50,7 @@ export interface TransitionRows {
 /**
  * Builds the history and feed rows for a write's transitions. `before` is the last transition that
  * was stored, after which the numbering continues. `version` is the machine version whose state
- * names the transitions use.
+ * names the transitions use. `notes` go into the first row of the history.
  */
 export function rowsOfTransitions(
   { kind, key }: Pick<EntityAssignment, 'kind' | 'key'>,
@@ -56,6 +58,7 @@ export function rowsOfTransitions(
   before: LastTransition | undefined,
   feeds: readonly string[],
   version = kind.version,
+  notes?: readonly StoredNote[],
 ): TransitionRows {
   let { seq, at } = before ?? { seq: 0, at: 0 };
   const history: HistoryRow[] = [];
@@ -68,7 +71,16 @@ export function rowsOfTransitions(
     at = Math.max(at, Math.floor(wallTime));
     const transition = { seq, at, by, version, from, to };
     if (hidden)
-      history.push({ seq, at, body: writeEntry({ ...transition, facts: hidden, context: null }) });
+      history.push({
+        seq,
+        at,
+        body: writeEntry({
+          ...transition,
+          facts: hidden,
+          context: null,
+          notes: history.length === 0 ? notes : undefined,
+        }),
+      });
     if (open === null || feeds.length === 0) continue;
     const body = writeEntry({ ...transition, facts: open, context });
     for (const feed of feeds)

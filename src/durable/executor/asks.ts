@@ -104,6 +104,11 @@ export class Asks {
     return this.#spilledUntil;
   }
 
+  /** Makes calls look their receipts up in the separate table, until this wall-clock time. */
+  spillUntil(until: number): void {
+    this.#spilledUntil = Math.max(this.#spilledUntil, until);
+  }
+
   /** The total size in bytes of the replies that were given since the last record was written. */
   get answeredBytes(): number {
     return this.#answeredBytes;
@@ -175,7 +180,12 @@ export class Asks {
    *
    * It also drops the pending requests that have expired (see `isAwaited`).
    */
-  store(held: Held, now: number, delegatedUntil: number, output: (() => Reply) | null): StoredAsks {
+  store(
+    held: Held,
+    now: number,
+    delegatedUntil: number,
+    output: ((ask: Ask) => Reply) | null,
+  ): StoredAsks {
     const closed: Receipt[] = [];
     const receipts: Receipt[] = [];
     this.#ending = [];
@@ -191,7 +201,7 @@ export class Asks {
     }
     for (const receipt of overflowOf(closed)) {
       this.#asks.delete(receipt.id);
-      this.#spilledUntil = Math.max(this.#spilledUntil, receipt.until);
+      this.spillUntil(receipt.until);
       receipts.push(receipt);
     }
     const answered = this.#answered;
@@ -200,11 +210,11 @@ export class Asks {
     return { asks: this.#asks.values(), spilledUntil: this.#spilledUntil, answered, receipts };
   }
 
-  #settle(ask: Ask, holder: number | undefined, output: (() => Reply) | null): void {
+  #settle(ask: Ask, holder: number | undefined, output: ((ask: Ask) => Reply) | null): void {
     if (ask.isLent) return;
     if (holder === undefined) this.close(ask, this.#nothing);
     else if (holder === HOLDER.effects) this.#ending.push(ask);
-    else if (holder === HOLDER.state && output !== null) this.close(ask, output());
+    else if (holder === HOLDER.state && output !== null) this.close(ask, output(ask));
   }
 
   /**

@@ -8,11 +8,13 @@
  * 2. When that row arrives, the entity refuses it without running it, and deletes the saved
  *    refusal. If the dead letter is resent later, it therefore runs like any other message.
  */
+
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
 import { isEntityErrorReason, NotStorableError } from '../../errors/durable.ts';
 import { textOf } from '../../errors/short-text.ts';
 import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import type { Work } from '../../ports.ts';
 import { defers } from '../machine/defer.ts';
 import type {
   DeferredEvent,
@@ -28,10 +30,14 @@ import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { markedAsWhole } from './logic/whole-events.ts';
 import type { NestedRequests } from './nested-requests.ts';
 import type { Refusal } from './refusal.ts';
+import type { Tracing } from './tracing.ts';
 import type { TransitionLog } from './transition-log.ts';
 
 /** A deferred event as it arrived, before the kind's schema validated it. */
-export type Arrival = Pick<DeferredEvent, 'id' | 'once' | 'hash' | 'message'>;
+export type Arrival = Pick<
+  DeferredEvent,
+  'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel'
+>;
 
 interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'policies'> {
   readonly failedReleases?: Map<string, Refusal> | undefined;
@@ -41,6 +47,7 @@ interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'poli
 interface Execution {
   readonly root: AnyActorRef;
   readonly asks: Asks;
+  readonly tracing: Pick<Tracing, 'resume'>;
   readonly nested: NestedRequests;
   readonly messages: { add(message: Outgoing): void };
   readonly transitions: TransitionLog | null;
@@ -49,7 +56,8 @@ interface Execution {
   readonly isFinished: boolean;
   readonly isFull: boolean;
   invalidation: Refusal | null;
-  take(event: EventObject, work: undefined, mustGoOn: true): Refusal | null;
+  take(event: EventObject, work: Work | undefined, mustGoOn: true): Refusal | null;
+  withClock<T>(run: () => T): T;
   shown(value: unknown): unknown;
   markDirty(): void;
 }
@@ -84,6 +92,14 @@ export class DeferredEvents {
     return waiting.length + refused.length > 0 ? { waiting, refused } : undefined;
   }
 
+  /**
+   * Takes over the refusals of the finished entity that this one replaces. Their events are still
+   * in the inbox, and must become dead letters instead of running in the new entity.
+   */
+  inherit(replaced: DeferredEvents): void {
+    this.#refused = replaced.#refused;
+  }
+
   /** Whether a deferred event can run now, because no active state defers it any more. */
   get areDue(): boolean {
     return this.#next() !== undefined;
@@ -92,7 +108,7 @@ export class DeferredEvents {
   /** Whether the current state defers the event. */
   defers(event: EventObject): boolean {
     const snapshot: unknown = this.#execution.root.getSnapshot();
-    return isMachineSnapshot(snapshot) && defers(snapshot, event);
+    return isMachineSnapshot(snapshot) && this.#execution.withClock(() => defers(snapshot, event));
   }
 
   /** Whether the event of the pending request with this id is among the deferred events. */
@@ -180,6 +196,7 @@ export class DeferredEvents {
     const { id, once, hash } = deferred;
     const { failedReleases, form } = this.#host;
     execution.markDirty();
+    if (deferred.isCancel && execution.isFinished) return;
     const refusal = failedReleases?.get(id) ?? this.#take(deferred);
     if (execution.invalidation) {
       failedReleases?.set(id, execution.invalidation);
@@ -190,13 +207,13 @@ export class DeferredEvents {
     }
   }
 
-  #take({ event: kept, message }: DeferredEvent): Refusal | null {
+  #take({ event: kept, message, trace }: DeferredEvent): Refusal | null {
     const execution = this.#execution;
     if (execution.isFinished) return { reason: 'finished', cause: undefined };
     const event = this.#host.policies.keptReplyTo === 'dropped' ? markedAsWhole(kept) : kept;
     const before: unknown = execution.root.getSnapshot().context;
     execution.transitions?.expect(event, message.from);
-    const refusal = execution.take(event, undefined, true);
+    const refusal = execution.take(event, execution.tracing.resume(trace), true);
     const after: unknown = execution.root.getSnapshot().context;
     // Check now that the new context can be stored, so that an error is attributed to this deferred
     // event. Otherwise the next write would fail, and the entity would blame the earlier event that

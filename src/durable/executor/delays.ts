@@ -12,6 +12,8 @@ export interface Delay {
   readonly event: EventObject;
   /** When the event is due, in milliseconds since 1970. */
   readonly due: number;
+  /** The trace in which the event was scheduled. */
+  readonly trace?: string | undefined;
 }
 
 interface Waiting extends Delay {
@@ -76,10 +78,11 @@ export class Delays {
   /**
    * Schedules a delayed event. As with `setTimeout`, a negative or NaN delay is due immediately.
    */
-  add({ id, from, to, event }: Omit<Delay, 'due'>, delayMs: number): void {
+  add({ id, from, to, event, trace }: Omit<Delay, 'due'>, delayMs: number): void {
     const ms = delayMs > 0 ? Math.min(delayMs, DURABLE.maxKeptMs) : 0;
     const at = this.#clock.now() + ms;
-    this.#insert({ id, from, to, event, due: this.#clock.wallNow() + ms, at, hasRung: false });
+    const due = this.#clock.wallNow() + ms;
+    this.#insert({ id, from, to, event, due, trace, at, hasRung: false });
   }
 
   /**

@@ -9,8 +9,6 @@ const NONE: Effect[] = [];
  * that caused them is stored. It then runs them in order.
  */
 export class EffectQueue {
-  /** The trace span to which newly held effects belong; null outside a trace. */
-  work: Work | null = null;
   /** The trace span of each effect that has one. The map is created for the first such effect. */
   #works: WeakMap<Effect, Work> | null = null;
   readonly #failed: (effect: Effect, error: unknown) => void;
@@ -27,10 +25,11 @@ export class EffectQueue {
     return this.#held;
   }
 
-  hold(effect: Effect): void {
-    if (this.work) {
+  /** `work` is the trace span in which the effect must run; null outside a trace. */
+  hold(effect: Effect, work: Work | null): void {
+    if (work) {
       this.#works ??= new WeakMap();
-      this.#works.set(effect, this.work);
+      this.#works.set(effect, work);
     }
     // Use an array literal for the first effect. There is usually only one, and `push` on an empty
     // array would make V8 allocate room for many.

@@ -19,10 +19,18 @@ import { unsupported } from '../../xstate/unsupported.ts';
 import type { Policies } from '../compat/policies.ts';
 import { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
+import { withClock } from '../machine/now.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
-import type { ActorPath, EntityRecord, SpentDelay, StoredDelay } from '../record/entity-record.ts';
+import type {
+  ActorPath,
+  EntityRecord,
+  SpentDelay,
+  StoredActor,
+  StoredDelay,
+} from '../record/entity-record.ts';
 import type { RecordCodec } from '../record/record-codec.ts';
 import { ActorTree } from './actor-tree.ts';
+import type { ChildEntities } from './child-entities.ts';
 import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
 import { type Effect, type EffectHost, effectFailed } from './logic/effects.ts';
@@ -33,6 +41,7 @@ import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { withoutInnerReplyTo } from './logic/whole-events.ts';
 import type { RecordForm } from './record-form.ts';
 import { effectOf, linkValues, restoredDelays, restoredSpent, sendEffect } from './restore.ts';
+import type { Tracing } from './tracing.ts';
 import type { TransitionLog } from './transition-log.ts';
 
 export interface ActorsHost {
@@ -63,7 +72,7 @@ export interface ActorsHost {
   readonly wasHalted: boolean;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
   readonly self: EntityRef;
-  /** Whether to detect actions that mutate the context in place, and warn about them. */
+  /** Whether to check every transition and action for mutations of the context. */
   readonly watchesContext: boolean;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
@@ -88,6 +97,8 @@ export interface ActorsHost {
 
 export interface ActorsOwner {
   readonly deferred: { release(): void };
+  readonly children: ChildEntities;
+  readonly tracing: Tracing;
   /** Collects the messages and requests for other entities. */
   readonly messages: {
     post(to: EntityRef, event: EventObject): void;
@@ -219,17 +230,29 @@ export class EntityActors implements EffectHost {
     const delay = this.delays.take();
     if (delay === null) return false;
     const { from, to, event, due, lateMs } = delay;
-    if (event.type !== GO_ON) {
+    const deliver = () => this.#deliver(from, to, event);
+    this.markDirty();
+    // The end of a step's backoff continues the step's trace.
+    if (event.type === GO_ON) this.tracing.within(from.getSnapshot().trace, deliver);
+    else {
       this.#host.delayed?.(lateMs);
       this.machineClock.fired(due);
+      this.tracing.delayed(delay.trace, deliver);
     }
-    this.markDirty();
+    return true;
+  }
+
+  #deliver(from: AnyActorRef, to: object, event: EventObject): void {
     if (isOutside(to)) this.sendOut(from, to, event);
     else if (isTarget(to)) relay(from.system, from, to, event);
     // The target is neither an actor nor a reference. Earlier releases did not check the targets of
     // delayed events, so an old record may contain an invalid target.
     else this.warn(noTarget(event));
-    return true;
+  }
+
+  /** Runs code of the machine outside a transition, such as a guard or an action, for `now()`. */
+  withClock<T>(run: () => T): T {
+    return withClock(this.machineClock, run);
   }
 
   get counter(): number {
@@ -238,11 +261,12 @@ export class EntityActors implements EffectHost {
 
   get storedDelays(): readonly StoredDelay[] {
     const stored: StoredDelay[] = [];
-    for (const { id, from, to, event, due } of this.delays.all) {
+    for (const { id, from, to, event, due, trace } of this.delays.all) {
       if (event.type === GO_ON) continue;
       const source = this.pathOf(from);
       const target = isActor(to) ? this.pathOf(to) : { ref: to };
-      if (source && target) stored.push({ id, from: source, to: target, event, due });
+      if (source && target)
+        stored.push({ id, from: source, to: target, event, due, ...(trace && { trace }) });
     }
     return stored;
   }
@@ -283,6 +307,14 @@ export class EntityActors implements EffectHost {
 
   get transitions(): TransitionLog | null {
     return this.#host.transitions;
+  }
+
+  get tracing(): Tracing {
+    return this.#owner.tracing;
+  }
+
+  get children(): ChildEntities {
+    return this.#owner.children;
   }
 
   get wasHalted(): boolean {
@@ -340,13 +372,13 @@ export class EntityActors implements EffectHost {
   }
 
   hold(effect: Effect): void {
-    this.effects.hold(effect);
+    this.effects.hold(effect, this.tracing.work);
     this.markDirty();
   }
 
   schedule(from: AnyActorRef, { to = from, id, event, delay }: Delayed): void {
     if (!isTarget(to)) throw noTarget(event);
-    this.delays.add({ from, to, id, event }, delay);
+    this.delays.add({ from, to, id, event, trace: this.tracing.current() }, delay);
     this.markDirty();
   }
 
@@ -371,6 +403,10 @@ export class EntityActors implements EffectHost {
 
   ask(to: EntityRef, event: EventObject, id: string): void {
     this.#owner.messages.ask(to, this.#outward(event), id);
+  }
+
+  forward(invocation: StoredActor, event: EventObject, isCancel: boolean): void {
+    this.children.forward(invocation, this.#outward(event), isCancel);
   }
 
   pathOf(actor: AnyActorRef): ActorPath | null {

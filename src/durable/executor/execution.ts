@@ -4,18 +4,36 @@
  * this is synchronous. The `Entity` decides when each phase happens, and replaces the execution if
  * it becomes invalid.
  */
+
 import type { AnyActorRef, EventObject } from 'xstate';
 import { droppedEvent } from '../../actors/running/actor-facts.ts';
 import type { AbortCause } from '../../errors/steps.ts';
 import type { Work } from '../../ports.ts';
-import type { EntityRecord, StoredRequest } from '../record/entity-record.ts';
+import { hasAmbiguousEnd } from '../../xstate/machines.ts';
+import type {
+  EntityRecord,
+  ReturnAddress,
+  StoredActor,
+  StoredRequest,
+} from '../record/entity-record.ts';
 import type { RecordFormat } from '../record/envelope.ts';
 import { answerTo, type Outgoing } from '../record/message.ts';
-import { type Answered, Asks, type Reply, type StoredAsks } from './asks.ts';
+import { forwardedId } from '../record/request-id.ts';
+import {
+  type Answered,
+  type Ask,
+  Asks,
+  type Held,
+  HOLDER,
+  type Reply,
+  type StoredAsks,
+} from './asks.ts';
+import { ChildEntities } from './child-entities.ts';
 import { DeferredEvents } from './deferred-events.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import type { EntityReplyTo } from './logic/entity-reply-to.ts';
+import { type InvocationResult, RESOLVED } from './logic/invoked-state.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { STEP_EVENT } from './logic/step-attempt.ts';
 import { halts, loss, unreadable } from './migration/incompatibilities.ts';
@@ -28,7 +46,9 @@ import type { RecordForm, ReferenceResolver } from './record-form.ts';
 import { RecoveredWork } from './recovered-work.ts';
 import type { Refusal } from './refusal.ts';
 import { Replies, type RepliesHost } from './replies.ts';
+import { resolvableIn } from './resolvable.ts';
 import { startWork } from './restore.ts';
+import type { Tracing } from './tracing.ts';
 import type { TransitionLog, Transitions } from './transition-log.ts';
 
 /**
@@ -55,8 +75,7 @@ export interface ExecutionHost extends ActorsHost, MessagesHost, RepliesHost {
    * This map outlives it, so the replacement can refuse those events without running them again.
    */
   readonly failedReleases?: Map<string, Refusal> | undefined;
-  /** Returns the trace context of the running code. */
-  trace(): string | undefined;
+  readonly tracing: Tracing;
 }
 
 export interface LastRecord {
@@ -111,6 +130,8 @@ export class Execution implements ActorsOwner {
   readonly messages: OutgoingMessages;
   readonly replies: Replies;
   readonly recovered: RecoveredWork;
+  readonly children: ChildEntities;
+  readonly tracing: Tracing;
   /**
    * Null while this execution is valid. Set when the machine has thrown or has sent something that
    * cannot be stored; the execution must then be discarded.
@@ -128,6 +149,9 @@ export class Execution implements ActorsOwner {
   readonly #host: ExecutionHost;
   readonly #actors: EntityActors;
   readonly #resolver: ReferenceResolver;
+  readonly #machine: PreparedMachine;
+  /** The `runEntity` invocation that has created this entity, if any. */
+  #parent: ReturnAddress | undefined;
   #recordBytes: number;
   /**
    * True if the last record lists an effect other than the start of an invocation, such as an
@@ -150,13 +174,18 @@ export class Execution implements ActorsOwner {
   constructor(machine: PreparedMachine, host: ExecutionHost, last: LastRecord | null) {
     const { form, clock, random } = host;
     this.#host = host;
+    this.#machine = machine;
+    this.tracing = host.tracing;
     this.replies = new Replies(this, host);
     this.messages = new OutgoingMessages(this, host);
     this.#resolver = {
       locate: (actor) => this.#actors.tree.locate(actor),
       replyTo: (request) => this.replies.replyTo(request),
     };
-    const reconciliation = last?.reconcile(this.#read(last.record));
+    const read = last && this.#read(last.record);
+    this.children = new ChildEntities(this, read?.root);
+    this.#parent = read?.parent;
+    const reconciliation = read && last?.reconcile(read);
     if (reconciliation?.incompatibilities.some(halts))
       throw unreadable(host.id, reconciliation.incompatibilities.filter(halts));
     const stored = reconciliation?.record ?? null;
@@ -175,6 +204,8 @@ export class Execution implements ActorsOwner {
     this.recovered = new RecoveredWork(this, this.#actors, stored);
     for (const message of stored?.messages ?? []) this.messages.postOld(message);
     if (reconciliation) this.#follow(reconciliation);
+    // A migration or a repair may have removed a `runEntity`. Do not wait for the next event.
+    if (this.children.areOpen) this.children.cancelAbandoned(this.#storedRoot);
   }
 
   /**
@@ -221,6 +252,10 @@ export class Execution implements ActorsOwner {
 
   get root(): AnyActorRef {
     return this.#actors.tree.root;
+  }
+
+  get #storedRoot(): StoredActor {
+    return this.root.getPersistedSnapshot() as StoredActor;
   }
 
   get transitions(): TransitionLog | null {
@@ -347,20 +382,17 @@ export class Execution implements ActorsOwner {
     const before: unknown = root.getSnapshot();
     const taking = mustGoOn ? { thrown: null } : null;
     this.#taking = taking;
-    this.#actors.effects.work = work ?? null;
-    root.send(event);
-    this.#actors.effects.work = null;
+    this.tracing.during(work, () => root.send(event));
     this.#taking = null;
     const thrown = this.invalidation ?? taking?.thrown;
     if (thrown) return thrown;
-    const dropped = droppedEvent(root, before, event);
+    const dropped = this.withClock(() => droppedEvent(root, before, event));
     return dropped && { reason: 'no_transition', cause: dropped };
   }
 
-  /** Returns the trace context of the work that the machine is doing, if any. */
-  trace(): string | undefined {
-    const { work } = this.#actors.effects;
-    return work ? work.run(this.#host.trace) : this.#host.trace();
+  /** Runs code of the machine outside a transition, such as a guard, for `now()`. */
+  withClock<T>(run: () => T): T {
+    return this.#actors.withClock(run);
   }
 
   /**
@@ -374,16 +406,48 @@ export class Execution implements ActorsOwner {
   }
 
   /**
-   * Delivers a reply to the `askEntity` invocation that waits for it. The reply is dropped if the
-   * machine has left the invoking state.
+   * Delivers a reply to the `askEntity` or `runEntity` invocation that waits for it. The reply is
+   * dropped if the machine has left the invoking state.
    *
    * `refusal` is set if handling this reply has repeatedly crashed the process. The machine then
    * does not get the reply, and this execution becomes invalid.
    */
   receiveReply(id: string, { answer }: Reply, refusal: Refusal | null): void {
     const [caller] = this.#actors.tree.running((actor) => awaitsAnswer(actor, id));
-    if (caller && refusal) this.invalidate(refusal);
-    else if (caller) giveAnswer(caller, answer);
+    if (caller && refusal) return this.invalidate(refusal);
+    this.children.ended(id);
+    if (caller === undefined) return;
+    const { asked, cancel } = caller.getSnapshot();
+    this.#end(caller, cancel === undefined ? null : asked, () => giveAnswer(caller, answer));
+  }
+
+  /**
+   * Ends the invocation with this name or path, as an operator has decided. Returns the refusal if
+   * there is no such invocation that waits, or if the machine throws.
+   */
+  resolve(name: string, result: InvocationResult, by: string | null): Refusal | null {
+    const found = resolvableIn(this.#actors.tree, name);
+    if (found instanceof Error) return { reason: 'unexpected', cause: found };
+    this.#end(found, by, () => found.send({ type: RESOLVED, data: result }));
+    return this.invalidation;
+  }
+
+  /** Gives an invocation its result, within the invocation's trace, on behalf of `by`. */
+  #end(invocation: AnyActorRef, by: string | null, send: () => void): void {
+    const run = () => this.tracing.within(invocation.getSnapshot().trace, send);
+    if (this.transitions) this.transitions.attribute(by, run);
+    else run();
+  }
+
+  /** Makes this new entity the child of a `runEntity` invocation, which gets its output. */
+  runFor(parent: ReturnAddress): void {
+    this.#parent = parent;
+    this.asks.begin({ id: forwardedId(parent), print: null, until: 0, back: parent });
+  }
+
+  /** The id of the request by which a parent has created this entity; undefined without one. */
+  get runId(): string | undefined {
+    return this.#parent && forwardedId(this.#parent);
   }
 
   // ---- store, then act --------------------------------------------------------------------------
@@ -399,14 +463,16 @@ export class Execution implements ActorsOwner {
     // actions to run. An action may still send its own reply, through a `replyTo` in the context.
     // Another record is written after the actions, and the remaining requests get the output then.
     const isOver = this.isFinished && !areDue && !effects.some(({ kind }) => kind === 'action');
-    const output = isOver ? () => this.replies.output() : null;
+    const output = isOver ? (ask: Ask) => this.#outputFor(ask) : null;
     let stored = NO_ASKS;
     const asks: Parameters<RecordForm['write']>[0]['asks'] = (held) => {
       const nested = this.nested.store(held, isOver, this.#host.warn);
-      stored = this.asks.store(held, at, at - delegationMs, output);
+      stored = this.asks.store(this.#withParent(held), at, at - delegationMs, output);
       return nested ? { ...stored, nested } : stored;
     };
-    const root = tree.root.getPersistedSnapshot();
+    const root = this.#storedRoot;
+    if (this.children.areOpen) this.children.cancelAbandoned(root);
+    const parent = this.#parent;
     const { firedAt } = this.#actors.machineClock;
     const unwritten = {
       life: this.generation,
@@ -414,6 +480,7 @@ export class Execution implements ActorsOwner {
       counter,
       firedAt,
       root,
+      parent,
       delays,
       spent,
       effects,
@@ -437,9 +504,10 @@ export class Execution implements ActorsOwner {
     this.hasUnrecordedEffects = false;
     const nextDelay = this.#actors.delays.all[0]?.due ?? null;
     const due = dueOfWork(tree, this.#hasActions || areDue) ?? nextDelay;
+    const owesMessage = this.children.areOpen || (parent !== undefined && !isOver);
     return {
       body,
-      format: deferred ? 3 : 2,
+      format: owesMessage ? 4 : deferred ? 3 : 2,
       hasDeferred: deferred !== undefined,
       due,
       nextDelay,
@@ -453,6 +521,26 @@ export class Execution implements ActorsOwner {
     };
   }
 
+  /** Counts the parent's request as held by the state, so that it gets the output at the end. */
+  #withParent(held: Held): Held {
+    const { runId } = this;
+    if (runId === undefined) return held;
+    return { get: (id) => (id === runId ? HOLDER.state : held.get(id)) };
+  }
+
+  /** The reply to a request that is still pending when the machine has finished. */
+  #outputFor({ id }: Ask): Reply {
+    const { source, actions } = this.#machine;
+    if (id !== this.runId && hasAmbiguousEnd(source)) {
+      actions.warnOnce(
+        this.#host,
+        'The machine has several final states and no output, so a request that it still held got the reply undefined, however the machine ended',
+        'Give the machine an `output`. To start a workflow and await its end, use runEntity.',
+      );
+    }
+    return this.replies.output();
+  }
+
   /**
    * Runs the effects of the last record. Call it only after that record is stored.
    *
@@ -461,7 +549,7 @@ export class Execution implements ActorsOwner {
    * returned.
    */
   act(): readonly Answered[] {
-    this.#actors.effects.run();
+    this.withClock(() => this.#actors.effects.run());
     this.hasActed = true;
     this.recovered.hasActions = false;
     this.hasUnrecordedEffects = this.#hasActions;

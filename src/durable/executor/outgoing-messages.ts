@@ -1,4 +1,5 @@
 /** Collects the messages for other entities that the next write inserts into the inbox. */
+
 import type { EventObject } from 'xstate';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
 import { NotStorableError } from '../../errors/durable.ts';
@@ -11,6 +12,7 @@ import type { NestedRequests } from './nested-requests.ts';
 import type { RecordForm } from './record-form.ts';
 import type { Refusal } from './refusal.ts';
 import type { Replies, RepliesHost } from './replies.ts';
+import type { Tracing } from './tracing.ts';
 
 export interface MessagesHost extends Pick<RepliesHost, 'self' | 'delegationMs'> {
   /** The entity, as `kind/key`. */
@@ -26,7 +28,7 @@ interface Execution {
   readonly asks: Asks;
   readonly nested: NestedRequests;
   readonly replies: Replies;
-  trace(): string | undefined;
+  readonly tracing: Pick<Tracing, 'current'>;
   markDirty(): void;
   invalidate(refusal: Refusal): void;
 }
@@ -70,7 +72,7 @@ export class OutgoingMessages {
     try {
       const bytes = form.writeEvent(event, (request) => this.#pass(request));
       const back = replyTo instanceof EntityReplyTo ? this.#addressOf(replyTo.request) : null;
-      const trace = this.#execution.trace() ?? null;
+      const trace = this.#execution.tracing.current() ?? null;
       const body = writeMessage({ type: 'event', from, event: bytes, back, trace });
       this.add({ kind: to.kind, key: to.key, once, body });
     } catch (cause) {

@@ -72,11 +72,12 @@ type AskParts = readonly [
 ];
 
 /**
- * A record of storage format 2 or 3 is three encoded values in a row: the machine's state, its
+ * A record of storage format 2 or later is three encoded values in a row: the machine's state, its
  * pending effects, and chartmesh's bookkeeping.
  */
 type RecordParts = readonly [
-  Pick<EntityRecord, 'root' | 'delays'> & Partial<Pick<EntityRecord, 'spent' | 'deferred'>>,
+  Pick<EntityRecord, 'root' | 'delays'> &
+    Partial<Pick<EntityRecord, 'spent' | 'deferred' | 'parent'>>,
   EntityRecord['effects'],
   readonly [
     life: string,
@@ -173,7 +174,8 @@ export class RecordForm {
 
   #write(record: Unwritten, resolver: ReferenceResolver, limits: SizeLimits): Uint8Array {
     const { root, delays, spent, effects, life, at, counter, firedAt, deferred } = record;
-    const state = spent?.length ? { root, delays, spent } : { root, delays };
+    const own = spent?.length ? { root, delays, spent } : { root, delays };
+    const state = record.parent ? { ...own, parent: record.parent } : own;
     const held = new ShortLivedMap<string, number>();
     let holder: number = HOLDER.state;
     this.#resolver = resolver;
@@ -213,7 +215,7 @@ export class RecordForm {
     const parts: readonly unknown[] = this.#codec.readParts(bytes);
     if (parts.length === 1) return this.#upgraded(parts[0] as OldRecord);
     const [
-      { root, delays, spent = [], deferred },
+      { root, delays, spent = [], deferred, parent },
       effects,
       [life, at, counter, spilledUntil, stored, firedAt, nested],
     ] = parts as RecordParts;
@@ -233,6 +235,7 @@ export class RecordForm {
       spilledUntil,
       ...(nested && { nested }),
       ...(deferred && { deferred }),
+      ...(parent && { parent }),
       messages: [],
     };
   }
@@ -248,11 +251,11 @@ export class RecordForm {
   }
 
   /** The state of a stored entity as other nodes see it. Each actor becomes `{ id }`. */
-  state(root: StoredActor): Readonly<Record<string, unknown>> {
+  state(root: StoredActor, isHalted = false): Readonly<Record<string, unknown>> {
     const { status, value, context, output, error } = root;
     const shown = withActors({ status, value, context, output, error }, ({ id }) => ({ id }));
     const parts = Object.entries(shown).filter(([, part]) => part !== undefined);
-    return { ...Object.fromEntries(parts), ...openWorkOf(root) };
+    return { ...Object.fromEntries(parts), ...openWorkOf(root, isHalted) };
   }
 
   /**

@@ -9,15 +9,22 @@ interface Invoked {
 }
 
 /** A `step` that has not ended. */
-export interface OpenStep extends Invoked, StepProgress {
+export interface OpenStep extends Invoked, Omit<StepProgress, 'status'> {
+  /**
+   * A `queued` step waits for a permit. A `paused` step is in its backoff, which ends at `retryAt`.
+   * A `halted` step does not run, because its entity is halted or unreadable.
+   */
+  readonly status: StepProgress['status'] | 'halted';
   /** The idempotency key, which is the same for all attempts. */
   readonly key: string;
 }
 
-/** An `askEntity` that has no reply yet. */
+/** An `askEntity` that has no reply yet, or a `runEntity` whose child has not finished. */
 export interface OpenQuestion extends Invoked {
-  /** The receiver of the request, as `kind/key`. */
+  /** The receiver of the request, or the child, as `kind/key`. */
   readonly entity: string;
+  /** Set for a `runEntity`. */
+  readonly isChild?: true;
 }
 
 /** The unfinished work of an entity. Empty lists are omitted. */
@@ -26,17 +33,19 @@ export interface OpenWork {
   readonly questions?: readonly OpenQuestion[];
 }
 
-export function openWorkOf(root: StoredActor): OpenWork {
+export function openWorkOf(root: StoredActor, isHalted: boolean): OpenWork {
+  const halted = isHalted && ({ status: 'halted', retryAt: null } as const);
   const steps: OpenStep[] = [];
   const questions: OpenQuestion[] = [];
   const visit = ({ children = {} }: StoredActor, way: string) => {
     for (const [own, { src: name, snapshot }] of Object.entries(children)) {
-      const { status, key = '', step, asked } = snapshot;
+      const { status, key = '', step, asked, cancel } = snapshot;
       if (status !== 'active') continue;
       const id = way + own;
-      if (step) steps.push({ id, name, key, ...withoutBookkeeping(step) });
-      else if (asked !== undefined) questions.push({ id, name, entity: asked });
-      else visit(snapshot, `${id}/`);
+      if (step) steps.push({ id, name, key, ...withoutBookkeeping(step), ...halted });
+      else if (asked === undefined) visit(snapshot, `${id}/`);
+      else
+        questions.push({ id, name, entity: asked, ...(cancel !== undefined && { isChild: true }) });
     }
   };
   visit(root, '');

@@ -64,6 +64,8 @@ export class TransitionLog implements TransitionWatch {
   #hasEdges = false;
   /** The event from outside the entity that the machine is about to process, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
+  /** The author of the next transition, whatever its event is (see `attribute`). */
+  #author: string | null = null;
 
   constructor(
     readers: TransitionReaders,
@@ -81,6 +83,16 @@ export class TransitionLog implements TransitionWatch {
    */
   expect(event: EventObject, by: string | null): void {
     this.#sent = { event, by };
+  }
+
+  /**
+   * Attributes the first transition that `run` causes to `by`. Use it where XState creates the
+   * event, as for the result of an invocation.
+   */
+  attribute(by: string | null, run: () => void): void {
+    this.#author = by;
+    run();
+    this.#author = null;
   }
 
   /** Attributes the initial transition to whoever created the entity. */
@@ -106,9 +118,10 @@ export class TransitionLog implements TransitionWatch {
 
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean {
     if (isMachine && after === before && !this.#hasEdges) return false;
-    const by = this.#sent?.event === event ? this.#sent.by : null;
+    const by = this.#sent?.event === event ? this.#sent.by : this.#author;
     const [from, to] = [before && stateOf(before), stateOf(after)];
     this.#sent = null;
+    this.#author = null;
     this.#draft = { at: this.#clock.wallNow(), by, from, to, event, emitted: this.#emitted };
     return true;
   }

@@ -24,7 +24,7 @@ import { shardOf } from '../entity/shard-of.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { checkMayWait } from '../feed/locking-handlers.ts';
 import { withinStep } from '../feed/open-calls.ts';
-import { writeMessage } from '../record/message.ts';
+import { type EventMessage, writeMessage } from '../record/message.ts';
 import { storedReferences } from '../record/stored-references.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { type PostArguments, storePost } from '../routing/post-query.ts';
@@ -67,6 +67,7 @@ export interface Home {
 }
 
 interface Call {
+  readonly type: EventMessage['type'];
   readonly kind: string;
   readonly key: string;
   readonly once: string | null;
@@ -117,12 +118,12 @@ export class Poster {
   }
 
   /**
-   * Posts an event to an entity. If `type` is `create`, the post creates the entity, and `event`
+   * Posts an event to an entity. If `type` is not `event`, the post creates the entity, and `event`
    * holds its `input`. If `options.tx` is a SQLite database, the call is synchronous: it inserts
    * the row before it returns, or throws.
    */
   post(
-    type: 'event' | 'create',
+    type: EventMessage['type'],
     kind: string,
     key: string,
     event: unknown,
@@ -131,6 +132,7 @@ export class Poster {
     checkAskOptions(options, 'by', 'tx', ...(type === 'event' ? ['once'] : []));
     const { tx, once, timeoutMs = DURABLE.askMs } = options;
     const call: Call = {
+      type,
       kind,
       key: checkKey(key),
       once: once === undefined ? null : idOfOnce(once),
@@ -214,7 +216,7 @@ export class Poster {
    *
    * @throws EntityError, NotSerializableError
    */
-  #bodyOf(type: 'event' | 'create', entity: string, event: unknown, from: string | null) {
+  #bodyOf(type: EventMessage['type'], entity: string, event: unknown, from: string | null) {
     const { node, ports } = this.#nodeRun;
     this.#form ??= new RecordForm(storedReferences(node.foreign, this.#host.refTo));
     try {
@@ -358,7 +360,7 @@ export class Poster {
       }
       await this.#inTime(call, pause(clock, backoffMs(failures)));
     }
-    await this.#ask(call, 'post', args);
+    await this.#ask(call, queryOf(call), args);
   }
 
   /** Whether all nodes that serve the kind use the store that this node has for it. */
@@ -373,7 +375,7 @@ export class Poster {
     if (clock.now() < this.#directUntil) return false;
     const until = clock.now() + Math.min(NODE_WAIT_MS, (call.until - clock.now()) / 2);
     try {
-      await this.#ask(call, 'post', args, until);
+      await this.#ask(call, queryOf(call), args, until);
       return true;
     } catch (error) {
       const { reason } = fieldsOf(error);
@@ -409,7 +411,7 @@ export class Poster {
     };
     const served = { kind: { name: kind }, store, clock: this.#nodeRun.ports.clock, posted };
     call.delivered = 'maybe';
-    await this.#inTime(call, storePost(served, args)).catch((error) => {
+    await this.#inTime(call, storePost(served, args, call.type)).catch((error) => {
       if (error instanceof StoreError && error.outcome === 'undone') call.delivered = delivered;
       throw error;
     });
@@ -438,7 +440,7 @@ export class Poster {
    * That error marks the post as safe to repeat only if the post has an idempotency key (`once`),
    * since a repeat could otherwise deliver the event twice.
    */
-  async #ask<TName extends 'post' | 'address'>(
+  async #ask<TName extends ReturnType<typeof queryOf> | 'address'>(
     call: Call,
     name: TName,
     args: unknown,
@@ -453,7 +455,7 @@ export class Poster {
       });
     } catch (error) {
       if (!(error instanceof EntityError)) throw error;
-      if (name === 'post' && call.delivered === 'no') call.delivered = error.delivered;
+      if (name !== 'address' && call.delivered === 'no') call.delivered = error.delivered;
       throw failure(call, error.reason, error.cause);
     }
   }
@@ -484,10 +486,19 @@ export class Poster {
   }
 }
 
-function failure({ kind, key, once, delivered }: Call, reason: EntityErrorReason, cause: unknown) {
+/** Each type of message has a query of its own, since a node may lack it or refuse it to guests. */
+function queryOf({ type }: Call) {
+  return type === 'event' ? 'post' : type;
+}
+
+function failure(
+  { type, kind, key, once, delivered }: Call,
+  reason: EntityErrorReason,
+  cause: unknown,
+) {
   return new EntityError(`${kind}/${key}`, reason, delivered, {
     cause,
-    isRepeatable: once !== null,
+    isRepeatable: once !== null || type === 'create',
   });
 }
 

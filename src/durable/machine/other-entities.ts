@@ -98,6 +98,9 @@ const ASKED = Symbol.for('chartmesh.askEntity');
  * after a timeout, or after the machine has left the invoking state. In plain XState, outside an
  * entity, the invocation fails unless `provide` replaces this logic.
  *
+ * If the receiver keeps the `replyTo` and finishes without a reply, `onDone` gets its output. To
+ * start a workflow and await its end, use `runEntity`.
+ *
  * @throws InvalidArgumentError
  */
 export function askEntity<TName extends KindName, TType extends EventOfKind<TName>['type']>(
@@ -141,7 +144,8 @@ function timeoutIn(options: AskEntityOptions = {}): number | undefined {
   throw new InvalidArgumentError(reason, 'timeoutMs');
 }
 
-function checkKind(kind: unknown): void {
+/** Checks the name of a kind. @throws InvalidArgumentError */
+export function checkKind(kind: unknown): void {
   if (typeof kind === 'string' && kind !== '' && !kind.includes('/')) return;
   const reason = `the name of a kind must be a string without a slash, got ${preview(kind)}`;
   throw new InvalidArgumentError(reason, 'kind');

@@ -1,4 +1,5 @@
 /** The queries that list, resend and discard dead letters. */
+
 import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -6,6 +7,7 @@ import { type IsSecret, redactedError, shown } from '../../inventory/redaction.t
 import { DURABLE } from '../../limits/durable.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { RecordForm } from '../executor/record-form.ts';
+import { unwrapped } from '../record/child-message.ts';
 import { readMessage } from '../record/message.ts';
 import type { DeadLetterRow, StoreSession } from '../store/entity-store.ts';
 import type { DeadLetterPosition } from '../store/letters.ts';
@@ -133,7 +135,7 @@ function contentOf({ body, event }: DeadLetterRow, form: RecordForm) {
     if (body === null) return { by: null, event: JSON.parse(event ?? 'null') as unknown };
     const message = readMessage(body);
     if (message.type === 'answer') return { by: null, event: null };
-    return { by: message.from, event: form.readEvent(message.event) };
+    return { by: message.from, event: unwrapped(form.readEvent(message.event)) };
   } catch {
     // An unreadable message is listed without its event. Its stored error explains why.
     return { by: null, event: null };

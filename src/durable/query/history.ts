@@ -23,9 +23,14 @@ export function checkHistoryPage(page: unknown = {}): CheckedPage {
   if (typeof page !== 'object' || page === null || Array.isArray(page)) {
     throw new InvalidEntityOptionError(`history() takes { after, limit }, got ${preview(page)}`);
   }
-  const problem = unknownName(Object.keys(page), ['after', 'limit', 'descending']);
+  const problem = unknownName(Object.keys(page), ['after', 'limit', 'descending', 'notes']);
   if (problem !== null) throw new InvalidEntityOptionError(problem);
-  const { after = 0, limit = HISTORY.pageEntries, descending = false } = fieldsOf(page);
+  const {
+    after = 0,
+    limit = HISTORY.pageEntries,
+    descending = false,
+    notes = false,
+  } = fieldsOf(page);
   if (!isWhole(after, 0, Number.MAX_SAFE_INTEGER)) {
     throw new InvalidEntityOptionError(`after must be the seq of an entry, got ${preview(after)}`);
   }
@@ -37,6 +42,9 @@ export function checkHistoryPage(page: unknown = {}): CheckedPage {
     throw new InvalidEntityOptionError(
       `descending must be true or false, got ${preview(descending)}`,
     );
+  }
+  if (typeof notes !== 'boolean') {
+    throw new InvalidEntityOptionError(`notes must be true or false, got ${preview(notes)}`);
   }
   // Include `descending` only if it is set, because nodes of earlier releases refuse that option.
   return descending
@@ -82,7 +90,7 @@ export async function historyRows(
 
 /**
  * Reads one page directly from a store, for tools without a node. It returns whatever the store
- * still holds, even for a kind whose history is off.
+ * still holds, even for a kind whose history is off, and with the notes.
  *
  * @throws InvalidEntityOptionError, StoreError, UnreadableRecordError
  */
@@ -94,5 +102,5 @@ export async function storedHistory(
 ): Promise<HistoryEntry[]> {
   const query = { kind, key: checkKey(key), ...checkHistoryPage(page) };
   const rows = await store.history({ ...query, since: 0, maxBytes: HISTORY.pageBytes });
-  return rows.map(({ body }) => readEntry(key, body));
+  return rows.map(({ body }) => readEntry(key, body, { notes: true }));
 }

@@ -29,8 +29,18 @@ export interface StoredActor {
    * queued. The step's other fields are the same as those of a promise actor.
    */
   readonly step?: StoredStep;
-  /** The receiver of an `askEntity`, as `kind/key`. It is set once the request has been sent. */
+  /**
+   * The receiver of an `askEntity`, or the child of a `runEntity`, as `kind/key`. It is set once
+   * the request has been sent.
+   */
   readonly asked?: string;
+  /**
+   * Only for a `runEntity`: the event that its child gets if the invocation ends first. Null if
+   * there is none, or if the child has got it already.
+   */
+  readonly cancel?: EventObject | null;
+  /** The trace in which this invocation started, as a W3C `traceparent`. Missing if none. */
+  readonly trace?: string;
 }
 
 export interface StepProgress {
@@ -96,6 +106,8 @@ export interface StoredDelay {
   readonly event: EventObject;
   /** When the event is due, in milliseconds since 1970. */
   readonly due: number;
+  /** The trace in which the event was scheduled. Missing if none. */
+  readonly trace?: string;
 }
 
 /**
@@ -276,6 +288,10 @@ export interface DeferredEvent {
   readonly once: string | null;
   /** The hash of the event's payload; null without an idempotency key. */
   readonly hash: string | null;
+  /** The trace in which the event arrived. Missing if none. */
+  readonly trace?: string;
+  /** True for a parent's `cancel`, which is dropped if the entity finishes first. */
+  readonly isCancel?: true;
   /** The event as it arrived, which becomes the dead letter if the event is refused. */
   readonly message: {
     readonly from: string | null;
@@ -324,6 +340,11 @@ export interface EntityRecord {
    */
   readonly nested?: readonly (readonly [id: string, asker: string])[] | undefined;
   readonly root: StoredActor;
+  /**
+   * The `runEntity` invocation that has created this entity. Its request stays in `asks` until it
+   * gets the output.
+   */
+  readonly parent?: ReturnAddress | undefined;
   readonly delays: readonly StoredDelay[];
   /**
    * The deferred events; missing if there are none. A record with this field is written in storage

@@ -7,6 +7,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
+import type { StoredNote } from './notes.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
@@ -14,16 +15,18 @@ import { RecordCodec } from './record-codec.ts';
  * docs/internals/formats.md specifies the formats.
  *
  * An envelope is the array `[format, version, inputHash, isOver, state, since, due, record]`. An
- * entity with a history or a feed appends the `seq` and `at` of its last transition.
+ * entity with a history or a feed appends the `seq` and `at` of its last transition, and then its
+ * notes, if it has any.
  * - Format 1 is only read. It has a copy of the column `halted` in place of `inputHash`.
  * - Format 2 is the normal one.
  * - Format 3 has the layout of format 2, and marks a record with deferred events. A release that
  *   knows only format 2 would lose those events, so it must not read the record. All other records
  *   stay in format 2, and so remain readable after a rollback to such a release.
+ * - Format 4 likewise marks a record that owes its parent an output, or a child its `cancel`.
  */
-export type RecordFormat = 2 | 3;
+export type RecordFormat = 2 | 3 | 4;
 
-const READABLE_FORMATS: readonly unknown[] = [1, 2, 3];
+const READABLE_FORMATS: readonly unknown[] = [1, 2, 3, 4];
 
 /** The sequence number and time of an entity's latest `HistoryEntry`. */
 export interface LastTransition {
@@ -54,6 +57,8 @@ export interface Envelope {
   readonly record: Uint8Array;
   /** The entity's latest transition. Missing until the entity writes to its history or a feed. */
   readonly lastTransition?: LastTransition | undefined;
+  /** The notes since the latest transition. Earlier releases drop them when they write. */
+  readonly notes?: readonly StoredNote[] | undefined;
 }
 
 export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
@@ -63,8 +68,9 @@ export class EnvelopeCodec {
 
   write(envelope: Envelope, format: RecordFormat): Uint8Array {
     const { version, inputHash, isOver, state, since, due, record, lastTransition } = envelope;
-    const parts = [format, version, inputHash, isOver, state, since, due, record];
-    if (lastTransition) parts.push(lastTransition.seq, lastTransition.at);
+    const parts: unknown[] = [format, version, inputHash, isOver, state, since, due, record];
+    if (envelope.notes) parts.push(lastTransition?.seq, lastTransition?.at, envelope.notes);
+    else if (lastTransition) parts.push(lastTransition.seq, lastTransition.at);
     return this.#codec.write(parts);
   }
 
@@ -76,12 +82,18 @@ export class EnvelopeCodec {
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
-    const [format, version, hash, isOver, state, since, due, record, seq, at] = list;
+    const [format, version, hash, isOver, state, since, due, record, seq, at, notes] = list;
     if (!READABLE_FORMATS.includes(format) || !(record instanceof Uint8Array)) {
-      throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2 or 3`);
+      throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2, 3 or 4`);
     }
     const inputHash = format === 1 ? null : hash;
     const lastTransition = seq === undefined ? undefined : { seq, at };
-    return { version, inputHash, isOver, state, since, due, record, lastTransition };
+    return { version, inputHash, isOver, state, since, due, record, lastTransition, notes };
+  }
+
+  /** Replaces the notes in readable bytes. Format 1 has no place for notes, and stays unchanged. */
+  withNotes(bytes: Uint8Array, notes: readonly StoredNote[]): Uint8Array {
+    const [format] = this.#codec.read(bytes) as readonly [RecordFormat | 1];
+    return format === 1 ? bytes : this.write({ ...this.read(bytes), notes }, format);
   }
 }

@@ -7,9 +7,10 @@ import { RecordCodec } from './record-codec.ts';
 export interface EventMessage {
   /**
    * `event` delivers the event to the machine. `create` creates the entity: its event only carries
-   * the `input`, and never reaches the machine.
+   * the `input`, and never reaches the machine. `replace` is a `create` that may replace a finished
+   * entity. It is a type of its own, so that earlier releases refuse it.
    */
-  readonly type: 'event' | 'create';
+  readonly type: 'event' | 'create' | 'replace';
   /**
    * The sender, as shown in the receiver's history: `kind/key` if an entity sent the event, or the
    * option `by` if the application called `post()`. Null if the sender is unnamed, which is stored
@@ -85,7 +86,7 @@ export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Ar
  */
 export function readMessage(body: Uint8Array): Message {
   const [type, first, second, third, fourth, fifth] = partsIn(body);
-  const isEvent = type === 'event' || type === 'create';
+  const isEvent = type === 'event' || type === 'create' || type === 'replace';
   if (isEvent && typeof first === 'string' && second instanceof Uint8Array) {
     const trace = typeof fourth === 'string' ? fourth : null;
     const message = { from: first || null, event: second, back: addressIn(third), trace };

@@ -2,16 +2,18 @@
  * Encodes one transition of an entity, as a row of its history or an inbox row of a feed. Decoding
  * needs neither a machine nor a node.
  */
+
 import type { AnyActorLogic, EmittedFrom, EventFromLogic, StateValue } from 'xstate';
 import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../actors/refs/entity-ref.ts';
 import type { Question } from '../../actors/refs/messages.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
+import { type HistoryNote, historyNoteOf, type StoredNote } from './notes.ts';
 import { RecordCodec } from './record-codec.ts';
 
 /**
  * The format number of a history or feed entry. An entry is encoded as the array `[format, seq, at,
- * by, version, from, to, facts, context]`.
+ * by, version, from, to, facts, context]`. A history entry appends its notes, if it has any.
  */
 const ENTRY_FORMAT = 1;
 
@@ -33,8 +35,8 @@ export interface HistoryEntry<
   readonly seq: number;
   readonly at: Date;
   /**
-   * The sender: the call's option `by`, or `kind/key` for an event from an entity. Otherwise it is
-   * null, as for delays and the results of invocations.
+   * The sender: the call's option `by`, or `kind/key` for an event from an entity or the result of
+   * a child entity. Otherwise it is null, as for delays and the results of steps.
    */
   readonly by: string | null;
   /**
@@ -55,6 +57,12 @@ export interface HistoryEntry<
   readonly emitted: readonly EmittedFrom<TKind['machine']>[];
   /** Says what was left out of `event` and `emitted` because it was too large or not plain data. */
   readonly omitted?: string;
+  /**
+   * The last 20 halts, retries and resolutions between the previous entry and this one. Only
+   * `history({ notes: true })` returns them. Until the entity's next transition, they are shown
+   * only by the command `show` and the console.
+   */
+  readonly notes?: readonly HistoryNote[];
 }
 
 /**
@@ -77,6 +85,7 @@ export interface UnwrittenEntry
    * the context.
    */
   readonly context: Uint8Array | null;
+  readonly notes?: readonly StoredNote[] | undefined;
 }
 
 /**
@@ -111,8 +120,9 @@ export function writeContext(context: unknown): Uint8Array {
 }
 
 export function writeEntry(entry: UnwrittenEntry): Uint8Array {
-  const { seq, at, by, version, from, to, facts, context } = entry;
-  return codec.write([ENTRY_FORMAT, seq, at, by, version, from, to, facts, context]);
+  const { seq, at, by, version, from, to, facts, context, notes } = entry;
+  const parts = [ENTRY_FORMAT, seq, at, by, version, from, to, facts, context];
+  return codec.write(notes ? [...parts, notes] : parts);
 }
 
 /**
@@ -121,15 +131,20 @@ export function writeEntry(entry: UnwrittenEntry): Uint8Array {
  *
  * @throws UnreadableRecordError
  */
-export function readEntry(key: string, body: Uint8Array): HistoryEntry & { context?: unknown } {
+export function readEntry(
+  key: string,
+  body: Uint8Array,
+  { notes: wantsNotes = false } = {},
+): HistoryEntry & { context?: unknown } {
   try {
-    const [format, seq, at, by, version, from, to, facts, context] = listIn(body);
+    const [format, seq, at, by, version, from, to, facts, context, notes] = listIn(body);
     if (format !== ENTRY_FORMAT) throw new RangeError(`its format is not ${ENTRY_FORMAT}`);
     const [event, emitted, omitted] = listIn(facts);
     const entry = { key, seq, at: new Date(at), by, event, version, from, to, emitted };
     return {
       ...entry,
       ...(omitted !== undefined && { omitted }),
+      ...(wantsNotes && notes && { notes: notes.map(historyNoteOf) }),
       ...(context !== null && { context: codec.read(context) }),
     };
   } catch (cause) {

@@ -12,6 +12,7 @@ import {
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Expectation } from '../entity/expectation.ts';
+import { readIntervention } from '../entity/intervention.ts';
 import { isRepairable } from '../entity/outcome.ts';
 import type { AdminCommand } from '../entity/queue.ts';
 import type { ShownDelay, ShownState } from '../entity/shown-state.ts';
@@ -251,7 +252,9 @@ export function writeRequest(
       wire.push(request.tag, true);
       break;
     case 'retry':
-      wire.push(request.repair ?? null, request.id, request.restarts || null, timeoutMs);
+      wire.push(request.repair ?? request.intervention ?? null, request.id);
+      wire.push(request.restarts || null, timeoutMs);
+      if (request.by !== undefined) wire.push(request.by);
       break;
     case 'forget':
       wire.push(null, request.id, null, timeoutMs);
@@ -269,10 +272,18 @@ export function writeRequest(
 function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'result') return 'next';
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
+  if (isReplacing(request)) return 'replace';
+  if (request.type === 'retry' && request.intervention) return 'intervene';
   if (request.type === 'forget' && request.purges) return 'purge';
   if (request.type === 'retry' && request.repair) return 'repair';
   if (request.type === 'retry' && request.resetsAttempts) return 'resetAttempts';
   return request.type === 'retry' && request.restarts ? 'restart' : request.type;
+}
+
+/** Whether the request is a `create` with `ifExists: 'replaceFinished'`. */
+export function isReplacing(request: EntityRequest): boolean {
+  if (request.type !== 'ask' || request.mode !== 'create') return false;
+  return fieldsOf(request.event).ifExists === 'replaceFinished';
 }
 
 /** Decodes a request. Null if it is malformed, or of a type that only a later release knows. */
@@ -290,9 +301,12 @@ export function readRequest(wire: readonly unknown[]): RequestFrame | null {
 
 function readContent(type: unknown, content: readonly unknown[]): EntityRequest | null {
   const [first, id, third, fourth, acknowledged, isStored, trace, , callId, by, expect] = content;
+  // A `retry` command has its author where an event has its acknowledgements.
+  const author = isString(acknowledged) && { by: acknowledged };
   switch (type) {
     case 'ask':
     case 'askIf':
+    case 'replace':
       if (!isString(id) || typeof fourth !== 'number' || !isMode(third)) return null;
       return {
         type: 'ask',
@@ -313,15 +327,20 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
     case 'read':
       return { type };
     case 'retry':
+      return { type, id: isString(id) ? id : null, ...author };
+    case 'intervene': {
+      const intervention = readIntervention(first);
+      return intervention && isString(id) ? { type: 'retry', id, intervention, ...author } : null;
+    }
     case 'forget':
       return { type, id: isString(id) ? id : null };
     case 'purge':
       return isString(id) ? { type: 'forget', id, purges: true } : null;
     case 'restart':
-      return isString(id) ? { type: 'retry', id, restarts: true } : null;
+      return isString(id) ? { type: 'retry', id, restarts: true, ...author } : null;
     case 'resetAttempts':
       if (!isString(id)) return null;
-      return { type: 'retry', id, restarts: third === true, resetsAttempts: true };
+      return { type: 'retry', id, restarts: third === true, resetsAttempts: true, ...author };
     case 'repair': {
       const { changes, inputs, newKeys, stamp, by, reveals } = fieldsOf(first);
       if (!isString(id) || !isPlain(changes) || !isPlain(inputs)) return null;

@@ -6,7 +6,7 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Clock } from '../../ports.ts';
 import { shardOf } from '../entity/shard-of.ts';
-import { readMessage } from '../record/message.ts';
+import { type EventMessage, readMessage } from '../record/message.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { isString } from './frames.ts';
 
@@ -29,14 +29,15 @@ export interface PostArguments {
 }
 
 /**
- * Inserts the post into the inbox. The store remembers `callId` until an hour after the call's
- * timeout, so that a late retry of the call does not insert a second row.
+ * Inserts the post, a message of the given type, into the inbox. The store remembers `callId` until
+ * an hour after the call's timeout, so that a late retry of the call does not insert a second row.
  */
 export async function storePost(
   { kind, store, clock, posted }: Served,
   args: unknown,
+  type: EventMessage['type'],
 ): Promise<void> {
-  const { key, once, body, callId, timeoutMs } = argumentsIn(args);
+  const { key, once, body, callId, timeoutMs } = argumentsIn(args, type);
   const row = { kind: kind.name, key, shard: shardOf(key), once, body };
   const until = Math.ceil(clock.wallNow() + timeoutMs);
   try {
@@ -48,12 +49,12 @@ export async function storePost(
   }
 }
 
-function argumentsIn(args: unknown): PostArguments {
+function argumentsIn(args: unknown, type: EventMessage['type']): PostArguments {
   const { key, once, body, callId, timeoutMs } = fieldsOf(args);
   const hasIds = isString(key) && isString(callId) && (once === null || isString(once));
   if (hasIds && body instanceof Uint8Array && Number.isFinite(timeoutMs)) {
     const message = readMessage(body);
-    const isPost = message.type === 'event' && message.back === null;
+    const isPost = message.type === type && message.back === null;
     if (isPost) return { key, once, body, callId, timeoutMs: Number(timeoutMs) };
   }
   throw new InvalidEntityOptionError('the node cannot read this post');

@@ -20,6 +20,7 @@ import type { Delivered } from '../../errors/actors.ts';
 import { EntityError, type EntityErrorReason } from '../../errors/durable.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
@@ -39,7 +40,13 @@ import { Acknowledgements } from './acknowledgements.ts';
 import { Channel, NO_SHARD } from './channel.ts';
 import type { EntityMesh } from './entity-mesh.ts';
 import { Followers } from './followers.ts';
-import { type AskMode, type EntityAnswer, type EntityRequest, errorOf } from './frames.ts';
+import {
+  type AskMode,
+  type EntityAnswer,
+  type EntityRequest,
+  errorOf,
+  isReplacing,
+} from './frames.ts';
 import type { QueryName, QueryResult } from './queries.ts';
 import { type RequestOptions, ResultCall, resultSubject } from './result-call.ts';
 
@@ -226,7 +233,7 @@ export class Router implements EntityRouter {
   async create(
     kind: string,
     key: string,
-    creation: { readonly input: unknown; readonly ifExists?: 'keep' | undefined },
+    creation: { readonly input: unknown; readonly ifExists?: string | undefined },
     options: CallOptions = {},
     once?: string,
   ): Promise<void> {
@@ -305,7 +312,7 @@ export class Router implements EntityRouter {
    */
   async history(kind: string, key: string, page: unknown): Promise<HistoryEntry[]> {
     const bodies = await this.query(kind, 'history', { key, page: checkHistoryPage(page) });
-    return bodies.map((body) => readEntry(key, body));
+    return bodies.map((body) => readEntry(key, body, { notes: fieldsOf(page).notes === true }));
   }
 
   /**
@@ -402,8 +409,7 @@ export class Router implements EntityRouter {
       if (!isSent && request.type !== 'next') checkMayWait();
       const until = this.clock.now() + timeLimitMs(options.timeoutMs ?? DURABLE.askMs);
       const signal = usableSignal(options.signal);
-      const isRepeatable =
-        request.type !== 'ask' || request.mode === 'create' || isOnce(request.id);
+      const isRepeatable = mayBeRepeated(request);
       const isQuery = request.type === 'query';
       const about = isQuery ? kind : `${kind}/${key}`;
       const subject = subjectOf(request, about);
@@ -514,6 +520,13 @@ export class Router implements EntityRouter {
   }
 }
 
+/** Whether the application may make the same call again without a second effect. */
+function mayBeRepeated(request: EntityRequest): boolean {
+  if (request.type === 'retry') return request.intervention === undefined;
+  if (request.type !== 'ask' || isOnce(request.id)) return true;
+  return request.mode === 'create' && !isReplacing(request);
+}
+
 /**
  * How an error message refers to a request that carries no event, such as "The call list() for
  * orders". `about` names the kind or the entity. Undefined for an event.
@@ -533,6 +546,8 @@ function subjectOf(request: EntityRequest, about: string): string | undefined {
     case 'forget':
       return `The call forget() for ${about}`;
     case 'retry':
+      if (request.intervention && 'step' in request.intervention)
+        return `The call resolve() for ${about}`;
       return `The call ${request.repair ? 'repair' : 'retry'}() for ${about}`;
   }
 }

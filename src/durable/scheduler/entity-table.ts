@@ -2,6 +2,7 @@
  * Holds the loaded entities of this node's shards. It finds the entity for a request, and unloads
  * entities when their shard moves.
  */
+
 import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -24,6 +25,7 @@ import { Alarm, atMost, pause } from '../support/timers.ts';
 import { Alarms } from './alarms.ts';
 import { AwakeSlots } from './awake-slots.ts';
 import { BacklogScan } from './backlog-scan.ts';
+import { afterInbox } from './barrier.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
 import { InboxPoll } from './inbox-poll.ts';
@@ -231,8 +233,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   /**
-   * Reads an entity's state from the store. The result includes every write that was complete when
-   * this method was called.
+   * Reads an entity's state from the store. The result includes every write that was complete, and
+   * every creation that was committed, when this method was called.
    */
   async read(kind: string, key: string): Promise<ShownState | Outcome> {
     try {
@@ -293,7 +295,13 @@ export class EntityTable implements ShardHost, EntityOwner {
     if (assignment === null) return null;
     const record = new StoredEntity(assignment, this.#host, () => {});
     try {
-      await record.read();
+      const { inbox } = await record.read([], 1);
+      if (inbox.length > 0 && record.mayBeCreated) {
+        // The inbox may hold a creation, which a call would run first (`Runner.#needsInbox`).
+        const entity = this.entity(kind, key);
+        if (entity === null || !(await afterInbox(entity, this.#host.clock))) return null;
+        await record.read();
+      }
       return { assignment, record };
     } catch (error) {
       if (error instanceof MovedError) return null;

@@ -3,17 +3,15 @@
  * entity is running here, and then waits for this node to write the final state. The wait neither
  * loads the entity nor keeps it in memory.
  */
-import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { EntityHost } from '../entity/entity-host.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
-import { readOf } from '../entity/read-of.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { type ShownState, shownState } from '../entity/shown-state.ts';
 import type { StoredEntity } from '../entity/stored-entity.ts';
 import type { EntityTable } from '../scheduler/entity-table.ts';
 
-export interface ResultHost extends Pick<EntityHost, 'store' | 'form' | 'envelopes'> {
+export interface ResultHost extends Pick<EntityHost, 'form' | 'envelopes'> {
   readonly table: EntityTable;
 }
 
@@ -42,7 +40,7 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
   let isMissing = false;
   const isWanted = (record: StoredEntity) => isMissing || mayHaveEnded(record);
   const watch = table.watchers.watch(kind, shardOf(key), key, limitMs, isWanted);
-  const generation = table.activeGeneration(kind, key);
+  let generation = table.activeGeneration(kind, key);
   let outcome: Outcome | null = null;
   if (generation !== null) call.found(generation);
   else {
@@ -50,15 +48,18 @@ export async function waitForResult(host: ResultHost, call: ResultWait): Promise
     outcome = endIn(present);
     if (outcome === null && present.type === 'state') {
       isMissing = present.state === undefined;
-      if (isMissing) outcome = await outcomeOfMissing(host, call);
+      if (isMissing) outcome = outcomeOfMissing(host, call);
       else call.found(present.generation);
+      generation = present.generation;
     }
   }
   if (outcome !== null) watch.cancel();
   // Prefer the result from `watch` over `outcome`. If the entity finished and was deleted during
   // the reads above, `outcome` only says that it is missing, but `watch` has seen its final state.
   const next = await watch.next;
-  return (next && endIn(next)) ?? outcome ?? AGAIN;
+  // A creation may have replaced the entity during the read. `watch` has then seen the old one.
+  const isOther = next?.type === 'state' && generation !== null && next.generation !== generation;
+  return (next && !isOther ? endIn(next) : null) ?? outcome ?? AGAIN;
 }
 
 /**
@@ -83,25 +84,14 @@ function endIn(shown: ShownState | Outcome): Outcome | null {
 
 /**
  * Decides how to answer `result()` for a key that has no record. Returns null if the call should
- * keep waiting, because the entity may be about to be created.
+ * keep waiting, because the entity is about to start by itself.
  */
-async function outcomeOfMissing(host: ResultHost, call: ResultWait): Promise<Outcome | null> {
-  const { table, store } = host;
+function outcomeOfMissing(host: ResultHost, call: ResultWait): Outcome | null {
+  const { table } = host;
   const { key } = call;
   const kind = table.kindOf(call.kind);
   if (kind === undefined) return MOVED;
-  try {
-    // Check the inbox before reporting the entity as missing. An entity that was created in an
-    // application's transaction exists only as an inbox row until its first write.
-    const { body, inbox } = await store.read({ ...readOf(kind.name, key), inbox: 1 });
-    if (body !== null) return AGAIN;
-    if (inbox.length > 0) table.notify(kind.name, key);
-    if (inbox.length > 0 || kind.keepAwake.has(key)) return null;
-  } catch (cause) {
-    const isTransient =
-      cause instanceof StoreError && (cause.retryable || cause.reason === 'closed');
-    return isTransient ? { type: 'moved', cause } : failed('store', 'no', cause);
-  }
+  if (kind.keepAwake.has(key)) return null;
   const ending = table.watchers.endings.get(kind.name, key);
   return (ending && endIn(shownState(ending, kind, host))) ?? failed('not_found', 'no', undefined);
 }

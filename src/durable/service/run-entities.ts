@@ -13,7 +13,7 @@ import type { EntityKind } from '../entity/kind.ts';
 import { NodePermits } from '../machine/node-permits.ts';
 import { RunningAttempts } from '../machine/running-attempts.ts';
 import { EntityMesh } from '../routing/entity-mesh.ts';
-import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
+import { type EntityAnswer, type EntityRequest, isReplacing } from '../routing/frames.ts';
 import { queryOf } from '../routing/queries.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { atMost, pause } from '../support/timers.ts';
@@ -357,6 +357,8 @@ export class RunEntities {
 
 /** The name of the permission that a guest needs for the request. */
 function permissionFor(request: EntityRequest): string {
+  // Replacing a finished entity erases it.
+  if (isReplacing(request)) return 'forget';
   const manages = request.type === 'query' && queryOf(request.name)?.effect === 'manages';
   return manages ? 'manage' : request.type;
 }

@@ -2,6 +2,7 @@
  * A dry run that loads stored entities as a node does, but without a node. No timer fires, and no
  * effect runs, because `Execution.act` is never called.
  */
+
 import { createEmptyActor } from 'xstate';
 import type { IndexValueError } from '../../errors/durable.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -25,6 +26,7 @@ import {
 import { entryFor, reconcileRecord } from '../executor/migration/reconcile.ts';
 import { NOT_KEPT_AWAKE } from '../executor/migration/schedules.ts';
 import { RecordForm } from '../executor/record-form.ts';
+import { Tracing } from '../executor/tracing.ts';
 import { TransitionLog } from '../executor/transition-log.ts';
 import { LocalPermits } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
@@ -75,7 +77,7 @@ export class DryRun {
       wasHalted: false,
       policies: kind.policies,
       permitSource: NO_PERMITS,
-      trace: () => undefined,
+      tracing: new Tracing({}, kind.name),
       wake: ignore,
       delegated: ignore,
       answered: ignore,

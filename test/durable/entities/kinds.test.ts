@@ -142,9 +142,11 @@ describe('create', () => {
     expect(await outcome(both.then((refs) => refs.length))).toBe(2);
     expect([await context('a'), letters]).toEqual([{ input: 1, paid: [] }, []]);
     expect(await outcome(of().create('a', 2))).toMatchObject(refused('exists'));
-    // @ts-expect-error only 'keep' exists
+    // @ts-expect-error there is no such value
     expect(await outcome(of().create('b', 1, { ifExists: 'replace' }))).toMatchObject({
-      message: expect.stringContaining(`ifExists must be 'keep', got "replace"`),
+      message: expect.stringContaining(
+        `ifExists must be 'keep' or 'replaceFinished', got "replace"`,
+      ),
     });
   });
 

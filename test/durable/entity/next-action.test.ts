@@ -9,7 +9,14 @@ const MACHINE = {
   hasRecoveredActions: false,
   hasDueDelays: false,
 };
-const EVENT = { type: 'event', needsRead: false, needsOwnWrite: false, hasWaited: false } as const;
+const EVENT = {
+  type: 'event',
+  needsRead: false,
+  needsInbox: false,
+  replaces: false,
+  needsOwnWrite: false,
+  hasWaited: false,
+} as const;
 /** A loaded, healthy entity with an event at the head of its queue. */
 const FACTS = {
   isLeaving: false,
@@ -18,6 +25,7 @@ const FACTS = {
   startsByItself: false,
   hasRunDelays: true,
   isIsolated: false,
+  isIntervening: false,
   machine: MACHINE,
   first: EVENT,
 } as const;
@@ -45,6 +53,22 @@ test.each<[string, object, string]>([
     'the inbox is read before delays run, since its rows may be older',
     { hasRunDelays: false, ...first({ type: 'inbox', needsRead: true }) },
     'read',
+  ],
+  [
+    'an intervention precedes the inbox and the delays',
+    { isIntervening: true, hasRunDelays: false, ...first({ type: 'inbox', needsRead: true }) },
+    'intervene',
+  ],
+  [
+    'a committed creation precedes a call',
+    { record: 'missing', machine: null, ...first({ needsInbox: true }) },
+    'readInbox',
+  ],
+  ['a replacement has its own write', first({ replaces: true }), 'runOne'],
+  [
+    'a replacement waits for all work',
+    { ...unstored(), ...first({ replaces: true, hasWaited: true }) },
+    'flush',
   ],
   ['due delays run before the first entry', { hasRunDelays: false }, 'runDelays'],
   ['further due delays get the next write', machine({ hasDueDelays: true }), 'storeOwnWork'],

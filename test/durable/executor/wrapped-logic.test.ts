@@ -19,6 +19,7 @@ import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
+import { Tracing } from '../../../src/durable/executor/tracing.ts';
 import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
 import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
@@ -51,6 +52,9 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     chance: () => 0,
     goOnAt: () => {},
     ask: () => {},
+    forward: () => {},
+    children: { started: () => {} },
+    tracing: new Tracing({}, 'things'),
     policies: LEGACY_POLICIES,
     watchesContext,
     transition: 0,
@@ -144,7 +148,7 @@ describe('a root that throws', () => {
 });
 
 test.each([true, false])(
-  'with watchesContext %s, in-place mutations are reported once',
+  'with watchesContext %s, a mutating action is reported once, and a mutating transition if true',
   (isWatched) => {
     const machine = setup({
       types: { context: {} as { readonly lines: number[] } },
@@ -163,7 +167,9 @@ test.each([true, false])(
     for (const type of ['go', 'go', 'clean', 'dirty', 'dirty']) root.send({ type });
     for (const effect of effects) effect.run();
     const told = ["A step of 'shop' for 'dirty' changes", "The action 'shop:push' changes"];
-    expect(warnings).toEqual(isWatched ? told.map((text) => expect.stringContaining(text)) : []);
+    expect(warnings).toEqual(
+      told.slice(isWatched ? 0 : 1).map((text) => expect.stringContaining(text)),
+    );
   },
 );
 

@@ -98,6 +98,8 @@ export async function startProvider(
           store,
           ask,
           trace: ignore,
+          attempt: ignore,
+          fired: ignore,
           heartbeat: ignore,
           delay: ignore,
           stepWaited: ignore,

@@ -69,6 +69,11 @@ export interface ActionMatch {
 const SHOWN_CHARS = 80;
 /** Maximum number of distinct warnings about the actions of one kind. Later ones are dropped. */
 const MAX_WARNINGS = 100;
+/**
+ * How many runs of each action a process checks for a mutation of the context. The first run
+ * alone could miss it, as when the action sets a field to the value that it has already.
+ */
+const WATCHED_RUNS = 10;
 
 /** Maps between the action functions of one kind and their stored names. */
 export class ActionNames {
@@ -76,6 +81,8 @@ export class ActionNames {
   readonly #rootName: string;
   readonly #names = new WeakMap<Exec, { readonly name: string; readonly action: Action }>();
   readonly #warned = new Set<string>();
+  /** How often each action has been checked for a mutation of the context, by its name. */
+  readonly #watched = new Map<string | undefined, number>();
 
   constructor(root: AnyActorLogic, name: string) {
     this.#root = root;
@@ -159,7 +166,8 @@ export class ActionNames {
     const name = named?.name;
     if (name === undefined) this.#warnOfNoName(host, exec);
     const run = () => {
-      const hasChanged = host.watchesContext ? contextWatch(info.context) : null;
+      const hasChanged =
+        host.watchesContext || this.#isNew(name) ? contextWatch(info.context) : null;
       const check = () => {
         if (hasChanged?.()) this.warnOfChange(host, `The action ${labelOf(exec, name)}`);
       };
@@ -197,9 +205,16 @@ export class ActionNames {
     return { self, transition, kind: 'other', run, store };
   }
 
+  /** Counts a run of the action, and returns whether it is among the first ones. */
+  #isNew(name: string | undefined): boolean {
+    const runs = this.#watched.get(name) ?? 0;
+    if (runs < WATCHED_RUNS) this.#watched.set(name, runs + 1);
+    return runs < WATCHED_RUNS;
+  }
+
   /** Warns that code has mutated a context. `who` names that code in the message. */
   warnOfChange(host: EffectHost, who: string): void {
-    this.#warnOnce(
+    this.warnOnce(
       host,
       `${who} changes the context in place, so what is stored may differ from what the machine has`,
       'Return new objects from assign(), and change the context nowhere else.',
@@ -211,7 +226,7 @@ export class ActionNames {
    * process could not find it to run it after a crash.
    */
   #warnOfNoName(host: EffectHost, exec: Exec): void {
-    this.#warnOnce(
+    this.warnOnce(
       host,
       `The enqueued action ${labelOf(exec, undefined)} has no name, so a crash may keep it from running`,
       "Put it into setup({ actions: { name } }), and write enqueue({ type: 'name', params }).",
@@ -219,14 +234,15 @@ export class ActionNames {
   }
 
   #warnOfPromise(host: EffectHost, label: string): void {
-    this.#warnOnce(
+    this.warnOnce(
       host,
       `The action ${label} returns a promise that nothing awaits, so its work is lost if it fails or the process ends`,
       "Invoke the work as a `step` of 'chartmesh/machine', which is stored and retried.",
     );
   }
 
-  #warnOnce(host: EffectHost, what: string, remedy: string): void {
+  /** Reports a mistake in the machine, once for all entities of its kind. */
+  warnOnce(host: Pick<EffectHost, 'warn'>, what: string, remedy: string): void {
     if (this.#warned.has(what) || this.#warned.size >= MAX_WARNINGS) return;
     this.#warned.add(what);
     host.warn(new NotDurableError(what, remedy));

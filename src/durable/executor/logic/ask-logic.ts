@@ -1,22 +1,30 @@
 /**
- * Runs an `askEntity` invocation inside an entity. The request is a stored message, written
- * together with the record that contains the invocation. The reply arrives as a row in the caller's
- * inbox, so the caller may be unloaded while it waits.
+ * Runs an `askEntity` or `runEntity` invocation inside an entity. The request is a stored message,
+ * written together with the record that contains the invocation. The reply arrives as a row in the
+ * caller's inbox, so the caller may be unloaded while it waits.
  */
-import type { AnyActorLogic, AnyActorRef, AnyActorScope } from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import { InvalidArgumentError } from '../../../errors/actors.ts';
 import { EntityError, isEntityErrorReason } from '../../../errors/durable.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { logicOf } from '../../../xstate/actors.ts';
-import { STOP_EVENT } from '../../../xstate/logic.ts';
+import { isInternalEvent, STOP_EVENT } from '../../../xstate/logic.ts';
 import { relay } from '../../../xstate/systems.ts';
 import type { Asked } from '../../machine/other-entities.ts';
 import type { Answer } from '../../record/entity-record.ts';
 import { keyFault } from '../../store/storable.ts';
 import { hostOf } from './hosts.ts';
-import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
+import {
+  type CodeState,
+  ended,
+  firstState,
+  GO_ON,
+  RESOLVED,
+  sendToSelf,
+  without,
+} from './invoked-state.ts';
 
 /**
  * The type of the event that delivers the reply to an `askEntity`. A timeout is stored as a delayed
@@ -32,7 +40,7 @@ const ID_PREFIX = '?';
 const wrapped = new WeakSet<AnyActorLogic>();
 
 export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
-  const ask = (state: CodeState, scope: AnyActorScope): CodeState => {
+  return wrapRequest((state, scope) => {
     const { key, payload = {} } = fieldsOf(state.input);
     const fault = inputFault(key, payload);
     if (fault !== null) {
@@ -51,8 +59,17 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
       host.schedule(scope.self, { id: DEADLINE_ID, event, delay: timeoutMs });
     }
     return { ...state, asked: to.id };
-  };
+  });
+}
 
+/**
+ * Creates the logic of an invocation that sends one request and ends with its reply. `ask` sends
+ * the request, and `forward` handles the events that the machine sends to the invocation.
+ */
+export function wrapRequest(
+  ask: (state: CodeState, scope: AnyActorScope) => CodeState,
+  forward?: (state: CodeState, event: EventObject, scope: AnyActorScope) => CodeState,
+): AnyActorLogic {
   const logic: AnyActorLogic = {
     getInitialSnapshot: firstState,
     getPersistedSnapshot: (state) => state,
@@ -71,6 +88,8 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
       hostOf(scope).markDirty();
       if (event.type === STOP_EVENT) return { ...state, status: 'stopped', input: undefined };
       if (event.type === GO_ON) return ask(state, scope);
+      if (event.type === RESOLVED) return ended(state, event.data);
+      if (forward && !isInternalEvent(event.type)) return forward(state, event, scope);
       const isAnswer = event.type === ANSWERED && state.asked !== undefined;
       return isAnswer ? ended(state, resultOf(state, event.answer)) : state;
     },
@@ -104,7 +123,7 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
  * Derives the request id from the invocation's idempotency key: `orders/o-1#7` gives `?7`. The
  * number after `#` is enough, because it is unique within the entity's lifetime.
  */
-function requestIdOf({ key }: CodeState): string {
+export function requestIdOf({ key }: Pick<CodeState, 'key'>): string {
   return ID_PREFIX + key.slice(key.lastIndexOf('#') + 1);
 }
 

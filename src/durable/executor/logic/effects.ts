@@ -2,13 +2,13 @@ import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { AbortCause } from '../../../errors/steps.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
-import type { Clock } from '../../../ports.ts';
+import type { Clock, Work } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
 import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
-import type { ActorPath, StoredEffect } from '../../record/entity-record.ts';
+import type { ActorPath, StoredActor, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
 
 /**
@@ -117,10 +117,18 @@ export interface EffectHost {
    */
   releaseDeferred(): void;
   /**
-   * Whether to detect actions that mutate the context in place, and warn about them. The check
-   * costs CPU time.
+   * Whether to check every transition and action for mutations of the context. That costs CPU time,
+   * so otherwise only the first runs of each action are checked.
    */
   readonly watchesContext: boolean;
+  /** Carries traces through the entity's work (see `Tracing`). */
+  readonly tracing: {
+    current(): string | undefined;
+    within<T>(trace: string | undefined, run: () => T): T;
+    attempt(step: string, attempt: number, trace: string | undefined): Work | undefined;
+  };
+  /** Is notified when a `runEntity` invocation has sent the request that creates its child. */
+  readonly children: { started(invocation: StoredActor): void };
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
    * Collects the transitions for the entity's history and change feeds. Null if the entity has
@@ -168,6 +176,8 @@ export interface EffectHost {
    * Adds a request for another entity to the next write. The reply comes back with the same `id`.
    */
   ask(to: EntityRef, event: EventObject, id: string): void;
+  /** Adds an event for the child of a `runEntity` invocation to the next write. */
+  forward(invocation: StoredActor, event: EventObject, isCancel: boolean): void;
   /** The actor's path from the root. Null if the actor is no longer part of the entity. */
   pathOf(actor: AnyActorRef): ActorPath | null;
 }

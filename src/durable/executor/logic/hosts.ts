@@ -3,13 +3,15 @@
  * It listens to inspection events, the only way in which XState reports new actors, events and
  * microsteps.
  */
+
 import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
 import { DURABLE } from '../../../limits/durable.ts';
-import { isUnnamed, parentOf, rename } from '../../../xstate/actors.ts';
+import { clockOf, isUnnamed, parentOf, rename } from '../../../xstate/actors.ts';
 import { edgesIn, type Inspection, replaceInspector } from '../../../xstate/inspection.ts';
 import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';
 import type { System } from '../../../xstate/systems.ts';
+import { withClock } from '../../machine/now.ts';
 import type { EffectHost } from './effects.ts';
 
 /**
@@ -93,7 +95,7 @@ export class HostedSystem {
     this.#self = self;
     this.#logic = logic;
     try {
-      return this.follow(run);
+      return withClock(clockOf(self), () => this.follow(run));
     } finally {
       this.#self = outerSelf;
       this.#logic = outerLogic;
@@ -103,7 +105,7 @@ export class HostedSystem {
 
   /**
    * Runs code that a transition has caused, such as the delivery of its `sendTo`. Events that this
-   * code sends do not count as external, and so do not reset the transition counter `#steps`. That
+   * code sends do not count as external, and so do not reset the transition counter. That
    * lets `countStep` detect actors that send each other events forever.
    */
   follow<T>(run: () => T): T {

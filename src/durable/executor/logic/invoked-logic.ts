@@ -3,7 +3,7 @@
  * immediately, but their code starts, stops and receives events only after the entity's record is
  * stored.
  */
-import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyActorScope } from 'xstate';
 import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { keepListeners } from '../../../xstate/actors.ts';
 import { endsByCompletion, endsByValue, hasReceivers, STOP_EVENT } from '../../../xstate/logic.ts';
@@ -11,7 +11,7 @@ import { persisted } from '../../../xstate/snapshots.ts';
 import { relay, withRelay } from '../../../xstate/systems.ts';
 import { throwIfFailed } from './effects.ts';
 import { hostOf, nameActor } from './hosts.ts';
-import { needsNoProcess, without } from './invoked-state.ts';
+import { ended, needsNoProcess, RESOLVED, without, withTrace } from './invoked-state.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
 const keys = new WeakMap<AnyActorRef, string>();
@@ -39,6 +39,11 @@ const promises = new WeakSet<AnyActorRef>();
  */
 export function isInvokedPromise(actor: AnyActorRef): boolean {
   return promises.has(actor) || actor.getSnapshot().step?.status === 'running';
+}
+
+/** Whether the actor is a promise whose code has not started in this process. */
+export function isUnstartedPromise(actor: AnyActorRef): boolean {
+  return promises.has(actor) && !keys.has(actor);
 }
 
 /**
@@ -78,7 +83,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         // Drop the event if the actor has ended or the entity accepts no more input. The invoked
         // code that sent the event is then about to be stopped.
         else if (!host.isInputStopped && self.getSnapshot().status === 'active') {
-          relay(system, ...message);
+          host.tracing.within(state.trace, () => relay(system, ...message));
           host.releaseDeferred();
         }
       }),
@@ -97,13 +102,15 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       nameActor(scope);
       const host = hostOf(scope);
       const kept = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(input) : input;
-      return { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
+      const state = { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
+      // A callback or an observable may send events for months, which no trace should last.
+      return isPromise ? withTrace(state, host) : state;
     },
     restoreSnapshot: (stored, scope) => {
-      const own = persisted(without(stored, 'step', 'asked'));
+      const own = persisted(without(stored, 'step', 'asked', 'cancel'));
       return logic.restoreSnapshot?.(own, scope) ?? own;
     },
-    start: (_state, scope) => {
+    start: ({ trace }, scope) => {
       const host = hostOf(scope);
       const { self } = scope;
       if (isPromise) promises.add(self);
@@ -111,9 +118,12 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         const at = host.pathOf(self);
         return at && ({ kind: 'start', at } as const);
       };
-      host.hold({ self, transition: null, kind: 'start', run: () => start(scope), store });
+      const hold = () =>
+        host.hold({ self, transition: null, kind: 'start', run: () => start(scope), store });
+      if (host.isRestoring) host.tracing.within(trace, hold);
+      else hold();
     },
-    transition: (state, event: EventObject, scope) => {
+    transition: (state, event, scope) => {
       const host = hostOf(scope);
       const { self } = scope;
       const pass = () => {
@@ -126,6 +136,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
         host.hold({ self, transition: null, kind: 'stop', run: pass, store: () => null });
         return { ...state, status: 'stopped', input: undefined };
       }
+      if (event.type === RESOLVED) return ended(state, event.data);
       if (!isCallback) return logic.transition(state, event, scope);
       const store = () => {
         const at = host.pathOf(self);

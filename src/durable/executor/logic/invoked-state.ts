@@ -2,9 +2,11 @@
  * The snapshot type of `step` and `askEntity` actors, and helpers for it. Inside an entity, these
  * actors do not run as promises. They run the logic in `step-logic.ts` and `ask-logic.ts`.
  */
+
 import type { AnyActorScope, AnyEventObject } from 'xstate';
 import { relay } from '../../../xstate/systems.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
+import type { EffectHost } from './effects.ts';
 import { hostOf, nameActor } from './hosts.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
@@ -14,7 +16,12 @@ import { withoutKeptReplyTo } from './whole-events.ts';
  */
 export const GO_ON = 'xstate.step.next';
 
-export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked'> & {
+/** The event by which `resolve` ends an invocation. Its field `data` is an `InvocationResult`. */
+export const RESOLVED = 'xstate.step.resolved';
+
+export type InvocationResult = { readonly output: unknown } | { readonly error: unknown };
+
+export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked' | 'cancel' | 'trace'> & {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly output: unknown;
   readonly error: unknown;
@@ -25,13 +32,17 @@ export function firstState(scope: AnyActorScope, given: unknown): CodeState {
   nameActor(scope);
   const host = hostOf(scope);
   const input = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(given) : given;
-  return { status: 'active', output: undefined, error: undefined, input, key: host.nextKey() };
+  const key = host.nextKey();
+  return withTrace({ status: 'active', output: undefined, error: undefined, input, key }, host);
 }
 
-export function ended(
-  { key }: CodeState,
-  result: { readonly output: unknown } | { readonly error: unknown },
-): CodeState {
+/** Adds the current trace, if there is one, so that the invocation continues it after a restore. */
+export function withTrace<const TState extends object>(state: TState, host: EffectHost): TState {
+  const trace = host.tracing.current();
+  return trace === undefined ? state : { ...state, trace };
+}
+
+export function ended({ key }: CodeState, result: InvocationResult): CodeState {
   const status = 'error' in result ? 'error' : 'done';
   return { status, output: undefined, error: undefined, input: undefined, key, ...result };
 }
@@ -41,7 +52,10 @@ export function ended(
  * actor's type of logic, for example from a step to a promise. The fields of the old type must then
  * go.
  */
-export function without(stored: object, ...fields: readonly ('step' | 'asked')[]): object {
+export function without(
+  stored: object,
+  ...fields: readonly ('step' | 'asked' | 'cancel')[]
+): object {
   const isKept = (name: string) => !fields.some((field) => field === name);
   return Object.fromEntries(Object.entries(stored).filter(([name]) => isKept(name)));
 }

@@ -3,12 +3,14 @@ import { UnstorableMachineError } from '../../../errors/durable.ts';
 import { isMachine } from '../../../xstate/machines.ts';
 import { checkDeferrals } from '../../machine/defer.ts';
 import { askedBy } from '../../machine/other-entities.ts';
+import { runBy } from '../../machine/run-entity.ts';
 import { rulesOf } from '../../machine/step.ts';
 import { ActionNames, childrenOf } from './action-names.ts';
 import { wrapAsk } from './ask-logic.ts';
 import { wrapInvoked } from './invoked-logic.ts';
 import { checkMachine, checkRelease } from './machine-checks.ts';
 import { type Kind, wrapComputing } from './machine-logic.ts';
+import { wrapRun } from './run-logic.ts';
 import { wrapStep } from './step-logic.ts';
 
 export { isMachine };
@@ -61,7 +63,8 @@ export function prepareMachine(machine: AnyActorLogic, name: string): PreparedMa
 }
 
 function wrapCode(logic: AnyActorLogic, name: string): AnyActorLogic {
-  const [rules, asked] = [rulesOf(logic), askedBy(logic)];
+  const [rules, asked, run] = [rulesOf(logic), askedBy(logic), runBy(logic)];
   if (rules) return wrapStep(rules);
+  if (run) return wrapRun(run);
   return asked ? wrapAsk(asked) : wrapInvoked(logic, name);
 }

@@ -170,17 +170,33 @@ export class StepAttempt implements TicketHolder {
     if (isLimited(this.#rules)) {
       host.permitSource.waited?.(name.step, Math.max(0, clock.wallNow() - this.#position.queuedAt));
     }
-    this.#abort = attempts.begin(name, () =>
+    const span = host.tracing.attempt(name.step, attempt, this.#trace);
+    const run = () =>
       runAttempt(this.#rules, { input, key, attempt, progress: copy }, clock, {
-        succeeded: (output) => this.#finish(STEP_EVENT.succeeded, output),
-        failed: (error) => this.#finish(STEP_EVENT.failed, error),
+        succeeded: (output) => {
+          span?.end(false);
+          this.#finish(STEP_EVENT.succeeded, output);
+        },
+        failed: (error) => {
+          span?.end(true, error instanceof StepError ? error.reason : undefined);
+          this.#finish(STEP_EVENT.failed, error);
+        },
         reported: (value) => this.#keepReport(value),
         settled: () => {
           attempts.end(name);
           this.#releasePermit();
         },
-      }),
-    );
+      });
+    const abort = attempts.begin(name, span ? () => span.run(run) : run);
+    this.#abort = (cause) => {
+      span?.end(true, cause);
+      abort(cause);
+    };
+  }
+
+  /** The trace in which the step started. */
+  get #trace(): string | undefined {
+    return this.#scope.self.getSnapshot().trace;
   }
 
   /** Stops counting the attempt as running, once the record with its outcome is stored. */
@@ -279,7 +295,8 @@ export class StepAttempt implements TicketHolder {
   }
 
   #send(type: string, data?: unknown): void {
-    if (!this.#host.isInputStopped && this.#isActive) sendToSelf(this.#scope, { type, data });
+    if (this.#host.isInputStopped || !this.#isActive) return;
+    this.#host.tracing.within(this.#trace, () => sendToSelf(this.#scope, { type, data }));
   }
 
   checkOverdue(): void {

@@ -22,7 +22,16 @@ import { isLastError, isLimited, retryDelayMs, type StepRules } from '../../mach
 import { groupOf, ownKeyOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
-import { type CodeState, ended, firstState, GO_ON, sendToSelf, without } from './invoked-state.ts';
+import {
+  type CodeState,
+  ended,
+  firstState,
+  GO_ON,
+  type InvocationResult,
+  RESOLVED,
+  sendToSelf,
+  without,
+} from './invoked-state.ts';
 import { latestAttempts as attempts, STEP_EVENT, StepAttempt, stepName } from './step-attempt.ts';
 
 const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, retryAt: null };
@@ -106,9 +115,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     return { ...step, progress: report.progress, hasAdvanced: true };
   };
 
-  const succeed = (state: CodeState, scope: AnyActorScope, output: unknown): CodeState => {
+  const finish = (state: CodeState, scope: AnyActorScope, result: InvocationResult): CodeState => {
     attempts.get(scope.self)?.closeOnceStored();
-    return ended(state, { output });
+    return ended(state, result);
   };
 
   const fail = (state: CodeState, scope: AnyActorScope, error: unknown): CodeState => {
@@ -153,7 +162,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       }
     },
     getPersistedSnapshot: (state) => state,
-    restoreSnapshot: (stored) => without(stored, 'asked'),
+    restoreSnapshot: (stored) => without(stored, 'asked', 'cancel'),
     start: (state: CodeState, scope) => {
       const { status, step } = state;
       const host = hostOf(scope);
@@ -181,7 +190,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
         case STEP_EVENT.reported:
           return { ...state, step: withReport(state, scope) };
         case STEP_EVENT.succeeded:
-          return succeed(state, scope, data);
+          return finish(state, scope, { output: data });
+        case RESOLVED:
+          return finish(state, scope, data);
         case STEP_EVENT.failed:
           return fail(state, scope, data);
         case STEP_EVENT.handedOver:

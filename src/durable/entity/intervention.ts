@@ -1,0 +1,62 @@
+/** What an operator can send with a `retry` command: the result of a step, or an event. */
+import type { EventObject } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+import type { Execution, Refusal } from '../executor/execution.ts';
+import { checkEvent, InvalidEventError, passSchema } from './event-checks.ts';
+import type { EntityKind } from './kind.ts';
+
+export type Intervention =
+  | { readonly event: EventObject }
+  | { readonly step: string; readonly output: unknown }
+  | { readonly step: string; readonly error: string };
+
+/** Validates an intervention that another process has sent. Null if it is malformed. */
+export function readIntervention(sent: unknown): Intervention | null {
+  const { event, step, output, error } = fieldsOf(sent);
+  if (typeof step === 'string')
+    return typeof error === 'string' ? { step, error } : { step, output };
+  try {
+    checkEvent(event);
+    return { event };
+  } catch {
+    return null;
+  }
+}
+
+/** Runs an intervention in the machine. Returns the reason if the machine refuses it. */
+export function intervene(
+  execution: Execution,
+  given: Intervention,
+  by: string | null,
+  kind: EntityKind,
+): Refusal | null {
+  if (execution.isFinished) return { reason: 'finished', cause: undefined };
+  if ('event' in given) return take(execution, given.event, by, kind);
+  if ('output' in given) return execution.resolve(given.step, { output: given.output }, by);
+  // `retryable: false` makes `isDefiniteFailure` pass: the operator knows that the call has failed.
+  const error = Object.assign(new Error(given.error), { retryable: false });
+  return execution.resolve(given.step, { error }, by);
+}
+
+function take(
+  execution: Execution,
+  given: EventObject,
+  by: string | null,
+  { schema }: EntityKind,
+): Refusal | null {
+  let event: EventObject;
+  try {
+    event = schema ? passSchema(schema, given) : given;
+  } catch (cause) {
+    if (cause instanceof InvalidEventError) return { reason: 'invalid', cause };
+    throw cause;
+  }
+  // A state defers an event so that it cannot overtake a step, whose outcome is unknown here.
+  if (execution.deferred.defers(event)) {
+    const remedy = 'end its step with resolve(), and then send the event';
+    const cause = new TypeError(`the state defers "${event.type}": ${remedy}`);
+    return { reason: 'no_transition', cause };
+  }
+  execution.transitions?.expect(event, by);
+  return execution.take(event, undefined, true);
+}

@@ -1,0 +1,59 @@
+/**
+ * Runs a `runEntity` invocation. It is a request that creates the child entity, and that stays open
+ * until the child finishes. `child-entities.ts` sends the `cancel` if the invocation ends first.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { AnyActorLogic, AnyActorScope, EventObject } from 'xstate';
+import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { InvalidArgumentError } from '../../../errors/actors.ts';
+import { unknownName } from '../../../errors/unknown-name.ts';
+import { preview } from '../../../errors.ts';
+import { fieldsOf } from '../../../fields.ts';
+import type { Run } from '../../machine/run-entity.ts';
+import { runRequest } from '../../record/child-message.ts';
+import { keyFault } from '../../store/storable.ts';
+import { requestIdOf, wrapRequest } from './ask-logic.ts';
+import { hostOf } from './hosts.ts';
+import { type CodeState, ended } from './invoked-state.ts';
+
+export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
+  const create = (state: CodeState, scope: AnyActorScope): CodeState => {
+    if (state.asked !== undefined) return state;
+    const { key = defaultKeyOf(state), input } = fieldsOf(state.input);
+    const fault = inputFault(state.input, key);
+    if (fault !== null) {
+      const reason = `the input of runEntity(${preview(kind)}) is { key, input }, but ${fault}`;
+      return ended(state, { error: new InvalidArgumentError(reason, 'input') });
+    }
+    const child = new EntityRef({ entities: null }, kind, String(key));
+    const next = { ...state, asked: child.id, cancel };
+    const host = hostOf(scope);
+    host.ask(child, runRequest(input), requestIdOf(state));
+    host.children.started(next);
+    return next;
+  };
+
+  const forward = (given: CodeState, event: EventObject, scope: AnyActorScope): CodeState => {
+    // An entry action may send an event before XState has started the invocation.
+    const state = create(given, scope);
+    if (state.status !== 'active') return state;
+    const { replyTo: _, ...fields } = fieldsOf(event);
+    const isCancel = isDeepStrictEqual(fields, cancel);
+    hostOf(scope).forward(state, event, isCancel);
+    return isCancel ? { ...state, cancel: null } : state;
+  };
+
+  return wrapRequest(create, forward);
+}
+
+/** Derives a child's key from the invocation's: `orders/o-1/Ab3dEf9x#2` gives `o-1.Ab3dEf9x.2`. */
+function defaultKeyOf({ key }: CodeState): string {
+  return key.slice(key.indexOf('/') + 1).replace(/\/([^/#]*)#([^/#]*)$/, '.$1.$2');
+}
+
+function inputFault(given: unknown = {}, key: unknown): string | null {
+  if (typeof given !== 'object' || given === null) return `got ${preview(given)}`;
+  const unknown = unknownName(Object.keys(given), ['key', 'input']);
+  const fault = keyFault(key);
+  return unknown ? `has an ${unknown}` : fault && `the key ${fault}`;
+}

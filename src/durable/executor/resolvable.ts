@@ -1,0 +1,45 @@
+/** Finds the invocation that an operator names in a call of `resolve`. */
+import type { AnyActorRef } from 'xstate';
+import { preview } from '../../errors.ts';
+import type { ActorTree } from './actor-tree.ts';
+import { isAsking } from './logic/ask-logic.ts';
+import { isInvokedPromise, isUnstartedPromise } from './logic/invoked-logic.ts';
+import { latestAttempts } from './logic/step-attempt.ts';
+
+/** The number of paths that an error lists. An entity may have hundreds of invocations. */
+const MAX_LISTED = 10;
+
+/**
+ * Returns the invocation with this path, or else the only one with this name in `setup`. Returns an
+ * error if there is none, or if its code is running and so may still produce another result.
+ */
+export function resolvableIn(tree: ActorTree, name: string): AnyActorRef | Error {
+  const pathOf = (actor: AnyActorRef) => tree.pathOf(actor)?.join('/');
+  const listOf = (actors: readonly AnyActorRef[]) =>
+    actors
+      .slice(0, MAX_LISTED)
+      .map((each) => preview(pathOf(each)))
+      .join(', ');
+  const all = tree.running(
+    (actor) => isAsking(actor) || 'step' in actor.getSnapshot() || isInvokedPromise(actor),
+  );
+  const atPath = all.filter((actor) => pathOf(actor) === name);
+  const found = atPath.length > 0 ? atPath : all.filter(({ src }) => src === name);
+  const [only] = found;
+  if (only === undefined) {
+    const others = all.length > 0 ? `it waits for ${listOf(all)}` : 'it waits for none';
+    return new Error(`the entity has no step ${preview(name)}: ${others}`);
+  }
+  if (found.length > 1) {
+    const count = `${found.length} steps are named ${preview(name)}`;
+    return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
+  }
+  if (!isRunning(only)) return only;
+  return new Error(`an attempt of ${preview(name)} is running: wait until it has ended`);
+}
+
+/** A restored step may have the status `running`, although its attempt ended with its process. */
+function isRunning(actor: AnyActorRef): boolean {
+  if (!isInvokedPromise(actor)) return false;
+  return 'step' in actor.getSnapshot() ? latestAttempts.has(actor) : !isUnstartedPromise(actor);
+}

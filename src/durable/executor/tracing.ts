@@ -1,0 +1,61 @@
+/**
+ * Keeps track of the trace to which an entity's present work belongs. A trace is stored with the
+ * work that it has started, such as an invocation, a delay or a deferred event, and is resumed when
+ * that work continues. Without telemetry, each method only checks `probe`.
+ */
+import type { Counters, Work } from '../../ports.ts';
+
+export class Tracing {
+  /** The span in which the machine is computing. Its effects and messages inherit it. */
+  work: Work | null = null;
+  readonly #counters: Pick<Counters, 'probe'>;
+  readonly #kind: string;
+
+  constructor(counters: Pick<Counters, 'probe'>, kind: string) {
+    this.#counters = counters;
+    this.#kind = kind;
+  }
+
+  /** The trace of the present work, as a W3C `traceparent`; undefined if there is none. */
+  current(): string | undefined {
+    const { probe } = this.#counters;
+    if (!probe) return undefined;
+    return this.work ? this.work.run(() => probe.trace()) : probe.trace();
+  }
+
+  /** Runs a computation as part of `work`. */
+  during<T>(work: Work | undefined, run: () => T): T {
+    const outer = this.work;
+    this.work = work ?? null;
+    try {
+      return run();
+    } finally {
+      this.work = outer;
+    }
+  }
+
+  /** The work of a stored trace. It is no span of its own. */
+  resume(trace: string | undefined): Work | undefined {
+    return trace === undefined ? undefined : this.#counters.probe?.resume(trace);
+  }
+
+  /** Runs a computation as part of a stored trace. */
+  within<T>(trace: string | undefined, run: () => T): T {
+    return this.during(this.resume(trace), run);
+  }
+
+  /** Starts the span of a step's attempt, within the trace in which the step started. */
+  attempt(step: string, attempt: number, trace: string | undefined): Work | undefined {
+    return this.#counters.probe?.attempt(this.#kind, step, attempt, trace);
+  }
+
+  /**
+   * Runs the event of a delay in a new trace, with a link to the trace that scheduled it. A delay
+   * may last months, which no trace should.
+   */
+  delayed(link: string | undefined, run: () => void): void {
+    const work = this.#counters.probe?.fired(this.#kind, link);
+    this.during(work, run);
+    work?.end(false);
+  }
+}

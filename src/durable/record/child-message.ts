@@ -1,0 +1,49 @@
+/**
+ * The events in which a parent's messages travel to its child entity. They are ordinary messages
+ * whose event type has XState's prefix. So no caller can send them, and a release without child
+ * entities refuses them with a reply, instead of leaving the parent waiting.
+ */
+import type { EventObject } from 'xstate';
+import { fieldsOf } from '../../fields.ts';
+
+const RUN = 'xstate.entity.run';
+const FOR_CHILD = 'xstate.entity.event';
+
+/** An event from a parent, which only its child may get. */
+export interface ForChild {
+  /** The id of the request that has created the child, as `forwardedId` returns it. */
+  readonly run: string;
+  readonly event: unknown;
+  /** True for the event `cancel` of `runEntity`, which is dropped if the child has ended. */
+  readonly isCancel: boolean;
+}
+
+/** The request that creates a child. Its reply is the child's output. */
+export function runRequest(input: unknown): EventObject {
+  return Object.assign({ type: RUN }, { input });
+}
+
+export function isRunRequest(event: unknown): boolean {
+  return fieldsOf(event).type === RUN;
+}
+
+/** Wraps an event. Its `replyTo` moves to the wrapper, where messages have theirs. */
+export function forChild({ run, event: whole, isCancel }: ForChild): EventObject {
+  const { replyTo, ...event } = fieldsOf(whole);
+  const wrapper = { type: FOR_CHILD, run, event, isCancel };
+  return replyTo === undefined ? wrapper : Object.assign(wrapper, { replyTo });
+}
+
+/** Unwraps the result of `forChild`. Null for any other event. */
+export function readForChild(wrapper: unknown): ForChild | null {
+  const { type, run, event, isCancel, replyTo } = fieldsOf(wrapper);
+  if (type !== FOR_CHILD) return null;
+  const whole = replyTo === undefined ? event : { ...fieldsOf(event), replyTo };
+  return { run: String(run), event: whole, isCancel: isCancel === true };
+}
+
+/** The event of a message as its sender wrote it, for dead letters. */
+export function unwrapped(event: unknown): unknown {
+  if (isRunRequest(event)) return { type: 'xstate.init', input: fieldsOf(event).input };
+  return readForChild(event)?.event ?? event;
+}

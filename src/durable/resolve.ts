@@ -1,0 +1,111 @@
+/** Implements `resolve`, and derives the types of its arguments from the machine. */
+import type { AnyActorLogic, AnyStateMachine, OutputFrom, StateMachine } from 'xstate';
+import type { AskOptions } from '../actors/association/association.ts';
+import { checkAskOptions } from '../actors/association/deadlines.ts';
+import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import { checkBy, checkKey } from './entity/checked-strings.ts';
+import type { Router } from './routing/router.ts';
+
+export interface ResolveOptions extends AskOptions {
+  /** Who resolves the step, as recorded in the history. */
+  readonly by?: string | undefined;
+}
+
+/** How a step has ended: with the value for its `onDone`, or with the message of an error. */
+export type Resolution<TOutput = unknown> =
+  | { readonly output: TOutput; readonly error?: never }
+  | { readonly error: string; readonly output?: never };
+
+type ActorsOf<TMachine> =
+  TMachine extends StateMachine<
+    infer _1,
+    infer _2,
+    infer _3,
+    infer TActor,
+    infer _5,
+    infer _6,
+    infer _7,
+    infer _8,
+    infer _9,
+    infer _10,
+    infer _11,
+    infer _12,
+    infer _13,
+    infer _14,
+    infer _15
+  >
+    ? TActor
+    : { src: string; logic: AnyActorLogic; id: undefined };
+
+/**
+ * The names and ids of the steps among `TActor` and its child machines, each with its output. The
+ * depth is limited, because a machine may spawn itself.
+ */
+type Steps<TActor, TDepth extends unknown[] = []> = TActor extends {
+  src: infer TName extends string;
+  logic: infer TLogic extends AnyActorLogic;
+  id?: infer TId;
+}
+  ? string extends TName
+    ? { name: string; output: unknown }
+    : TLogic extends AnyStateMachine
+      ? TDepth['length'] extends 3
+        ? never
+        : Steps<ActorsOf<TLogic>, [...TDepth, unknown]>
+      : {
+          name: TName | (string extends TId ? never : Extract<TId, string>);
+          output: OutputFrom<TLogic>;
+        }
+  : never;
+
+/** Whether the string is a path, or is computed, so that the machine's type cannot know it. */
+type IsPath<TStep extends string> = TStep extends `${string}/${string}`
+  ? true
+  : Record<never, never> extends Record<TStep, unknown>
+    ? true
+    : false;
+
+/** `TStep` if it may name a step of the machine, and otherwise the names that do. */
+export type StepName<TMachine, TStep extends string> =
+  IsPath<TStep> extends true
+    ? TStep
+    : TStep extends Steps<ActorsOf<TMachine>>['name']
+      ? TStep
+      : Steps<ActorsOf<TMachine>>['name'];
+
+type OutputIn<TSteps, TStep> = TSteps extends { name: infer TName; output: infer TOutput }
+  ? TStep extends TName
+    ? TOutput
+    : never
+  : never;
+
+export type StepOutput<TMachine, TStep extends string> =
+  IsPath<TStep> extends true ? unknown : OutputIn<Steps<ActorsOf<TMachine>>, TStep>;
+
+export async function resolve(
+  router: Router,
+  kind: string,
+  key: string,
+  step: unknown,
+  resolution: unknown,
+  options: ResolveOptions = {},
+): Promise<void> {
+  checkAskOptions(options, 'by');
+  if (typeof step !== 'string' || step === '') {
+    throw new InvalidEntityOptionError(`resolve() takes the name of a step, got ${preview(step)}`);
+  }
+  const intervention = { step, ...resultIn(resolution) };
+  const command = { type: 'retry', intervention, by: checkBy(options.by) } as const;
+  await router.manage(kind, checkKey(key), command, options);
+}
+
+function resultIn(resolution: unknown) {
+  const { output, error } = fieldsOf(resolution);
+  const names = Object.keys(fieldsOf(resolution)).join();
+  if (names === 'output') return { output };
+  if (names === 'error' && typeof error === 'string' && error !== '') return { error };
+  const rule = 'resolve() takes { output }, or { error } with a message';
+  throw new InvalidEntityOptionError(`${rule}, got ${preview(resolution)}`);
+}

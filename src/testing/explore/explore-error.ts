@@ -31,6 +31,8 @@ export type ExploreErrorReason = keyof typeof ADVICE.hints;
 interface Details {
   readonly invariant?: string;
   readonly entries?: readonly TraceEntry[];
+  /** The lines of the trace. Default: those of `entries`. */
+  readonly trace?: readonly string[];
   readonly ending?: readonly string[];
   readonly replay?: string;
   readonly only?: readonly string[];
@@ -47,9 +49,11 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
   /** The faults and choices of the failed run, for the option `only`; null without such a run. */
   readonly only: readonly string[] | null;
   readonly #entries: readonly TraceEntry[];
+  readonly #trace: readonly string[];
 
   constructor(reason: ExploreErrorReason, summary: string, details: Details = {}) {
     const { invariant = null, entries = [], ending = [], replay = null, only = null } = details;
+    const { trace = entries.map(lineOf) } = details;
     const footer = [
       ...(replay === null ? [] : [`Repeat this run with { replay: '${replay}' }`]),
       ...(only?.length
@@ -57,17 +61,18 @@ export class ExploreError extends ReasonError<ExploreErrorReason> {
         : []),
     ];
     const data = ending.length > 0 ? ['At the end:', ...ending] : [];
-    const parts = [[summary], entries.map(lineOf), data, footer].filter(({ length }) => length > 0);
+    const parts = [[summary], trace, data, footer].filter(({ length }) => length > 0);
     super(parts.map((lines) => lines.join('\n')).join('\n\n'), reason, ADVICE, details);
     this.invariant = invariant;
     this.replay = replay;
     this.only = only;
     this.#entries = entries;
+    this.#trace = trace;
   }
 
   /** The lines of the failed run. A getter, so that test runners do not print them twice. */
   get trace(): readonly string[] {
-    return this.#entries.map(lineOf);
+    return this.#trace;
   }
 
   /** The failed run as data, with one entry for each line of `trace`. */

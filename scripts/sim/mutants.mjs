@@ -42,7 +42,11 @@ export const MUTANTS = [
   {
     name: 'records: the MAC is not verified',
     edits: [
-      edit('src/wire/framing/record.ts', '!this.#chain.macKey.verifies(parts, begun)', 'false'),
+      edit(
+        'src/wire/framing/record.ts',
+        '!verifiesMac(hmac.update(body), bodyAndTag.subarray(-TAG_BYTES))',
+        'false',
+      ),
     ],
   },
   {

@@ -1,5 +1,5 @@
 /** Derives all keys of a session from the stretched secret, the key exchange and the transcript. */
-import { hash, timingSafeEqual } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { mac } from './mac.ts';
 
 export const PROOF_BYTES = 32;
@@ -62,10 +62,6 @@ export class KeySchedule {
 /** Ratchets a key. The step is one-way, so a stolen key reveals no earlier key. */
 export function nextKey(key: Uint8Array): Uint8Array {
   return expand(extract(NOTHING, key), Buffer.from(`${LABEL}rekey`), NOTHING);
-}
-
-export function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && timingSafeEqual(a, b);
 }
 
 /** HKDF (RFC 5869) in its two steps, since Node.js's `hkdf` would extract again for each key. */

@@ -5,7 +5,7 @@
 import type { Hmac } from 'node:crypto';
 import { HEADER_BYTES, writeHeader } from './frame.ts';
 import { nextKey } from './keys.ts';
-import { MAC_BYTES, MacKey } from './mac.ts';
+import { beginMac, MAC_BYTES, verifiesMac, writeMac } from './mac.ts';
 
 export const TAG_BYTES = MAC_BYTES;
 
@@ -15,33 +15,13 @@ const PREFIX_BYTES = SEQUENCE_BYTES + HEADER_BYTES;
 /** Bytes to leave free before a body for `sealInPlace`. */
 export const RECORD_HEAD_BYTES = PREFIX_BYTES;
 
-/** The key of one direction of a session, which `ratchet` replaces by the next. */
-class Chain {
-  #key: Uint8Array;
-  #macKey: MacKey;
-
-  constructor(key: Uint8Array) {
-    this.#key = key;
-    this.#macKey = new MacKey(key);
-  }
-
-  get macKey(): MacKey {
-    return this.#macKey;
-  }
-
-  ratchet(): void {
-    this.#key = nextKey(this.#key);
-    this.#macKey = new MacKey(this.#key);
-  }
-}
-
 export class Sealer {
-  readonly #chain: Chain | null;
+  #key: Uint8Array | null;
   #sealed = 0;
 
   /** Without a key, records have no tag. */
   constructor(key: Uint8Array | null) {
-    this.#chain = key && new Chain(key);
+    this.#key = key;
   }
 
   /** The number of records since the last change of the key. */
@@ -63,59 +43,59 @@ export class Sealer {
   sealInPlace(type: number, padded: Buffer): Uint8Array {
     const end = padded.length - TAG_BYTES;
     const bodyBytes = end - PREFIX_BYTES;
-    if (!this.#chain) {
+    if (!this.#key) {
       writeHeader(padded, SEQUENCE_BYTES, bodyBytes, type);
       return padded.subarray(SEQUENCE_BYTES, end);
     }
     writeSequence(padded, this.#sealed);
     writeHeader(padded, SEQUENCE_BYTES, bodyBytes + TAG_BYTES, type);
-    this.#chain.macKey.sign([padded]);
+    writeMac(beginMac(this.#key).update(padded.subarray(0, end)), padded, end);
     this.#sealed += 1;
     return padded.subarray(SEQUENCE_BYTES);
   }
 
   /** Signs an unpadded body without copying it. Returns the pieces of the frame. */
   sealApart(type: number, body: Uint8Array): readonly Uint8Array[] {
-    const around = Buffer.allocUnsafe(PREFIX_BYTES + TAG_BYTES);
-    const head = around.subarray(SEQUENCE_BYTES, PREFIX_BYTES);
-    if (!this.#chain) {
+    const prefix = Buffer.allocUnsafe(PREFIX_BYTES);
+    const head = prefix.subarray(SEQUENCE_BYTES);
+    if (!this.#key) {
       writeHeader(head, 0, body.length, type);
       return [head, body];
     }
-    writeSequence(around, this.#sealed);
+    writeSequence(prefix, this.#sealed);
     writeHeader(head, 0, body.length + TAG_BYTES, type);
-    const tag = around.subarray(PREFIX_BYTES);
-    this.#chain.macKey.sign([around.subarray(0, PREFIX_BYTES), body, tag]);
+    const tag = Buffer.allocUnsafe(TAG_BYTES);
+    writeMac(beginMac(this.#key).update(prefix).update(body), tag, 0);
     this.#sealed += 1;
     return [head, body, tag];
   }
 
   ratchet(): void {
-    this.#chain?.ratchet();
+    this.#key &&= nextKey(this.#key);
     this.#sealed = 0;
   }
 }
 
 export class Opener {
-  readonly #chain: Chain | null;
+  #key: Uint8Array | null;
   readonly #prefix = Buffer.alloc(PREFIX_BYTES);
   #opened = 0;
   #isBroken = false;
   #begun: Hmac | null = null;
 
   constructor(key: Uint8Array | null) {
-    this.#chain = key && new Chain(key);
+    this.#key = key;
   }
 
   get tagBytes(): number {
-    return this.#chain ? TAG_BYTES : 0;
+    return this.#key ? TAG_BYTES : 0;
   }
 
   /**
    * Begins a record whose first bytes go to `add`. `open` gets the rest, and verifies the whole.
    */
   begin(type: number, length: number): void {
-    this.#begun = this.#chain?.macKey.begin().update(this.#prefixOf(type, length)) ?? null;
+    this.#begun = this.#key && this.#beginMac(this.#key, type, length);
   }
 
   add(piece: Uint8Array): void {
@@ -124,24 +104,24 @@ export class Opener {
 
   /** Returns the verified body. After the first invalid record the result is always null. */
   open(type: number, bodyAndTag: Uint8Array): Uint8Array | null {
-    if (!this.#chain) return bodyAndTag;
+    if (!this.#key) return bodyAndTag;
     if (this.#isBroken) return null;
-    const begun = this.#begun;
-    const parts = begun ? [bodyAndTag] : [this.#prefixOf(type, bodyAndTag.length), bodyAndTag];
+    const hmac = this.#begun ?? this.#beginMac(this.#key, type, bodyAndTag.length);
     this.#begun = null;
-    this.#isBroken = !this.#chain.macKey.verifies(parts, begun);
+    const body = bodyAndTag.subarray(0, -TAG_BYTES);
+    this.#isBroken = !verifiesMac(hmac.update(body), bodyAndTag.subarray(-TAG_BYTES));
     this.#opened += 1;
-    return this.#isBroken ? null : bodyAndTag.subarray(0, -TAG_BYTES);
+    return this.#isBroken ? null : body;
   }
 
-  #prefixOf(type: number, length: number): Buffer {
+  #beginMac(key: Uint8Array, type: number, length: number): Hmac {
     writeSequence(this.#prefix, this.#opened);
     writeHeader(this.#prefix, SEQUENCE_BYTES, length, type);
-    return this.#prefix;
+    return beginMac(key).update(this.#prefix);
   }
 
   ratchet(): void {
-    this.#chain?.ratchet();
+    this.#key &&= nextKey(this.#key);
     this.#opened = 0;
   }
 }

@@ -11,7 +11,8 @@
  */
 import type { KeyPair } from '../../ports.ts';
 import { FRAME, frame } from '../framing/frame.ts';
-import { isSame, KeySchedule, PROOF_BYTES, transcriptHash } from '../framing/keys.ts';
+import { KeySchedule, PROOF_BYTES, transcriptHash } from '../framing/keys.ts';
+import { isSameMac } from '../framing/mac.ts';
 import { EXT_TAG, NO_EXT, type Purpose, purposeExt } from './ext.ts';
 import {
   type Challenge,
@@ -150,7 +151,7 @@ export class DialerHandshake {
     const parts = type === FRAME.accept ? splitAnswer(body) : null;
     if (!parts || !this.#agreed) return failed('protocol');
     const { schedule, proof, terms } = this.#agreed;
-    if (!isSame(schedule.acceptorProof(proof, parts.answer), parts.proof)) return failed('auth');
+    if (!isSameMac(schedule.acceptorProof(proof, parts.answer), parts.proof)) return failed('auth');
     const answer = decodeAnswer(parts.answer);
     if (!answer) return failed('protocol');
     const [psk = null] = this.#config.psks;
@@ -246,7 +247,7 @@ export class AcceptorHandshake {
     // Tries every secret, even after a match: the time must not reveal the matching secret.
     const tries = secrets.map((psk) => {
       const schedule = new KeySchedule(psk, shared, transcript);
-      return { schedule, isRight: isSame(schedule.dialerProof(), body) };
+      return { schedule, isRight: isSameMac(schedule.dialerProof(), body) };
     });
     const index = tries.findIndex(({ isRight }) => isRight);
     const schedule = tries[index]?.schedule;

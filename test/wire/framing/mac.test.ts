@@ -1,7 +1,5 @@
-import { createHmac } from 'node:crypto';
-import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { MacKey, mac } from '../../../src/wire/framing/mac.ts';
+import { isSameMac, mac } from '../../../src/wire/framing/mac.ts';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 
@@ -22,20 +20,14 @@ test.each([
   expect(hex(mac(Buffer.from(key, 'hex'), Buffer.from(message)))).toBe(code);
 });
 
-test('messages of every length, in one part or two, have the same MAC as in Node.js', {
-  tags: 'slow',
-}, () => {
-  const bytes = (maxLength: number) => fc.uint8Array({ maxLength, size: 'max' });
-  fc.assert(
-    fc.property(bytes(80), bytes(200), bytes(9_000), (key, first, second) => {
-      const code = Buffer.alloc(40);
-      new MacKey(key).sign([first, second, code.subarray(4, 36)]);
-      const expected = createHmac('sha256', key).update(first).update(second).digest('hex');
-      expect(code.toString('hex')).toBe(`00000000${expected}00000000`);
-      const coded = Buffer.concat([second, code.subarray(4, 36)]);
-      expect(new MacKey(key).verifies([first, coded])).toBe(true);
-      expect(new MacKey(key).verifies([first, Uint8Array.of(0), coded])).toBe(false);
-    }),
-    { numRuns: 300 },
+test('the parts of a message have the MAC of their concatenation', () => {
+  const parts = ['what do ya ', '', 'want for nothing?'].map((part) => Buffer.from(part));
+  expect(hex(mac(Buffer.from('Jefe'), ...parts))).toBe(
+    '5bdcc146bf60754e6a042426089575c75a003f089d2739839dec58b964ec3843',
   );
+});
+
+test('MACs of different lengths are unequal, and comparing them does not throw', () => {
+  expect(isSameMac(new Uint8Array(32), new Uint8Array(32))).toBe(true);
+  expect(isSameMac(new Uint8Array(32), new Uint8Array(31))).toBe(false);
 });

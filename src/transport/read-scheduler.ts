@@ -6,6 +6,7 @@
  *
  * Unauthenticated links are read afterwards, usually one per turn. A member then waits for at most
  * one greeting, even in a flood. Long turns read more of them, or honest new nodes would time out.
+ * Only accepted links without TLS count as unauthenticated here.
  */
 
 // Captured at import, so that fake timers installed later have no effect here.

@@ -42,7 +42,9 @@ describe.each(PAGES)('%s', (page) => {
 test('ARCHITECTURE.md shows the layers that are checked', () => {
   const drawn = blockOf('ARCHITECTURE.md', '-> sharding ->');
   const layers = drawn.split(/->|,|[{}\s]/).filter((word) => word !== '');
-  const present = readdirSync(join(root, 'src')).map((name) => name.replace(/\.ts$/, ''));
+  const present = readdirSync(join(root, 'src'))
+    .filter((name) => name !== 'README.md')
+    .map((name) => name.replace(/\.ts$/, ''));
   expect(present.filter((name) => !layers.includes(name))).toEqual([]);
 
   const described = tableRows(section(read('ARCHITECTURE.md'), 'Layers')).flatMap(([folder = '']) =>

@@ -5,6 +5,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { npmCommand } from './npm-command.mjs';
+import { isFigure } from './verdict.mjs';
 
 const FIGURES_DIR = fileURLToPath(new URL('../../docs/figures/', import.meta.url));
 
@@ -21,24 +22,37 @@ const FIGURES_DIR = fileURLToPath(new URL('../../docs/figures/', import.meta.url
  * @property {string | null} seeds The range of seeds, or null without random input.
  * @property {readonly Row[]} rows
  * @property {readonly string[]} [notes] Information needed to judge the figures.
+ * @property {boolean} [judgesSpeed] Whether a figure that misses its goal fails the campaign, too.
  */
 
 /**
  * Prints the figures. With `--record` on the command line, also writes them to docs/figures. Sets
- * the exit code after a missed goal.
+ * the exit code if a guarantee has failed.
  *
  * @param {Figures} figures
  */
 export function report(figures) {
-  const { name, title, seeds, rows, notes = [] } = figures;
+  const { name, title, seeds, rows, notes = [], judgesSpeed = false } = figures;
+  const isJudged = (row) => judgesSpeed || !isFigure(row);
+  const resultOf = (row) => {
+    if (isJudged(row)) return row.ok ? 'passed' : 'FAILED';
+    return row.ok ? 'figure' : 'figure, above its goal';
+  };
   const command = npmCommand(process.argv).whole;
   console.log(`\n${title}`);
-  console.table(rows.map(({ what, goal, measured, ok }) => ({ what, goal, measured, ok })));
+  console.table(
+    rows.map((row) => ({
+      what: row.what,
+      goal: row.goal,
+      measured: row.measured,
+      result: resultOf(row),
+    })),
+  );
   for (const note of notes) console.log(`  ${note}`);
   const record = { name, title, command, seeds, ...circumstances(), rows, notes };
   console.log(JSON.stringify(record));
   if (process.argv.includes('--record')) save(record);
-  if (rows.some(({ ok }) => !ok)) process.exitCode = 1;
+  if (rows.some((row) => isJudged(row) && !row.ok)) process.exitCode = 1;
 }
 
 function save(record) {

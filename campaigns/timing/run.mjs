@@ -24,6 +24,7 @@ report({
   name: 'timing',
   title: 'The speed of real processes in the tests',
   seeds: null,
+  judgesSpeed: true,
   rows: [
     ...Object.entries(LIMITS).map(([name, [limit, unit]]) => slowest(name, limit, unit)),
     // Tests of real networks and short campaigns bring finished rows.

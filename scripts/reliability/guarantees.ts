@@ -6,7 +6,7 @@ export type Shown = readonly [label: string, recorded: string];
 export interface Summary {
   /** What the campaign does. */
   readonly about: string;
-  /** Without these, the row shows how many checks have passed. */
+  /** The row always shows how many checks have passed. */
   readonly shown?: readonly Shown[];
 }
 

@@ -2,6 +2,7 @@
 import { fileURLToPath } from 'node:url';
 import { expect } from 'vitest';
 import { COMMANDS } from '../../campaigns/support/commands.mjs';
+import { isFigure } from '../../campaigns/support/verdict.mjs';
 import { Program } from './program.ts';
 import { writeFigure } from './timing.ts';
 
@@ -32,7 +33,7 @@ export async function expectGoals(path: string, args: readonly string[] = []): P
     missed.filter((row) => !speeds.includes(row)),
     log,
   ).toEqual([]);
-  expect(code, log).toBe(missed.length === 0 ? 0 : 1);
+  expect(code, log).toBe(missed.every(isFigure) ? 0 : 1);
 }
 
 async function run(path: string, args: readonly string[]) {

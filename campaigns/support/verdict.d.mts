@@ -1,0 +1,1 @@
+export function isFigure(row: { readonly what: string; readonly goal: string }): boolean;

@@ -79,8 +79,12 @@ export class Model {
     const { IntrinsicType, ReflectionKind } = this.#typedoc;
     const described = new Set(exported.map(({ declaration }) => declaration));
     for (const [reflection, declaration] of this.#declarations) {
-      // An inherited member is described with its own type, if that is exported.
-      const isRepeated = reflection.inheritedFrom && described.has(declaration.parent);
+      // An inherited member is described with its own type, if that is exported and named as a base.
+      const bases = this.#declarations.get(reflection.parent)?.heritageClauses ?? [];
+      const isNamed = bases.some((base) =>
+        base.getText().split(/\W+/).includes(declaration.parent.name?.text),
+      );
+      const isRepeated = reflection.inheritedFrom && isNamed && described.has(declaration.parent);
       if (isRepeated || isForXState(reflection, declaration)) project.removeReflection(reflection);
     }
     // A mapped type, like that of the option `limits`, would repeat the table that it maps.

@@ -67,7 +67,11 @@ function exportSection(written, tables) {
     .split(/^(?=#+ )/m);
   const generated = tables.get(headingsOf(top)[0].name);
   if (generated) return blocks(top.replace(/```ts\n.*?```\n\n?/s, '').trim(), generated);
-  const kept = parts.filter((part) => !REPEATS.test(part) || part.includes('| Description |'));
+  // A base type that is not exported has no link, and its members are listed here.
+  const isHiddenBase = (part) => part.startsWith('### Extends\n') && !part.includes('](');
+  const kept = parts.filter(
+    (part) => !isHiddenBase(part) && (!REPEATS.test(part) || part.includes('| Description |')),
+  );
   const isDetail = (part) => /^#### [\w\\]+\.\S+\n/.test(part);
   const others = kept.filter((part) => !isDetail(part) && !part.startsWith('### Details\n'));
   const afterTable = others.findIndex((part) => /^\| (?:Property|Name) \|/m.test(part)) + 1;

@@ -516,7 +516,13 @@ export interface SimulationHooks {
   planned(entity: string, at: number | null): void;
 }
 
-/** The database of entities, as `postgresStore`, `sqliteStore` and `memoryStore` return it. */
+/**
+ * The database of entities, as `postgresStore`, `sqliteStore` and `memoryStore` return it.
+ *
+ * Its methods are private to chartmesh, and a release may add some. Wrapping a built-in store keeps
+ * working, but implementing a store is unsupported. A node works with a wrapper that forwards only
+ * the methods of an earlier release, and refuses by name a feature that needs more.
+ */
 export interface EntityStore extends ClusterStore {
   /**
    * Set only in simulations. Entities then run extra checks that are too slow for production.

@@ -29,4 +29,4 @@ jobs:
       - run: npm test
         env:
           # With CI set, a test that lacks root or a server fails instead of being skipped.
-          CI: ''
+          CI: ""

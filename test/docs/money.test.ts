@@ -56,14 +56,14 @@ function payment(machine: AnyStateMachine, options: ExploreOptions, paid = 'paid
 }
 const WRONG_PAYMENT = violates('charged once if paid, and otherwise not');
 
-const tutorial = () => blockOf('docs/tutorial.md', '// order.ts');
+const tutorial = () => blockOf('docs/start/tutorial.md', '// order.ts');
 const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const charge');
 const subscriptionPage = () => blockOf('docs/machines.md', '// subscription.mjs');
 
 function fixedTutorial(): string {
   const diffs = [
-    blockOf('docs/tutorial.md', '+import'),
-    blockOf('docs/tutorial.md', '+        onError'),
+    blockOf('docs/start/tutorial.md', '+import'),
+    blockOf('docs/start/tutorial.md', '+        onError'),
   ];
   return diffs.reduce((text, diff) => {
     const [from = '', to = ''] = diff.split('\n').map((line) => line.slice(1));

@@ -51,7 +51,7 @@ test('each arrow in the charts of the README is a transition of a node', () => {
 });
 
 test('the trace of the README is that of the tutorial, whose test runs it', () => {
-  expect(blockOf('README.md', 'Violated')).toBe(blockOf('docs/tutorial.md', 'Violated'));
+  expect(blockOf('README.md', 'Violated')).toBe(blockOf('docs/start/tutorial.md', 'Violated'));
 });
 
 test('the README names the supported versions of XState and RxJS', () => {

@@ -5,7 +5,7 @@
  * A name starts with the machine path: the kind's name, followed by the child machines that lead to
  * the action's machine, such as `orders/worker`. An action from `setup` adds its own name, as in
  * `orders/worker:notify`. An inline action adds its state's id, its index in that state and a hash
- * of its source code (see `inline-actions.ts`).
+ * of its source code (see `compat/inline-actions.ts`).
  */
 import { types } from 'node:util';
 import type {
@@ -19,9 +19,6 @@ import type {
 import { UnreadableRecordError } from '../../../errors/durable.ts';
 import { ActionRejectedError, NotDurableError } from '../../../errors/machines.ts';
 import { coreOf, invokedBy, isMachine, logicIn, statesOf } from '../../../xstate/machines.ts';
-import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
-import { contextWatch } from './context-watch.ts';
-import type { Effect, EffectHost } from './effects.ts';
 import {
   type Exec,
   InlineAction,
@@ -29,7 +26,10 @@ import {
   isExec,
   matchInline,
   withCurrentReplyHash,
-} from './inline-actions.ts';
+} from '../../compat/inline-actions.ts';
+import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
+import { contextWatch } from './context-watch.ts';
+import type { Effect, EffectHost } from './effects.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';
 
 type Info = ActionArgs<MachineContext, EventObject, EventObject>;

@@ -11,6 +11,7 @@ import {
   type StateNode,
   statesOf,
 } from '../../../xstate/machines.ts';
+import { pairsInOrder, rivalOf } from '../../compat/invoke-guesses.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { StoredActor, StoredChild } from '../../record/entity-record.ts';
 import * as incompatibilities from './incompatibilities.ts';
@@ -23,7 +24,6 @@ import {
   type Stage,
   started,
 } from './migrations.ts';
-import { givesInput, hasFixedInput } from './reconcile-inputs.ts';
 import { chartOf, pathString, type Traced } from './reconcile-states.ts';
 
 /**
@@ -406,15 +406,7 @@ function hasOtherCandidate(
 
 /**
  * Reports a running child that may have been matched to the wrong `invoke`. `slot` is the `invoke`
- * that it was matched to. A mistake is possible when the machine invokes the same actor in several
- * states, because a new version may have moved that work from one state to another.
- *
- * The check compares the child's stored input with the `input` of each `invoke` of that actor:
- * - If the child's id or a migration names the state of `slot`, the match is probably right. The
- *   child is reported only if its input fits another `invoke` and not `slot`.
- * - Otherwise the match is a guess. It passes only if the input fits `slot` and no other `invoke`.
- *
- * In an unchanged machine the ids match, so ordinary loads report nothing.
+ * that it was matched to. The entity halts if the mistake is sure, and otherwise gets a warning.
  */
 function reportAmbiguities(
   actor: MigratedActor,
@@ -423,47 +415,25 @@ function reportAmbiguities(
   pairs: Pairs<Child, Invocation>,
 ): void {
   const { machine, context, reportsAmbiguities } = actor;
-  const { id, src, snapshot } = child;
-  const { definition, node, index } = slot;
+  const { id, src } = child;
+  const { definition, node } = slot;
   if (machine === null || definition.src !== src) return;
-  const all = chartOf(machine).invokesOf(src);
-  if (all.length < 2) return;
   const hasStayed = hasId(child, slot) || child.byId?.node === node;
-  const state = reportsAmbiguities || !hasStayed ? { context } : undefined;
-  if (state === undefined && !hasFixedInput(definition)) return;
-  const isOwn = givesInput(definition, snapshot, state);
-  // `hasStayed` means that the child's id or state is the same as before. Such a child belongs to
-  // this `invoke` if their inputs are equal (`isOwn`). It is also accepted if it has no stored
-  // input, since the new version may simply have added an `input` to the `invoke`.
-  if (hasStayed && (isOwn || snapshot.input === undefined)) return;
-  const served = [...pairs.slotOf]
-    .filter(([other, at]) => other === child || givesInput(at.definition, other.snapshot, state))
-    .map(([, at]) => at.definition);
-  // Collect the other `invoke` entries to which the child might belong. Skip those in the child's
-  // own state that have no id, because `pairDuplicates` already warns about them.
-  const isDuplicate = (other: (typeof all)[number]) =>
-    other.node === node && child.byId?.node === node && !namesInvoke(node, other.index);
-  const candidates = all.filter((each) => !served.includes(each.definition) && !isDuplicate(each));
-  const likely = candidates.filter((each) => givesInput(each.definition, snapshot, state));
-  const hasWord = hasStayed || isLedTo(actor, node);
-  const matchesHere = hasWord ? isOwn || likely.length === 0 : isOwn && likely.length === 0;
-  const candidate = likely[0] ?? candidates[0];
-  if (matchesHere || candidate === undefined) return;
-  // Halt the entity only if the child's input proves that it belongs to another `invoke`. Otherwise
-  // just warn. The proof must be stronger if the child's id or state is unchanged (`hasStayed`):
-  // - Both `invoke` entries must have a constant `input`. An input function may return a different
-  //   value than it did when the child started.
-  // - The child's id must not be the explicit `id` of the matched `invoke`.
-  const isSure = hasStayed
-    ? actor.removedWork === 'halts' &&
-      likely.some((each) => hasFixedInput(each.definition)) &&
-      hasFixedInput(definition) &&
-      !(namesInvoke(node, index) && idAt(slot) === id)
-    : isOwn === false && likely.length > 0;
-  const incompatibility = isSure
+  const found = rivalOf({
+    child,
+    slot,
+    all: chartOf(machine).invokesOf(src),
+    matches: pairs.slotOf,
+    hasStayed,
+    isLedTo: () => isLedTo(actor, node),
+    state: reportsAmbiguities || !hasStayed ? { context } : undefined,
+    haltsIfMoved: actor.removedWork === 'halts',
+  });
+  if (found === null) return;
+  const incompatibility = found.isSure
     ? incompatibilities.movedInvocation
     : incompatibilities.ambiguousInvocation;
-  actor.report(incompatibility(src, id, pathString(node), pathString(candidate.node)));
+  actor.report(incompatibility(src, id, pathString(node), pathString(found.rival.node)));
 }
 
 /** Whether the last migration maps one of this actor's stored states to the state `node`. */
@@ -494,7 +464,7 @@ function pairDuplicates(
     const unnamed = slots.filter(({ node, index }) => !namesInvoke(node, index));
     const matching = [unnamed, slots].find(({ length }) => length === duplicates.length);
     duplicates.sort((a, b) => (a.byId?.index ?? 0) - (b.byId?.index ?? 0));
-    if (matching) pairInOrder(duplicates, matching, pairs);
+    for (const [child, slot] of pairsInOrder(duplicates, matching ?? [])) pairs.pair(child, slot);
     const matters = duplicates.some(isRunning) || started('actors', actor.stages).includes(src);
     if (!actor.isActive || !matters || matching?.length === 1) continue;
     // The state may have more or fewer stored children than `invoke` entries. That halts the entity
@@ -505,40 +475,6 @@ function pairDuplicates(
       ? incompatibilities.unmatchedDuplicate
       : incompatibilities.duplicatesByOrder;
     actor.report(incompatibility(src, id, pathString(byId.node)));
-  }
-}
-
-/**
- * Pairs stored children with `invoke` entries, where all belong to one state and have the same
- * `src`. By default the first child gets the first entry, and so on. But a new version may have
- * reordered the entries, so a child whose stored input equals the constant `input` of an entry gets
- * that entry, whatever its position.
- */
-function pairInOrder(
-  duplicates: readonly Child[],
-  slots: readonly Invocation[],
-  pairs: Pairs<Child, Invocation>,
-): void {
-  const suits = (duplicate: Child, slot: Invocation) =>
-    givesInput(slot.definition, duplicate.snapshot);
-  for (const [at, duplicate] of duplicates.entries()) {
-    const slot = slots[at];
-    if (slot && suits(duplicate, slot)) pairs.pair(duplicate, slot);
-  }
-  // Next, handle reordered `invoke` entries. If the entry at a child's position has a constant
-  // `input` that differs from the child's, look for the entry whose `input` is equal. Input
-  // functions are not called here, so a child whose position has one is paired by order below.
-  const moved = duplicates.filter(
-    (duplicate, at) => slots[at] && suits(duplicate, slots[at]) === false,
-  );
-  pairs.pairSingle(
-    moved,
-    (duplicate, slot) => slots.includes(slot) && suits(duplicate, slot) === true,
-  );
-  const free = slots.filter((slot) => pairs.free.has(slot));
-  for (const [at, duplicate] of duplicates.filter((each) => !pairs.slotOf.has(each)).entries()) {
-    const slot = free[at];
-    if (slot) pairs.pair(duplicate, slot);
   }
 }
 

@@ -3,12 +3,14 @@
  * its position and a hash of its source code. Both can change although the action does not, as in a
  * minified build. So a record also stores a signature: hashes of the parts of the code that build
  * tools keep. Another build uses it to find the action, or to report an ambiguous match.
+ *
+ * Released machines rely on this guess. Add no case: `requireNames` is the remedy.
  */
 import type { ExecutableActionObject } from 'xstate';
-import { answerOf } from '../../../actors/refs/reply.ts';
-import { fieldsOf } from '../../../fields.ts';
-import type { StateNode } from '../../../xstate/machines.ts';
-import type { ActionSignature } from '../../record/entity-record.ts';
+import { answerOf } from '../../actors/refs/reply.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { StateNode } from '../../xstate/machines.ts';
+import type { ActionSignature } from '../record/entity-record.ts';
 import { sourceWords } from './source-words.ts';
 
 export type Exec = NonNullable<ExecutableActionObject['exec']>;

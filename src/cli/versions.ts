@@ -28,7 +28,8 @@ function commandOf(scan: typeof checkKind): StoreCommand {
             line.show(`${kind.name}: so far ${numbersOf(progress)}`);
           const report = await scan(kind, { store, clusterName, onProgress }).finally(line.clear);
           const facts = { kind: kind.name, version: definitionOf(kind).version, ...report };
-          printer.say(linesOf(facts, clusterName), facts);
+          const notes = (report.notes ?? []).map((text) => `  note: ${text}`);
+          printer.say([...linesOf(facts, clusterName), ...notes], facts);
           if (!facts.ok || (flags.strict && report.warnings.length > 0)) code = 1;
           if (report.total === 0 && facts.ok) {
             const hint = 'Unless the kind is new, this may be the wrong database: see --store.';

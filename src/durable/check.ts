@@ -1,12 +1,14 @@
 /**
  * Checks stored entities against the current machine before a deploy, and migrates them after it.
  */
+
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { unknownName } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
+import { unnamedPartsOf } from './executor/logic/unnamed-parts.ts';
 import { type AnyKind, definitionOf, isKind } from './kind.ts';
 import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
 import { pause } from './support/timers.ts';
@@ -34,7 +36,11 @@ export interface ScanOptions {
 export async function check(kind: AnyKind, options: ScanOptions): Promise<Report> {
   const scan = new Scan('check', kind, options);
   const { dryRun } = scan;
-  return scan.run(async (page) => new Map(page.map((record) => [record.key, dryRun.of(record)])));
+  const report = await scan.run(
+    async (page) => new Map(page.map((record) => [record.key, dryRun.of(record)])),
+  );
+  const notes = unnamedPartsOf(kind.machine, kind.name);
+  return notes.length === 0 ? report : { ...report, notes };
 }
 
 /**

@@ -33,6 +33,7 @@ import {
   definitionOf,
   type EventOf,
   entityKindOf,
+  type FeedOf,
   type IndexOf,
   isKind,
   type NoKind,
@@ -290,8 +291,8 @@ export interface EntitiesOf<TKind extends AnyKind>
    *
    * @throws InvalidEntityOptionError for a name that is not in `feeds`
    */
-  feed(
-    name: string,
+  feed<TName extends string>(
+    name: FeedOf<TKind> | Computed<TName>,
     handle: (entry: FeedEntry<TKind>, tx: HandlerTransaction) => unknown,
     options?: FeedOptions,
   ): Feed;
@@ -451,3 +452,7 @@ async function answers(cluster: EntityCluster, node: string): Promise<boolean> {
     return fieldsOf(error).reason !== 'refused';
   }
 }
+
+/** `TName` if it is computed, as `string` is, so that the compiler cannot check it. */
+type Computed<TName extends string> =
+  Record<never, never> extends Record<TName, true> ? TName : never;

@@ -5,7 +5,7 @@
 
 import type { AnyActorLogic, EventFromLogic, InputFrom, SnapshotFrom } from 'xstate';
 import type { StandardSchema } from '../actors/running/standard-schema.ts';
-import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { InvalidEntityOptionError, UnstorableMachineError } from '../errors/durable.ts';
 import { DURABLE } from '../limits/durable.ts';
 import { FIXED } from '../limits.ts';
 import { checkXState } from '../xstate/probe.ts';
@@ -14,6 +14,7 @@ import type { IndexValue } from './entity/indexed-fields.ts';
 import type { EntityKind } from './entity/kind.ts';
 import { type SortOptions, sortsOf } from './entity/sorted-fields.ts';
 import { isMachine, prepareMachine } from './executor/logic/prepare-machine.ts';
+import { unnamedPartsOf } from './executor/logic/unnamed-parts.ts';
 import type { MigrationsTo } from './executor/migration/migration.ts';
 import { checkKindOptions, type EntityOptions, type Tuning } from './options.ts';
 
@@ -35,11 +36,21 @@ export interface KindOptions<
   // `keyof TIndex` would not work for that check, which runs before `TIndex` is inferred. A
   // separate type parameter is inferred early enough.
   TIndexName extends PropertyKey = keyof TIndex,
+  TFeed extends string = string,
 > extends Tuning {
   /** The name of the kind, the same on all nodes. Entities are stored under it. */
   readonly name: TName;
   /** What each entity runs: a machine of XState 5, or logic of `fromTransition`. */
   readonly machine: TMachine;
+  /**
+   * Refuses a machine whose stored work a later version could only guess at. Give each `invoke` an
+   * `id`, and name actions in `setup`. Recommended for every kind. Default: false.
+   *
+   * It refuses inline action functions, and an `invoke` without an `id` if the machine invokes the
+   * same actor elsewhere. `reply` and XState's own actions, such as `assign`, may stay inline.
+   * `check` lists the same places as notes.
+   */
+  readonly requireNames?: boolean | undefined;
   /**
    * Computes the machine's input from the key. With this option, the first event for a key creates
    * the entity. Without it, only `create` does.
@@ -58,7 +69,7 @@ export interface KindOptions<
    * The names of the change feeds that receive each transition. A transition is kept until the
    * handler registered with `feed()` has processed it. Default: none.
    */
-  readonly feeds?: readonly string[] | undefined;
+  readonly feeds?: readonly TFeed[] | undefined;
   /**
    * The values by which the filter `where` of `list` and `count` can select entities. Each has a
    * name and a function, as in `{ customer: ({ context }) => context.customerId }`. The values are
@@ -99,15 +110,21 @@ export interface KindOptions<
 
 /**
  * The key of a property that exists only for TypeScript. It carries the types of a kind's events,
- * indexes and sorts, which `EventOf`, `IndexOf` and `SortOf` read.
+ * indexes, sorts and feeds, which `EventOf`, `IndexOf`, `SortOf` and `FeedOf` read.
  */
 declare const TYPES: unique symbol;
 
+/** Any result of `defineKind`. Use it as the constraint of code that works with several kinds. */
 export interface AnyKind {
   readonly name: string;
   readonly machine: AnyActorLogic;
   readonly version?: number;
-  readonly [TYPES]: { readonly event: unknown; readonly index: unknown; readonly sort: string };
+  readonly [TYPES]: {
+    readonly event: unknown;
+    readonly index: unknown;
+    readonly sort: string;
+    readonly feeds: { readonly [name: string]: true };
+  };
 }
 
 /**
@@ -127,17 +144,29 @@ export type IndexOf<TKind extends AnyKind> = TKind[typeof TYPES]['index'];
 /** The names in a kind's `sort`. */
 export type SortOf<TKind extends AnyKind> = TKind[typeof TYPES]['sort'];
 
+/**
+ * The names in a kind's `feeds`. They are kept as keys, so that code that is generic in the kind
+ * can pass any name.
+ */
+export type FeedOf<TKind extends AnyKind> = keyof TKind[typeof TYPES]['feeds'];
+
 export interface Kind<
   TName extends string = string,
   TMachine extends AnyActorLogic = AnyActorLogic,
   TEvent = unknown,
   TIndex = unknown,
   TSort extends string = string,
+  TFeed extends string = string,
 > {
   readonly name: TName;
   readonly machine: TMachine;
   readonly version: number;
-  readonly [TYPES]: { readonly event: TEvent; readonly index: TIndex; readonly sort: TSort };
+  readonly [TYPES]: {
+    readonly event: TEvent;
+    readonly index: TIndex;
+    readonly sort: TSort;
+    readonly feeds: { readonly [TKey in TFeed]: true };
+  };
   /**
    * Returns the same kind with other actions, actors, guards or delays, as `machine.provide` does.
    * It is meant for tests.
@@ -171,6 +200,7 @@ type Options = Omit<EntityOptions, 'store'> & {
   readonly feeds?: readonly string[] | undefined;
   readonly index?: object | undefined;
   readonly sort?: SortOptions | undefined;
+  readonly requireNames?: boolean | undefined;
 };
 
 const definitions = new WeakMap<object, EntityKind>();
@@ -189,12 +219,16 @@ export function defineKind<
   const TVersion extends number = 1,
   TSort extends string = never,
   TIndexName extends PropertyKey = keyof TIndex,
+  TFeed extends string = string,
 >(
-  options: KindOptions<TName, TMachine, TEvent, TIndex, TVersion, TSort, TIndexName>,
-): Kind<TName, TMachine, Admitted<EventFromLogic<TMachine>, TEvent>, TIndex, TSort>;
+  options: KindOptions<TName, TMachine, TEvent, TIndex, TVersion, TSort, TIndexName, TFeed>,
+): Kind<TName, TMachine, Admitted<EventFromLogic<TMachine>, TEvent>, TIndex, TSort, TFeed>;
 export function defineKind(given: Options): object {
   checkKindOptions(given);
-  return kindOf({ ...given });
+  const kind = kindOf({ ...given });
+  const unnamed = given.requireNames ? unnamedPartsOf(given.machine, given.name) : [];
+  if (unnamed.length > 0) throw new UnstorableMachineError(`requireNames: ${unnamed.join('; ')}`);
+  return kind;
 }
 
 function kindOf(options: Options): object {

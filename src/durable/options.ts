@@ -122,7 +122,7 @@ const COUNT: Rule = [
 ];
 
 /** The options that only `defineKind` has. */
-const OF_KINDS = ['schema', 'index', 'sort', 'history', 'feeds'] as const;
+const OF_KINDS = ['schema', 'index', 'sort', 'history', 'feeds', 'requireNames'] as const;
 
 const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Rule>> = {
   name: [isName, `a string of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
@@ -145,6 +145,7 @@ const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Ru
     (value) => Array.isArray(value) && value.length <= HISTORY.maxFeeds && areNames(value),
     `a list of at most ${HISTORY.maxFeeds} different names without a slash`,
   ],
+  requireNames: [(value) => typeof value === 'boolean', 'true or false'],
   index: [isIndex, INDEX_RULE],
   sort: [isSort, SORT_RULE],
   migrate: [

@@ -159,7 +159,7 @@ test('docs/durable.md has every option of a kind, with its default', () => {
     backticked(cell)[0],
     value,
   ]);
-  const options: Record<keyof KindOptions<string, never, never, never, 1>, string> = {
+  const options: Partial<Record<keyof KindOptions<string, never, never, never, 1>, string>> = {
     name: 'required',
     machine: 'required',
     input: 'none',

@@ -2,7 +2,7 @@
  * The types of feeds. Each marked line must not compile, and all others must. Nothing here runs.
  */
 import { Cluster } from 'chartmesh';
-import { defineKind, entities } from 'chartmesh/durable';
+import { type AnyKind, defineKind, type EntitiesOf, entities, type Kind } from 'chartmesh/durable';
 import { setup } from 'xstate';
 
 const room = setup({
@@ -33,6 +33,20 @@ bills.stop() satisfies Promise<void>;
 
 // @ts-expect-error a feed has no such option
 rooms.feed('bills', () => {}, { from: 0 });
+
+// @ts-expect-error the kind has no such feed
+rooms.feed('bils', () => {});
+declare const computed: string;
+rooms.feed(computed, () => {});
+function audit<TKind extends AnyKind>(all: EntitiesOf<TKind>) {
+  all.feed('audit', ({ key }) => key);
+}
+audit(rooms);
+roomKind satisfies Kind<'rooms', typeof room>;
+entities(Cluster, defineKind({ name: 'rooms', machine: room, feeds: [computed] })).feed(
+  'any',
+  () => {},
+);
 
 const asker = entities<typeof roomKind>(Cluster, { name: 'rooms' });
 asker.dropFeed('old') satisfies Promise<number>;

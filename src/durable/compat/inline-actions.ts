@@ -38,7 +38,8 @@ export class InlineAction {
    */
   readonly name: string;
   readonly hash: string;
-  readonly #trigger: string;
+  /** What runs the action, such as `entry` or `on pay if isValid`. */
+  readonly trigger: string;
   /** All inline actions of the state, including this one. */
   readonly #all: readonly InlineAction[];
   #code: Pick<ActionSignature, 'literals' | 'variables'> | undefined;
@@ -48,7 +49,7 @@ export class InlineAction {
     this.exec = exec;
     this.hash = answerOf(exec) ? REPLY_HASH : hashOf(String(exec));
     this.name = `${position}:${this.hash}`;
-    this.#trigger = trigger;
+    this.trigger = trigger;
     this.#all = all;
   }
 
@@ -76,14 +77,14 @@ export class InlineAction {
    * its trigger, such as `entry` or `on pay if isValid`.
    */
   get hasLiterals(): boolean {
-    return this.#hashes.literals !== hashOf(this.#trigger);
+    return this.#hashes.literals !== hashOf(this.trigger);
   }
 
   get #hashes(): Pick<ActionSignature, 'literals' | 'variables'> {
     if (this.#code) return this.#code;
     const { literals, variables } = sourceWords(String(answerOf(this.exec) ?? this.exec));
     this.#code = {
-      literals: hashOf([this.#trigger, ...literals].join()),
+      literals: hashOf([this.trigger, ...literals].join()),
       variables: variables && hashOf(variables.join()),
     };
     return this.#code;

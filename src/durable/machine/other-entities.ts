@@ -21,7 +21,8 @@ import { isInternalEvent } from '../../xstate/logic.ts';
 
 /**
  * Maps each kind's name to its event type, for `entity` and `askEntity`. Applications extend it as
- * shown below. While it is empty, all names and events compile.
+ * shown below. While it is empty, all names and events compile. Use the same type as the
+ * machine's `types.events`, so that the two cannot differ. `runEntity` needs no entry.
  *
  *     declare module 'chartmesh/machine' {
  *       interface Kinds { shows: ShowEvent }

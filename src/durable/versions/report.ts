@@ -55,6 +55,11 @@ export interface Report {
   readonly findings: readonly Finding[];
   readonly warnings: readonly Warning[];
   /**
+   * The parts of the machine that `requireNames` would refuse, each with its remedy. They do not
+   * fail a check. Only `check` sets this field, and only if there are any.
+   */
+  readonly notes?: readonly string[];
+  /**
    * Present if this cluster has no entity of the kind while other clusters in the store have some,
    * which suggests a wrong `clusterName`.
    */

@@ -10,7 +10,7 @@ import {
 } from 'xstate';
 import { ActorRefBase } from '../../../actors/association/actor-ref-base.ts';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
-import { answerOf } from '../../../actors/refs/reply.ts';
+import { answerOf, targetOf } from '../../../actors/refs/reply.ts';
 import { NotDurableError } from '../../../errors/machines.ts';
 import { preview } from '../../../errors.ts';
 import {
@@ -208,7 +208,7 @@ export class HoldingScope {
     if (exec === undefined || type.startsWith('xstate.')) return exec;
     const answer = answerOf(exec);
     if (answer) {
-      const replyTo: unknown = Reflect.get(info.event, 'replyTo');
+      const replyTo = targetOf(exec, info);
       if (!(replyTo instanceof ActorRefBase)) return undefined;
       if (replyTo instanceof EntityRef) return this.#answerEntity(replyTo, answer(info));
       if (replyTo instanceof EntityReplyTo) {

@@ -1,0 +1,52 @@
+/**
+ * Finds the parts of a machine that a record can identify only by guessing (see `compat/`).
+ * `requireNames` refuses them, and `check` notes them.
+ */
+import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import { answerOf } from '../../../actors/refs/reply.ts';
+import { coreOf, invokedBy, isMachine, namesInvoke, statesOf } from '../../../xstate/machines.ts';
+import { inlineActionsOf } from '../../compat/inline-actions.ts';
+import { childrenOf } from './action-names.ts';
+
+/** Describes each unnamed part of the logic and its child machines, with the remedy. */
+export function unnamedPartsOf(
+  logic: AnyActorLogic,
+  name: string,
+  seen = new Set<AnyActorLogic>(),
+): readonly string[] {
+  if (!isMachine(logic) || seen.has(logic)) return [];
+  seen.add(logic);
+  // Skip getters, which may return a new machine on every read, so that the recursion ends.
+  const children = childrenOf(logic).filter(({ isGetter }) => !isGetter);
+  return [
+    ...inlineActionsIn(logic, name),
+    ...invokesWithoutIdIn(logic, name),
+    ...children.flatMap(({ step, read }) => unnamedPartsOf(read(), name + step, seen)),
+  ];
+}
+
+function inlineActionsIn(machine: AnyStateMachine, name: string): readonly string[] {
+  return statesOf(coreOf(machine).root).flatMap(([path, state]) =>
+    inlineActionsOf(state)
+      // A reply is computed during its transition, so it never has to be found again.
+      .filter(({ exec }) => answerOf(exec) === undefined)
+      .map(
+        ({ trigger }) =>
+          `state '${name}${path}' has an inline action (${trigger.replace(/ if undefined$/, '')}): name it in setup({ actions })`,
+      ),
+  );
+}
+
+function invokesWithoutIdIn(machine: AnyStateMachine, name: string): readonly string[] {
+  const invokes = statesOf(coreOf(machine).root).flatMap(([path, state]) =>
+    invokedBy(state).map((src, index) => ({ path, src, hasId: namesInvoke(state, index) })),
+  );
+  const isShared = (src: unknown) => invokes.filter((each) => each.src === src).length > 1;
+  const texts = invokes
+    .filter(({ src, hasId }) => typeof src === 'string' && !hasId && isShared(src))
+    .map(
+      ({ path, src }) =>
+        `state '${name}${path}' invokes '${src}', which has several invokes: give each an \`id\``,
+    );
+  return [...new Set(texts)];
+}

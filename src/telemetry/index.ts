@@ -57,13 +57,19 @@ const NAME = 'chartmesh';
  * the metrics leave them out.
  *
  * **Traces.** Each ask has a span, and so has the work that it causes. A trace continues through
- * actors, handlers of keyed requests, and entities with their actions and messages. It travels as
- * the W3C `traceparent` and a `tracestate` of up to 512 characters. Delays, and work that resumes
- * after a crash, begin without a trace. A span has these attributes:
+ * actors, handlers of keyed requests, and entities with their creations, actions, messages, steps
+ * and children. It travels as the W3C `traceparent` and a `tracestate` of up to 512 characters.
+ *
+ * An entity stores the trace with its invocations and deferred events, so the trace continues after
+ * a backoff, a queue or a crash. The events of a callback or an observable do not continue the
+ * trace in which it started. Each attempt of a step has a span `step NAME`. A delay that fires
+ * starts a new trace with the span `delay KIND`, which links to the trace that scheduled it. A node
+ * without telemetry stores no trace, and ignores stored ones. Spans have these attributes:
  *
  * - `chartmesh.to`: `actor`, `entity` or `shard`.
- * - `chartmesh.entity.kind`: the kind, if an entity is asked.
+ * - `chartmesh.entity.kind`: the kind of the entity.
  * - `chartmesh.event.type`: the type of the event or request.
+ * - `chartmesh.step.name` and `chartmesh.step.attempt`: the step, and the number of its attempt.
  * - `error.type`: the reason of a failure, or `_OTHER`.
  *
  * @example

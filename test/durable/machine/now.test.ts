@@ -1,8 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createActor, createMachine } from 'xstate';
+import { assign, createActor, createMachine } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
-import { now } from '../../../src/machine.ts';
+import { now, scheduledAt } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
+import { KindSite } from '../entities/kind-site.ts';
 
 const machine = createMachine({ context: ({ self }) => ({ begun: now(self) }) });
 
@@ -22,4 +23,33 @@ test('an entity gets the date of the simulation', async () => {
   const clock = await sim.settle(clocks.create('a'));
   const { begun = 0 } = (await sim.settle(clock.snapshot()))?.context ?? {};
   expect(new Date(begun).toISOString().slice(0, 16)).toBe('2031-05-06T12:00');
+});
+
+test('a guard of an entity gets the date of the simulation without `self`', async () => {
+  const guard = () => now() > Date.parse('2100-01-01');
+  const kind = defineKind({
+    name: 'sales',
+    machine: createMachine({ on: { return: { guard } } }),
+  });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'a');
+  expect(await site.ask(kind, 'a', 'return')).toMatchObject({ reason: 'no_transition' });
+  await site.sim.skip(Date.parse('2100-01-02') - site.sim.clock.wallNow());
+  expect(await site.ask(kind, 'a', 'return')).toBe(undefined);
+});
+
+test('scheduledAt gives a late run the date of its deadline', { tags: 'slow' }, async () => {
+  const kind = defineKind({
+    name: 'reports',
+    machine: createMachine({
+      context: () => ({ begun: now(), due: 0, ran: 0 }),
+      after: { 10000: { actions: assign(() => ({ due: scheduledAt(), ran: now() })) } },
+    }),
+  });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'a');
+  await site.crash(60_000);
+  const { begun, due, ran } = (await site.snapshot(kind, 'a')).context;
+  expect(Math.floor(due - begun)).toBe(10_000);
+  expect(ran - begun).toBeGreaterThan(60_000);
 });

@@ -30,6 +30,9 @@ const OPTIONS = {
   where: { type: 'string', multiple: true },
   once: TEXT,
   restart: SWITCH,
+  event: TEXT,
+  output: TEXT,
+  error: TEXT,
   purge: SWITCH,
   'reset-attempts': SWITCH,
   input: { type: 'string', multiple: true },
@@ -54,7 +57,9 @@ const OWN_OPTIONS = {
     names: ['state', 'older', 'halted', 'cause', 'where'],
     commands: 'ls actors and ls entities, and for retry, send and forget',
   },
-  once: { names: ['once'], commands: 'ask and send' },
+  once: { names: ['once'], commands: 'ask, send and post' },
+  event: { names: ['event'], commands: 'retry' },
+  outcome: { names: ['output', 'error'], commands: 'resolve' },
   restart: { names: ['restart'], commands: 'retry' },
   purge: { names: ['purge'], commands: 'forget' },
   reset: { names: ['reset-attempts'], commands: 'retry' },
@@ -96,10 +101,10 @@ function refuseUnknownOption(args: readonly string[]): void {
   }
 }
 
-/** Of these only the last value counts, so that a repetition would select more than was meant. */
+/** Only the last value of these options counts, so a repetition would not do what was meant. */
 export function repeatedFilter({ tokens }: ReturnType<typeof readArguments>): UsageError | null {
   const names = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []));
-  const name = ['state', 'older', 'cause'].find(
+  const name = ['state', 'older', 'cause', 'event', 'output', 'error'].find(
     (each) => names.filter((one) => one === each).length > 1,
   );
   if (name === undefined) return null;

@@ -41,7 +41,7 @@ export interface StoreCall extends BaseCall {
 
 export interface Call extends BaseCall {
   readonly guest: LocalCluster;
-  /** The value of EVENT or CHANGES. */
+  /** The value of EVENT or CHANGES, or the result of the command's `read`. */
   readonly event: unknown;
   /** Empty for all kinds. */
   readonly kind: string;
@@ -56,6 +56,8 @@ interface Usage {
   readonly takes: readonly string[];
   /** How many of these may be left out. Default: none. */
   readonly optional?: number | undefined;
+  /** Whether ENTITY may also be written as two arguments, KIND KEY. */
+  readonly takesKeyApart?: boolean | undefined;
   /** Beside the options that all commands take. */
   readonly own?: readonly OwnOption[] | undefined;
   /** The default of `--timeout`. */
@@ -63,6 +65,8 @@ interface Usage {
 }
 
 export interface Command extends Usage {
+  /** Validates and reads the input before connecting, so that bad input fails at once. */
+  read?(call: BaseCall): Promise<unknown>;
   run(call: Call): Promise<void>;
   /** In place of `run`, when no node of the given store answers. */
   fromStore?(call: StoreCall): Promise<void>;

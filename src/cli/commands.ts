@@ -17,7 +17,8 @@ import { forget, retry } from './manage.ts';
 import { askNode, storeLinksIn } from './nodes.ts';
 import { page } from './page.ts';
 import { repair } from './repair.ts';
-import { ask, send } from './send.ts';
+import { resolve } from './resolve.ts';
+import { ask, post, send } from './send.ts';
 import { show } from './show.ts';
 import { findTarget } from './targets.ts';
 import { check, migrate } from './versions.ts';
@@ -79,7 +80,9 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     watch,
     ask,
     send,
+    post,
     retry,
+    resolve,
     repair,
     forget,
     resend,

@@ -28,7 +28,7 @@ import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
 import { askNode, storeLinksIn } from './nodes.ts';
 import { warnOfGaps } from './selection.ts';
-import { causeLines, isFault, type KindTrouble, troublesIn } from './troubles.ts';
+import { causeLines, isFault, type KindTrouble, remedyLines, troublesIn } from './troubles.ts';
 import { type VisitConfig, visit } from './visit.ts';
 
 type Examined = Diagnosis & Compared;
@@ -87,12 +87,12 @@ export const doctor: Examination = {
       printer.say([`${at}: ${says}`, `  cause: ${cause}`, `  ${remedy}`], each);
     }
     for (const each of troubles) {
-      const details = [...causeLines(each), each.remedy];
+      const details = [...causeLines(each), ...remedyLines(each)];
       printer.say([each.says, ...details.map((line) => `  ${line}`)], each);
     }
     if (found.length === 0) {
       const ids = nodes.map(({ id }) => id);
-      const verdict = troubles.length > 0 ? 'no mistake in the nodes' : 'no mistake found';
+      const verdict = troubles.length > 0 ? 'no problem in the nodes' : 'no problem found';
       printer.say([`${verdict}; nodes that answer: ${ids.join(', ')}`], { nodes: ids });
     }
     for (const { id, storeLinks = [] } of nodes) {

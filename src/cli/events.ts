@@ -1,4 +1,7 @@
 /** Events and other JSON from the command line, from a file or from standard input. */
+import type { AnyEventObject } from 'xstate';
+import { checkEvent } from '../durable/entity/event-checks.ts';
+import { thrownText } from '../errors/short-text.ts';
 import { preview } from '../errors.ts';
 import { UsageError } from './failures.ts';
 import { positionOfMistake } from './json-position.ts';
@@ -31,6 +34,20 @@ export function readEvent(given: string): unknown {
   return readJson(given, 'the event', '{"type":"pay","cents":20}');
 }
 
+/** Reads an argument that must be an event for an entity. @throws UsageError */
+export async function entityEventIn(
+  argument: string,
+  around: { readonly stdin?: Input | undefined },
+): Promise<AnyEventObject> {
+  const event = readEvent(await textFor(argument, around));
+  try {
+    checkEvent(event);
+    return event;
+  } catch (error) {
+    throw new UsageError(thrownText(error));
+  }
+}
+
 /** `what` and `example` are for the error. @throws UsageError */
 export function readJson(given: string, what: string, example: string): unknown {
   const trimmed = given.trim();
@@ -44,7 +61,7 @@ export function readJson(given: string, what: string, example: string): unknown 
     const indent = given.slice(0, given.indexOf(trimmed)).replace(/[^\n]/g, ' ');
     const position = positionOfMistake(indent + text);
     throw new UsageError(
-      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The mistake is at ${position}`,
+      `${what} ${preview(text)} is not valid JSON: write it as '${example}', with the single quotes. The error is at ${position}`,
       "Windows shells remove the double quotes: there, name a file as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }

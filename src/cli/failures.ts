@@ -75,7 +75,8 @@ export function failureText(
   hide = (text: string) => redactedText(text, isSecretName),
 ): string {
   const { code, reason, delivered } = fieldsOf(error);
-  const hasCauseInMessage = isStoreFailure(error) || reason === 'outdated';
+  const hasCauseInMessage =
+    isStoreFailure(error) || reason === 'outdated' || reason === 'unexpected';
   const texts = hasCauseInMessage ? [] : causesOf(error).map(textOf);
   const causes = texts.map(hide);
   const message = error instanceof ClusterError ? error.message : textOf(error);
@@ -93,6 +94,9 @@ function hintOf(error: unknown): string | undefined {
   }
   if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
     return 'Run `chartmesh doctor`, or raise --timeout. Only an event with --once is safe to repeat.';
+  }
+  if (error instanceof EntityError && error.reason === 'unexpected') {
+    return `See what it waits for with: chartmesh show ${quoted(error.entity)}`;
   }
   if (isFromOlderNode(error)) return 'Update the nodes of this kind, and run the command again.';
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';

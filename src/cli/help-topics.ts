@@ -39,14 +39,14 @@ and exits with 0, or with 1 under --strict. A command whose output pipe is close
   },
   {
     title: 'Permission',
-    commands: ['retry', 'repair', 'forget', 'resend', 'discard', 'drop-feed', 'drain'],
+    commands: ['retry', 'resolve', 'repair', 'forget', 'resend', 'discard', 'drop-feed', 'drain'],
     text: `
 Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`.
 `,
   },
   {
     title: 'Events',
-    commands: ['ask', 'send'],
+    commands: ['ask', 'send', 'post', 'retry'],
     text: `
   pay                    an event with only this type, which may also be like order:paid
   '{"type":"pay"}'       JSON, in a POSIX shell or in PowerShell 7.3 and later
@@ -82,7 +82,8 @@ An instance is selected if it matches all given filters. \`--older 0s\` selects 
 \`failed\` also selects \`refund.failed\`, which a command reports before it acts. To select one
 state, start with the machine's id, as in \`order.failed\`.
 
---halted and --cause also select unreadable entities. In --cause, … is a wildcard.
+--halted and --cause also select unreadable entities, but not those that only wait for a
+halted one. In --cause, … is a wildcard.
 
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
 sorted by key, and lacks the columns \`due\` and \`node\`.
@@ -136,6 +137,15 @@ includes the attempt, last error and next retry of each step. For a halted entit
 the message of the error and those of its causes. \`show NODE\` prints the node's status, and
 its machines by state.
 
+\`show\` follows each askEntity and runEntity to the entity that it waits for, and on to what
+that one waits for, up to 5 levels and 100 entities. It prints the state and the pending work
+of each, and names a halted or unreadable one in its second line. It says so if an entity is
+missing, is not served, cannot be read, or is part of a cycle. With --json, \`work\` has this
+tree and \`blockers\` the halted entities. It does not follow the work of a halted entity.
+
+A child entity names its parent. The last lines have the halts, retries and resolutions since
+the last transition, if the kind keeps a history.
+
 A node remembers the last 8 transitions of an entity until the entity sleeps, moves or
 fails. After an entity has slept or moved, the age of its child machines counts from its
 last write.
@@ -145,8 +155,21 @@ just before an actor ends may be missing.
 `,
   },
   {
+    title: 'Notes in the history',
+    commands: ['history'],
+    text: `
+Lines without a \`seq\` are notes: (halted) with the cause, and (retried) and (resolved STEP)
+with the author. The last 20 between two transitions are kept. Secrets in their errors are
+removed before they are stored, so --reveal cannot show them. In the entry for the result of
+a child entity, \`by\` names that child.
+
+With --json, each line is a transition, and its \`notes\` are those before it. The notes after
+the last transition are then only in \`show --json\`.
+`,
+  },
+  {
     title: 'Hidden values',
-    commands: ['ls', 'show', 'watch', 'history', 'snapshot', 'ask', 'repair'],
+    commands: ['ls', 'show', 'watch', 'history', 'snapshot', 'ask', 'resolve', 'repair'],
     text: `
 \`ls\`, \`show\`, \`watch\` and \`history\` hide the values of fields such as password, token and
 email. The nodes' option \`secretNames\` adds names. In error messages they also hide the
@@ -163,10 +186,23 @@ visible.
     text: `
 With --store, \`ls\`, \`ls entities\`, \`show\` and \`history\` read the store when no node answers,
 and say so. The store holds no machines, so they cannot show awaited events or old versions,
-do not apply \`secretNames\`, and refuse --where.
+do not apply \`secretNames\`, and refuse --where. \`show\` cannot follow an awaited entity
+into another store.
 
 --state then does not know custom ids. In \`--state a.b\` it takes \`a\` for the id of the
 machine, unless some entity is in a state \`a\`.
+`,
+  },
+  {
+    title: 'Posting',
+    commands: ['post'],
+    text: `
+\`post\` succeeds once the event is stored in the inbox, even if the entity is halted. The
+entity runs it later, and an event that it refuses becomes a dead letter. Use \`send\` to find
+out at once. Some node must serve the kind. ENTITY may also be written as KIND KEY.
+
+With the same --once, within the \`onceForMs\` of the kind, the event runs only once. Without
+it, a command that has timed out is not safe to repeat.
 `,
   },
   {
@@ -185,6 +221,37 @@ again with the same input and idempotency key. With filters it skips halted enti
 --halted or --cause selects them. It first waits until the completed actions are recorded,
 and times out if actions keep causing further actions. An attempt that ignores its signal
 keeps its permit.
+
+--event gives a halted entity an event, such as cancel, before its inbox, its delays and any
+attempt of a step. If the machine refuses or defers the event, the command fails and the
+entity stays halted: use \`resolve\` then. An entity that is not halted does not get the event.
+--event needs an ENTITY or a KIND, and cannot be combined with --restart or --reset-attempts.
+
+The history records each retry, with chartmesh:USER as its author.
+`,
+  },
+  {
+    title: 'Resolving',
+    commands: ['resolve'],
+    text: `
+  chartmesh resolve orders/o-17 charge --output '{"id":"ch-7"}'
+  chartmesh resolve orders o-17 charge --error 'no such payment'
+
+\`resolve\` records how a step has ended, and resumes the entity if it is halted. First look
+the call up at the provider, by the idempotency key that \`show\` prints. The command asks for
+confirmation, and succeeds once the new state is stored. It applies once, before the inbox,
+the delays and any further attempt. The history records it, with chartmesh:USER as its author.
+
+With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or - for standard
+input, and is not compared with the type of the step. Pass null for a step without an output.
+With --error the machine takes \`onError\`, with an error for which \`isDefiniteFailure\` passes.
+
+STEP is the name in setup({ actors }), or the path of one invocation, such as payment/charge.
+The step may be halted, or wait for a retry or a permit. An askEntity or a runEntity can be
+resolved too: its real answer is dropped, and a child that still runs gets its cancel event.
+
+The command exits with 1 and changes nothing if an attempt is running, if STEP is unknown or
+ambiguous, or if the machine throws or has no \`onError\` for the error.
 `,
   },
   {
@@ -280,7 +347,7 @@ alive. For deploys, stop the node with SIGTERM instead.
 `,
   },
   {
-    title: 'Mistakes',
+    title: 'Problems of nodes',
     commands: ['doctor'],
     text: `
 \`doctor\` tries each seed or the store, queries all nodes, and prints the location, cause and
@@ -318,7 +385,7 @@ minutes after the last attempt.
   halted            their machine threw an error; grouped by cause
   unreadable        their records do not fit the machine; grouped by cause
   dead_letters      the store keeps messages that were refused
-  failed_attempts   a step has recently failed, and is retried
+  failed_attempts   attempts of a step have recently failed
   late              a delay is 10 s overdue, or a message has waited for a minute
   stuck             in a state for longer than its meta.stuckAfterMs
   feed              the oldest entry of a feed has waited for over a minute

@@ -17,7 +17,9 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh watch TARGET         a line for its state, and for each transition
   chartmesh ask TARGET EVENT     sends an event, and prints the answer
   chartmesh send TARGET EVENT    sends an event, and ends when it has arrived
+  chartmesh post ENTITY EVENT    stores an event in the inbox of an entity, which runs it later
   chartmesh retry ENTITY         resumes a halted entity; with --restart, restarts its invocations
+  chartmesh resolve ENTITY STEP  ends a halted or waiting step with an --output or an --error
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
   chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
@@ -45,18 +47,21 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --secret-file FILE     the clusterSecret. Default: the secret in $CHARTMESH_SECRET
   --cluster-name NAME    for nodes with a clusterName
   --tls                  for nodes with \`tls: true\`
-  --cert, --key, --ca    files, for nodes with certificates; that of a guest names it "guest"
+  --cert, --key, --ca    files, for nodes with certificates; the certificate must name "guest"
   --state NAME           filter: those in this state
   --older TIME           filter: those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
   --halted               filter: entities that are halted after an error
   --cause TEXT           filter: halted entities whose error contains this string
   --where FIELD=VALUE    filter: entities of a KIND with this value in its index; may be repeated
-  --yes                  skips the confirmation of bulk actions, repairs and removals
+  --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
   --once ID              idempotency key: the event runs once per entity, however often it is sent
   --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
+  --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
+  --output JSON          \`resolve\` ends the step with this output
+  --error TEXT           \`resolve\` ends the step with an error that has this message
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
-  --reveal               \`watch\`, \`repair\` and errors show the secrets that they would hide
+  --reveal               \`watch\`, \`history\`, plans and errors show the secrets that they hide
   --strict               exits with 1 on a warning, such as that nothing was done
   --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --port, --host         where the page listens. Default: a port of 127.0.0.1

@@ -1,35 +1,65 @@
-/** `history`: the stored steps of an entity, the oldest first. */
+/** `history`: the stored transitions of an entity and the notes between them, oldest first. */
 import { storedHistory } from '../durable/query/history.ts';
+import type { HistoryNote } from '../durable/record/notes.ts';
 import type { HistoryEntry } from '../durable/record/transition-entry.ts';
 import { fieldsOf } from '../fields.ts';
 import { positionText } from '../inventory/machine-record.ts';
-import { hidden, isSecretName } from '../inventory/redaction.ts';
+import type { NoteView } from '../inventory/view.ts';
 import { HISTORY } from '../limits/transitions.ts';
 import type { BaseCall, Command } from './call.ts';
 import { NoEffectError } from './failures.ts';
+import { NotKnownError } from './inventory/not-known.ts';
+import { InventoryReader } from './inventory/reader.ts';
 import { glance, missingEntity } from './no-effect.ts';
-import { oneLine } from './printer.ts';
-import { type Hide, hiding } from './secrets.ts';
+import { oneLine, type Printer } from './printer.ts';
+import type { Reader } from './reader.ts';
+import { type Hide, hiding, hidingNames } from './secrets.ts';
 import { entityIn, findEntity } from './targets.ts';
 
-type ReadPage = (page: { after: number; limit: number }) => Promise<readonly HistoryEntry[]>;
+interface Source {
+  page(page: { after: number; limit: number }): Promise<readonly HistoryEntry[]>;
+  /** The notes since the last transition, which no entry has yet. */
+  pending(): Promise<readonly NoteView[]>;
+}
+
+/** A line of the table: a transition, or a note before it. */
+type Row = Readonly<Record<'seq' | 'at' | 'event' | 'state' | 'by' | 'with', string>>;
 
 export const history: Command = {
   takes: ['ENTITY'],
   run: async (call) => {
     const { ref } = await findEntity(call.guest, call.target);
-    const { value: hide } = await hiding(call);
-    if (await print(call, hide, (page) => ref.history(page) as ReturnType<ReadPage>)) return;
+    const source: Source = {
+      page: (page) => ref.history({ ...page, notes: true }) as ReturnType<Source['page']>,
+      pending: () => pendingNotes(call, new InventoryReader(call.guest)),
+    };
+    if (await print(call, await hiding(call), source)) return;
     call.warn((await glance(ref)) === 'missing' ? missingEntity(call.target) : noSteps(call));
   },
   fromStore: async (call) => {
     const { kind, key } = entityIn(call.target);
-    const hide = (value: unknown) => (call.flags.reveal ? value : hidden(value, isSecretName));
-    if (await print(call, hide, (page) => storedHistory(call.session, kind, key, page))) return;
+    const source: Source = {
+      page: (page) => storedHistory(call.session, kind, key, page),
+      pending: () => pendingNotes(call, call.reader),
+    };
+    if (await print(call, hidingNames(call.flags, []), source)) return;
     const found = await call.reader.find(key, { machines: [`entity:${kind}`] });
     call.warn(found.length === 0 ? missingEntity(call.target) : noSteps(call));
   },
 };
+
+/** Any node can read the entries, but only the entity's owner has these notes. */
+async function pendingNotes({ target, options, note }: BaseCall, reader: Reader) {
+  const { kind, key } = entityIn(target);
+  try {
+    const [view] = await reader.find(key, { ...options, machines: [`entity:${kind}`] });
+    return view?.notes ?? [];
+  } catch (error) {
+    if (!(error instanceof NotKnownError)) throw error;
+    note(new NotKnownError(null, error.nodes));
+    return [];
+  }
+}
 
 function noSteps({ target }: BaseCall): NoEffectError {
   const hint =
@@ -37,34 +67,74 @@ function noSteps({ target }: BaseCall): NoEffectError {
   return new NoEffectError(`the store has no history of ${target}`, hint);
 }
 
-/** Resolves to whether there was any step. */
-async function print({ printer }: BaseCall, hide: Hide['value'], read: ReadPage): Promise<boolean> {
-  let after = 0;
-  while (!printer.unread?.aborted) {
-    const stored = await read({ after, limit: HISTORY.maxPageEntries });
+/** Resolves to whether there was any transition. */
+async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): Promise<boolean> {
+  const pageAfter = (after: number) => source.page({ after, limit: HISTORY.maxPageEntries });
+  let stored = await pageAfter(0);
+  const hasEntries = stored.length > 0;
+  do {
     const last = stored.at(-1);
-    if (last === undefined) break;
-    after = last.seq;
-    // The nodes have hidden secret fields before the write, but not secrets in texts of errors.
-    const entries = stored.map((entry) => ({
-      ...entry,
-      event: hide(entry.event),
-      emitted: entry.emitted.map(hide),
-    }));
-    printer.list(
-      entries,
-      {
-        seq: ({ seq }) => seq,
-        at: ({ at }) => at.toISOString(),
-        event: ({ event }) => String(fieldsOf(event).type),
-        state: ({ to }) => positionText(to),
-        by: ({ by }) => by ?? '',
-        with: detailsOf,
-      },
-      ['seq', 'at'],
-    );
-  }
-  return after > 0;
+    // Read ahead, so that the pending notes share the column widths of the last page.
+    const next = last ? await pageAfter(last.seq) : [];
+    const entries = stored.map((entry) => hiddenEntry(entry, hide));
+    // Scripts take each line of JSON for an entry, so pending notes get no lines there.
+    if (flags.json) printer.list(entries, {});
+    else {
+      const pending = next.length === 0 ? await source.pending() : [];
+      printRows(printer, [...entries.flatMap(entryRows), ...pending.map(noteRow)]);
+    }
+    stored = next;
+  } while (stored.length > 0 && !printer.unread?.aborted);
+  return hasEntries;
+}
+
+/** The nodes have hidden secret fields before the write, but not secrets in error messages. */
+function hiddenEntry({ notes, ...entry }: HistoryEntry, hide: Hide) {
+  return {
+    ...entry,
+    event: hide.value(entry.event),
+    emitted: entry.emitted.map(hide.value),
+    ...(notes?.length && { notes: notes.map((note) => hiddenNote(note, hide)) }),
+  };
+}
+
+function hiddenNote(note: HistoryNote, hide: Hide): HistoryNote {
+  return {
+    ...note,
+    ...('by' in note && note.by !== null && { by: hide.text(note.by) }),
+    ...('error' in note && note.error !== undefined && { error: hide.text(note.error) }),
+  };
+}
+
+function entryRows(entry: ReturnType<typeof hiddenEntry>): readonly Row[] {
+  const { seq, at, event, to, by, notes = [] } = entry;
+  const row = {
+    seq: String(seq),
+    at: at.toISOString(),
+    event: String(fieldsOf(event).type),
+    state: positionText(to),
+    by: by ?? '',
+    with: detailsOf(entry),
+  };
+  return [...notes.map(noteRow), row];
+}
+
+function noteRow({ type, at, by, step, error }: Omit<NoteView, 'at'> & { at: number | Date }): Row {
+  return {
+    seq: '',
+    at: new Date(at).toISOString(),
+    event: step === undefined ? `(${type})` : `(${type} ${step})`,
+    state: '',
+    by: by ?? '',
+    with: error ?? '',
+  };
+}
+
+function printRows(printer: Printer, rows: readonly Row[]): void {
+  if (rows.length === 0) return;
+  const names = ['seq', 'at', 'event', 'state', 'by', 'with'] as const;
+  const columns = Object.fromEntries(names.map((name) => [name, (row: Row) => row[name]]));
+  printer.list(rows, columns, ['seq', 'at']);
 }
 
 function detailsOf({

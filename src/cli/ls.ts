@@ -1,11 +1,13 @@
 /** `ls`: what exists in the cluster, in which states, since when. */
 
+import { ClusterError } from '../errors.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { dueText, durationText } from './durations.ts';
 import { UsageError } from './failures.ts';
 import { InventoryReader } from './inventory/reader.ts';
 import type { MachineTotal } from './inventory/totals.ts';
+import { kindOfMachine } from './kind-names.ts';
 import { letters } from './letters.ts';
 import { isAtLeast } from './page/findings.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';
@@ -119,12 +121,33 @@ async function instances(
       [type],
     );
   };
+  let isEmpty = true;
   for await (const page of pagesOf(call, type)) {
+    isEmpty = false;
     print(page);
     if (printer.unread?.aborted) return;
   }
   // The head of an empty table.
   print({ kind: '', rows: [] });
+  if (isEmpty && type === 'entity' && call.kind !== '' && call.flags.halted) {
+    await noteOtherHalts(call);
+  }
+}
+
+class HaltedElsewhereError extends ClusterError {
+  readonly code = 'HALTED_ELSEWHERE';
+  readonly hint = '`chartmesh show ENTITY` says whether an entity waits for one of them.';
+}
+
+/** An entity that waits for a halted one is blocked, although it is not halted itself. */
+async function noteOtherHalts({ reader, kind, options, note }: BaseCall & Listing): Promise<void> {
+  const { machines: all } = await reader.counts(options);
+  const others = all.flatMap(({ machine, halted }) => {
+    const other = kindOfMachine(machine);
+    return other !== undefined && other !== kind && halted > 0 ? `${halted} of ${other}` : [];
+  });
+  if (others.length === 0) return;
+  note(new HaltedElsewhereError(`other kinds have halted entities: ${others.join(', ')}`));
 }
 
 function listingOf(call: Call): Call & Listing {

@@ -1,10 +1,13 @@
 /** `retry` and `forget`, of one entity or of many. Both need nodes with `guestsMayManage`. */
-import type { Call, Command } from './call.ts';
+import type { AnyEventObject } from 'xstate';
+import { preview } from '../errors.ts';
+import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
+import { entityEventIn } from './events.ts';
 import { NoEffectError, UsageError } from './failures.ts';
 import { actOnMany, isMany } from './many.ts';
 import { finishedEntity, glance, missingEntity } from './no-effect.ts';
-import { findEntity } from './targets.ts';
+import { findEntity, operatorOf } from './targets.ts';
 
 const BEGUN =
   'Done means that the work has restarted. It may halt again: see `ls entities --halted`.';
@@ -15,15 +18,18 @@ const IDLE =
 export const retry: Command = {
   takes: ['ENTITY|KIND'],
   optional: 1,
-  own: ['filters', 'restart', 'reset'],
+  own: ['filters', 'restart', 'reset', 'event'],
+  read: readRetryEvent,
   run: async (call) => {
     const { guest, target, options, flags } = call;
     const { restart = false, 'reset-attempts': resetAttempts } = flags;
-    const request = { ...options, restart, resetAttempts };
+    const event = call.event as AnyEventObject | undefined;
+    const request = { ...options, restart, resetAttempts, event, by: operatorOf(call) };
+    const retried = event ? `get the event ${preview(event.type)}, if halted` : 'be retried';
     const idle = restart ? 'ran no invocation' : 'needed no retry';
     if (isMany(call)) {
       return actOnMany(call, {
-        will: restart ? 'have their running invocations restarted' : 'be retried',
+        will: restart ? 'have their running invocations restarted' : retried,
         idle,
         idleHint: IDLE,
         done: restart ? undefined : BEGUN,
@@ -39,9 +45,23 @@ export const retry: Command = {
   },
 };
 
+async function readRetryEvent({ target, flags, around }: BaseCall) {
+  if (flags.event === undefined) return undefined;
+  if (flags.restart || flags['reset-attempts']) {
+    throw new UsageError('--event cannot be combined with --restart or --reset-attempts');
+  }
+  // An event that suits one kind may mean something else to another.
+  if (target === '') throw new UsageError('with --event, name an ENTITY, or a KIND and a filter');
+  return entityEventIn(flags.event, around);
+}
+
 function whyIdle({ target, flags }: Call, found: Awaited<ReturnType<typeof glance>>) {
   if (found === 'missing') return missingEntity(target);
   if (found === 'finished') return finishedEntity(target);
+  if (flags.event !== undefined) {
+    const hint = 'Use `chartmesh send` for an entity that runs.';
+    return new NoEffectError(`${target} is not halted, and did not get the event`, hint);
+  }
   return flags.restart
     ? new NoEffectError(`${target} runs no invocation`, '`chartmesh show` shows what it waits for.')
     : new NoEffectError(`${target} is not halted`, 'For an invocation that hangs, add --restart.');

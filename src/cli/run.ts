@@ -64,7 +64,7 @@ export async function run(args: readonly string[], around: Surroundings): Promis
 }
 
 async function runCommand(
-  [name, ...words]: readonly string[],
+  [name, ...given]: readonly string[],
   flags: Flags,
   around: Surroundings,
   { hideWith, ...reporting }: Pick<BaseCall, 'warn' | 'note'> & { readonly hideWith: HideWith },
@@ -73,6 +73,9 @@ async function runCommand(
   const command = COMMANDS.get(name);
   if (!command) throw new UsageError(`there is no command ${name}`);
   const { takes, optional = 0, own = [] } = command;
+  const [kind = '', key, ...rest] = given;
+  const isApart = command.takesKeyApart && given.length > takes.length && !kind.includes('/');
+  const words = isApart ? [`${kind}/${key}`, ...rest] : given;
   const missing = takes.length - words.length;
   if (missing < 0 || missing > optional) {
     const usage = takes.map((each, at) => (at < takes.length - optional ? each : `[${each}]`));
@@ -107,7 +110,7 @@ async function inCluster(
 ): Promise<number> {
   const { flags, around, second } = call;
   const { env } = around;
-  const event = await valueIn(command.takes[1], call);
+  const event = await ('read' in command ? command.read?.(call) : valueIn(command.takes[1], call));
   const kind = command.takes[1] === 'KIND' ? second : '';
   const page = readPage(flags);
   const base = guestConfig(flags, env);

@@ -17,7 +17,7 @@ export async function hiding({
   options,
   flags,
 }: Pick<Call, 'guest' | 'options' | 'flags'>): Promise<Hide> {
-  if (flags.reveal) return { value: (value) => value, text: (text) => text };
+  if (flags.reveal) return hidingNames(flags, []);
   const answers = guest.getNodeIds().map(async (id) => {
     try {
       if (!guest.isNodeConnected(id)) await guest.connect(id, options);
@@ -28,6 +28,12 @@ export async function hiding({
     }
   });
   const names = (await Promise.all(answers)).flatMap((each) => fieldsOf(each).secretNames ?? []);
+  return hidingNames(flags, names);
+}
+
+/** Hides the default `secretNames` and these, unless `--reveal` is set. */
+export function hidingNames(flags: Call['flags'], names: readonly unknown[]): Hide {
+  if (flags.reveal) return { value: (value) => value, text: (text) => text };
   const isSecret = (name: string) => isSecretName(name) || names.includes(name);
   return {
     value: (value) => hidden(value, isSecret),

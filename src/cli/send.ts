@@ -1,9 +1,10 @@
-/** `ask` and `send`. */
+/** `ask`, `send` and `post`. */
 
 import type { EntityAskOptions } from '../actors/refs/entity-ref.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { Call, Command } from './call.ts';
+import { entityEventIn } from './events.ts';
 import { UsageError } from './failures.ts';
 import { actOnMany, isMany } from './many.ts';
 import {
@@ -14,7 +15,7 @@ import {
   unknownToKind,
   untakenByActor,
 } from './no-effect.ts';
-import { findTarget, operatorOf, type Target } from './targets.ts';
+import { checkEntity, findEntity, findTarget, operatorOf, type Target } from './targets.ts';
 
 export const ask: Command = {
   takes: ['TARGET', 'EVENT'],
@@ -50,6 +51,21 @@ export const send: Command = {
       warning = droppedBy(call, error);
     }
     if (warning) call.warn(warning);
+  },
+};
+
+export const post: Command = {
+  takes: ['ENTITY', 'EVENT'],
+  takesKeyApart: true,
+  own: ['once'],
+  read: async ({ target, second, around }) => {
+    checkEntity(target, 'post');
+    return entityEventIn(second, around);
+  },
+  run: async (call) => {
+    const { guest, target, event, options, flags } = call;
+    const { ref } = await findEntity(guest, target);
+    await ref.post(event, { ...options, once: flags.once, by: operatorOf(call) });
   },
 };
 

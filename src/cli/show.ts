@@ -1,27 +1,28 @@
 /** `show`: one node, actor or entity as a whole. */
 
-import { inspect } from 'node:util';
+import type { AskOptions } from '../actors/association/association.ts';
 import { isActorName } from '../actors/names/entry.ts';
 import { entities } from '../durable/entities.ts';
-import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
-import type { InvocationView } from '../inventory/view.ts';
+import { storedHistory } from '../durable/query/history.ts';
+import { blockersIn, followAwaited, type ReadEntity } from '../inventory/awaited.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
-import { dueText, durationText } from './durations.ts';
+import { durationText } from './durations.ts';
 import { NotFoundError, quoted } from './failures.ts';
 import { readNumbered } from './inventory/ids.ts';
 import { NotKnownError } from './inventory/not-known.ts';
-import { type FoundView, InventoryReader } from './inventory/reader.ts';
+import { type ClusterCounts, type FoundView, InventoryReader } from './inventory/reader.ts';
 import { isServed, kindOfMachine } from './kind-names.ts';
 import { lookForNode } from './nodes.ts';
+import type { Reader } from './reader.ts';
 import { unservedErrors } from './selection.ts';
+import { type Shown, viewLines } from './view-lines.ts';
 
-const CONTEXT_WIDTH = 80;
 /** Enough to distinguish a few dead letters from many. */
 const MAX_LETTERS = 20;
 
-type Names = Readonly<Record<string, string>>;
+type Found = Omit<Shown, 'id' | 'now'>;
 
 export const show: Command = {
   takes: ['KEY|NODE'],
@@ -43,14 +44,26 @@ export const show: Command = {
     for (const view of found) {
       const total = machines.find(({ machine }) => machine === view.machine);
       const chart = total && (await reader.chart(total, options));
-      print(call, view, chart?.names ?? {}, await lettersTo(call, view));
+      const work = await followAwaited(target, view, entityReader(reader, machines, options));
+      const [names, hasHistory] = [chart?.names ?? {}, view.history !== undefined];
+      const letters = await lettersTo(call, view);
+      print(call, { view, work, names, hasHistory, isFromStore: false }, letters);
     }
   },
   fromStore: async (call) => {
-    const [, kind = '', key = ''] = /^([^/]+)\/(.+)$/s.exec(call.target) ?? [];
-    const [view] = await call.reader.find(key, { machines: [`entity:${kind}`] });
-    if (view === undefined) throw notFound(call.target);
-    print(call, view, {}, (await call.session.deadLetters(kind, MAX_LETTERS, { key })).length);
+    const { target, reader, session, options } = call;
+    const [, kind = '', key = ''] = /^([^/]+)\/(.+)$/s.exec(target) ?? [];
+    const [view] = await reader.find(key, { machines: [`entity:${kind}`] });
+    if (view === undefined) throw notFound(target);
+    const { machines } = await reader.running();
+    const work = await followAwaited(target, view, entityReader(reader, machines, options));
+    // An entry that cannot be decoded is for `history` to report.
+    const hasHistory = await storedHistory(session, kind, key, { limit: 1 }).then(
+      ({ length }) => length > 0,
+      () => true,
+    );
+    const letters = await session.deadLetters(kind, MAX_LETTERS, { key });
+    print(call, { view, work, names: {}, hasHistory, isFromStore: true }, letters.length);
   },
 };
 
@@ -72,12 +85,27 @@ async function lettersTo({ guest, options }: Call, { machine, key }: FoundView):
   );
 }
 
-function print({ target, printer }: BaseCall, view: FoundView, names: Names, deadLetters: number) {
-  const lines = linesOf(target, view, names);
-  if (deadLetters === 0) return printer.say(lines, view);
+function print({ target, printer }: BaseCall, found: Found, deadLetters: number) {
+  const { view, work } = found;
+  const lines = viewLines({ ...found, id: target, now: systemClock.wallNow() });
+  const isAwaiting = work.some(({ awaited }) => awaited !== undefined);
+  const facts = { ...view, ...(isAwaiting && { work, blockers: blockersIn(work) }) };
+  if (deadLetters === 0) return printer.say(lines, facts);
   const count = `${deadLetters}${deadLetters === MAX_LETTERS ? ' or more' : ''}`;
   const letters = `dead letters: ${count}; see them with: chartmesh ls dead-letters ${quoted(target)}`;
-  printer.say([...lines, letters], { ...view, deadLetters });
+  printer.say([...lines, letters], { ...facts, deadLetters });
+}
+
+/** Reads the entities that the shown one waits for. */
+function entityReader(
+  reader: Reader,
+  machines: ClusterCounts['machines'],
+  options: AskOptions,
+): ReadEntity {
+  return async (kind, key) => {
+    const [view] = await reader.find(key, { ...options, machines: [`entity:${kind}`] });
+    return view ?? (isServed(machines, kind) ? 'missing' : 'unserved');
+  };
 }
 
 /** Several nodes may have an actor with that number. `only`: the node to ask, if it is known. */
@@ -104,56 +132,6 @@ export async function findViews(
   const kind = target.slice(0, slash);
   const machines = [`entity:${kind}`, `actor:${kind}`];
   return reader.find(target.slice(slash + 1), { ...options, machines, node: only });
-}
-
-/** `readable`: names for XState's own events. */
-function linesOf(id: string, view: FoundView, readable: Names): readonly string[] {
-  const now = systemClock.wallNow();
-  const { state, since, node, halted, delays, invocations, events, context, steps, hasAllSteps } =
-    view;
-  const known: Names = { ...readable, [ANSWERED]: 'the timeout of a request' };
-  const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
-  const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
-  if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
-  if (view.oldVersion !== undefined) lines.push(`stored with the old version ${view.oldVersion}`);
-  const planned = halted === null ? 'planned' : 'planned, but held up';
-  for (const { event, due } of delays) {
-    lines.push(`${planned}: ${nameOf(event)}, ${dueText(due, now)}`);
-  }
-  for (const { event, at } of view.deferred ?? []) {
-    lines.push(`deferred: ${event}, for ${durationText(now - at)}`);
-  }
-  const names = invocations.map(({ name }) => name).join(', ');
-  if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
-  const work = halted === null ? invocations.flatMap((each) => each.work ?? []) : [];
-  lines.push(...work.flatMap((each) => [workLine(each, now), ...progressLines(each)]));
-  // A halted entity refuses all events.
-  if (events.length > 0 && halted === null) lines.push(`waits for: ${events.join(', ')}`);
-  if (context !== undefined) {
-    const text = inspect(context, { depth: null, breakLength: CONTEXT_WIDTH });
-    lines.push(...`context: ${text}`.split('\n'));
-  }
-  if (!hasAllSteps) lines.push('earlier transitions are not known');
-  for (const step of steps) {
-    lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
-  }
-  return lines;
-}
-
-function workLine(
-  { name, status, entity, attempt, lastError, retryAt }: InvocationView,
-  now: number,
-): string {
-  if (entity !== null) return `${name}: waits for the answer of ${entity}`;
-  const next = retryAt === null ? 'waits for a permit' : dueText(retryAt, now);
-  const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
-  return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
-}
-
-function progressLines({ name, progress }: InvocationView): readonly string[] {
-  if (progress === undefined) return [];
-  const text = inspect(progress, { depth: null, breakLength: CONTEXT_WIDTH });
-  return `${name}: progress ${text}`.split('\n');
 }
 
 async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {

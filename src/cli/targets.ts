@@ -10,9 +10,10 @@ import { announcedKinds, type EntitiesOf, entities } from '../durable/entities.t
 import { checkKey } from '../durable/entity/checked-strings.ts';
 import type { Kind } from '../durable/kind.ts';
 import { shortened } from '../errors/short-text.ts';
+import { preview } from '../errors.ts';
 import { NodeId } from '../membership/node-id.ts';
 import type { BaseCall } from './call.ts';
-import { NotFoundError } from './failures.ts';
+import { NotFoundError, UsageError } from './failures.ts';
 import { type Numbered, readNumbered } from './inventory/ids.ts';
 import { NotKnownError } from './inventory/not-known.ts';
 import { InventoryReader } from './inventory/reader.ts';
@@ -97,6 +98,14 @@ export function entityIn(text: string): { readonly kind: string; readonly key: s
     throw new NotFoundError(`no actor has the name ${text}`, hint);
   }
   return { kind: text.slice(0, slash), key: checkKey(text.slice(slash + 1)) };
+}
+
+/** For commands that take no actors. @throws UsageError, InvalidEntityOptionError */
+export function checkEntity(text: string, command: string): void {
+  if (text.indexOf('/') < 1) {
+    throw new UsageError(`${command} takes an entity, such as orders/o-17, got ${preview(text)}`);
+  }
+  entityIn(text);
 }
 
 export async function findEntity(guest: LocalCluster, text: string) {

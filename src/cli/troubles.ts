@@ -90,7 +90,8 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
   const failing = (total.failing ?? []).map(({ step, attempts, since, at, key, error }) => {
     const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
     const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
-    const remedy = `The step is retried. If it keeps failing, fix the cause; see: chartmesh show ${quoted(`${kind}/${key}`)}`;
+    // The entity may have used up its retries since, and halted.
+    const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
     return one('failed_attempts', attempts, `${what}; ${latest}`, remedy);
   });
   const lagging = feeds.flatMap(({ name: feed, waiting, since }) => {
@@ -140,6 +141,13 @@ function troublesOf(kind: string, total: MachineTotal, now: number): readonly Ki
       'Run `chartmesh migrate` before you remove their migration.',
     ),
   ];
+}
+
+/** For `doctor`, which has room for more than the usual remedy. */
+export function remedyLines({ trouble, remedy }: KindTrouble): readonly string[] {
+  const otherwise =
+    'If a retry cannot succeed, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
+  return trouble === 'halted' ? [remedy, otherwise] : [remedy];
 }
 
 export function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {

@@ -272,8 +272,10 @@ export class EntityError extends ReasonError<EntityErrorReason> {
     delivered: Delivered,
     options?: Cause & { readonly isRepeatable?: boolean; readonly subject?: string | undefined },
   ) {
-    // Copy the node or record that the cause names into the message: many logs print nothing else.
-    const named = reason === 'outdated' ? fieldsOf(options?.cause).message : undefined;
+    // Copy the node, record or step that the cause names into the message: many logs print nothing
+    // else.
+    const isNamed = reason === 'outdated' || reason === 'unexpected';
+    const named = isNamed ? fieldsOf(options?.cause).message : undefined;
     const why = typeof named === 'string' ? named : TEXTS[reason];
     const message = `${options?.subject ?? `The event for ${entity}`} failed: ${why}`;
     // Otherwise a retry could run the event twice, or would get the same stored refusal.

@@ -59,7 +59,7 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
     'orders: 1 halted',
     '  1 by: no currency: EURO (orders/o-1)',
     `  ${remedy}`,
-    `no mistake in the nodes; nodes that answer: ${node.id}\n`,
+    `no problem in the nodes; nodes that answer: ${node.id}\n`,
   ].join('\n');
   expect(await cli('doctor')).toEqual({ code: 0, stdout, stderr: '' });
   expect(await cli('doctor', '--strict')).toEqual({ code: 1, stdout, stderr: '' });

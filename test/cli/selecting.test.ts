@@ -139,7 +139,7 @@ test('`ls` and `doctor` learn of an unserved kind from the other kinds of its st
   expect(await cli('ls')).toMatchObject({ code: 0, stderr: `chartmesh: ${says}${remedy}` });
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 1,
-    stdout: `${says}  ${remedy}no mistake in the nodes; nodes that answer: ${node.id}\n`,
+    stdout: `${says}  ${remedy}no problem in the nodes; nodes that answer: ${node.id}\n`,
   });
 });
 

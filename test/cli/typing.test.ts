@@ -48,7 +48,7 @@ test.each([
   ['{"type":"pay"', 'line 1, column 14'],
   ['{"type":"pay"} {}', 'line 1, column 16'],
 ])('the mistake in %j is at %s', (text, place) => {
-  expect(() => readEvent(text)).toThrow(new RegExp(`The mistake is at ${place}$`));
+  expect(() => readEvent(text)).toThrow(new RegExp(`The error is at ${place}$`));
 });
 
 test('the quotes and backslashes that Windows shells pass on are stripped', async () => {
@@ -142,7 +142,7 @@ test('a key or an error cannot inject lines into the log', async () => {
   await expect
     .poll(() => texts)
     .toEqual([
-      'chartmesh entity orders/o-1\\nsecond \\u001b[31m\\u202e is halted: Error: down\\u000d\\nforged. Fix the cause, then call retry(key) or run `chartmesh retry`.',
+      'chartmesh entity orders/o-1\\nsecond \\u001b[31m\\u202e is halted: Error: down\\u000d\\nforged. Fix the cause, then call retry(key) or run `chartmesh retry`. If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.',
     ]);
 });
 

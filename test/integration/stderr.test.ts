@@ -39,7 +39,7 @@ test('a node without a logger prints to stderr, and nothing to stdout', async ()
   expect(await program.exit(), program.log).toBe(0);
   expect(program.stdout).toBe('ready\nstopped\n');
   const line = (key: string) =>
-    `chartmesh [ENTITY_HALTED] entity orders/${key} is halted: Error: bank down. Fix the cause, then call retry(key) or run \`chartmesh retry\`.\n`;
+    `chartmesh [ENTITY_HALTED] entity orders/${key} is halted: Error: bank down. Fix the cause, then call retry(key) or run \`chartmesh retry\`. If a retry cannot succeed, see \`chartmesh resolve\` and \`chartmesh retry --event\`.\n`;
   expect(program.stderr).toBe(line('a') + line('b') + line('c'));
 });
 

@@ -123,7 +123,7 @@ describe('within a cluster, with exit code 1:', () => {
     await expect.poll(async () => (await one.getNodes()).length).toBe(1);
     expect(await doctor('--seed', one.id)).toEqual({
       ...{ code: 0, stderr: '' },
-      stdout: `no mistake found; nodes that answer: ${one.id}, ${two.id}\n`,
+      stdout: `no problem found; nodes that answer: ${one.id}, ${two.id}\n`,
     });
   });
 
@@ -133,7 +133,7 @@ describe('within a cluster, with exit code 1:', () => {
     await expect.poll(async () => (await one.getNodes()).length).toBe(1);
     two.kill();
     const stdout = [
-      `no mistake found; nodes that answer: ${one.id}`,
+      `no problem found; nodes that answer: ${one.id}`,
       `lost nodes, which the others dial: ${two.id}`,
       '  If they should run, check their processes and the network. If they were replaced, ignore this.\n',
     ].join('\n');

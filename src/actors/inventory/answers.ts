@@ -120,6 +120,9 @@ const rows = v.object({
 
 const work = v.object({
   name: v.string(),
+  id: v.exactOptional(v.string()),
+  key: v.exactOptional(v.string()),
+  isChild: v.exactOptional(v.literal(true)),
   status: v.string(),
   entity: textOrNull,
   attempt: v.number(),
@@ -130,8 +133,18 @@ const work = v.object({
 
 const step = { at: v.number(), event: v.string(), state: v.string(), edges: v.array(v.number()) };
 
+const note = v.object({
+  type: v.string(),
+  at: v.number(),
+  by: v.exactOptional(textOrNull),
+  step: v.exactOptional(v.string()),
+  error: v.exactOptional(v.string()),
+});
+
 const view = v.object({
   ...row,
+  parent: v.optional(v.string()),
+  notes: v.optional(v.array(note)),
   status: v.string(),
   states: numbers,
   context: v.unknown(),

@@ -59,7 +59,9 @@ export type Redact = (text: string) => string;
 type Text<TEvent> = (event: TEvent, redact: Redact) => string;
 type Texts = { readonly [T in ClusterEvent['type']]?: Text<Extract<ClusterEvent, { type: T }>> };
 
-const HALT_REMEDY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
+const HALT_REMEDY =
+  'Fix the cause, then call retry(key) or run `chartmesh retry`. ' +
+  'If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
 const UNEXPECTED_REMEDY = 'chartmesh retries. If this repeats, please report it as a bug.';
 
 /** The message for each event type. It may omit fields, which the structured log still has. */

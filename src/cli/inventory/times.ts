@@ -66,6 +66,7 @@ export function viewLater(view: InstanceView, offset: number): InstanceView {
   const later = <T extends PastTransition>(step: T) => ({ ...step, at: step.at + offset });
   const history = view.history && { ...view.history, steps: view.history.steps.map(later) };
   const deferred = view.deferred?.map(({ event, at }) => ({ event, at: at + offset }));
+  const notes = view.notes?.map((note) => ({ ...note, at: note.at + offset }));
   const states = Object.entries(view.states).map(([id, since]) => [id, since + offset]);
   return {
     ...rowLater(view, offset),
@@ -75,6 +76,7 @@ export function viewLater(view: InstanceView, offset: number): InstanceView {
     steps: view.steps.map(later),
     ...(history && { history }),
     ...(deferred && { deferred }),
+    ...(notes && { notes }),
   };
 }
 

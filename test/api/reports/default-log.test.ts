@@ -77,7 +77,8 @@ async function shop(options: SimulationOptions = {}) {
 const WITH_STORE = { links: 'auto', clusterSecret: 'a secret of the shop' } as const;
 
 const orders = (count: number) => Array.from({ length: count }, (_, n) => `orders/o-${n}`);
-const RETRY = 'Fix the cause, then call retry(key) or run `chartmesh retry`.';
+const RETRY =
+  'Fix the cause, then call retry(key) or run `chartmesh retry`. If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
 
 describe('one line has the entity, the cause and the remedy', () => {
   test('of a halt', async () => {

@@ -1,0 +1,76 @@
+/** `resolve`: ends a step with the outcome that an operator has found out. */
+import type { Resolution } from '../durable/resolve.ts';
+import { shortened } from '../errors/short-text.ts';
+import type { BaseCall, Call, Command } from './call.ts';
+import { confirm } from './confirm.ts';
+import { readJson, textFor } from './events.ts';
+import { NotFoundError, UsageError } from './failures.ts';
+import { InventoryReader } from './inventory/reader.ts';
+import { missingEntity } from './no-effect.ts';
+import { oneLine } from './printer.ts';
+import { hiding } from './secrets.ts';
+import { checkEntity, findEntity, operatorOf } from './targets.ts';
+
+/** The question must stay in view, however large the output is. */
+const MAX_OUTCOME_LENGTH = 500;
+
+export const resolve: Command = {
+  takes: ['ENTITY', 'STEP'],
+  takesKeyApart: true,
+  own: ['outcome'],
+  read: readResolution,
+  run: async (call) => {
+    const { guest, target, second: step, options, printer } = call;
+    const resolution = call.event as Resolution;
+    const { ref, handle } = await findEntity(guest, target);
+    await confirm(call, await planOf(call, ref, resolution));
+    await handle.resolve(ref.key, step, resolution, { ...options, by: operatorOf(call) });
+    printer.say([`the step ${step} of ${target} is resolved`], { entity: target, step });
+  },
+};
+
+async function readResolution({ target, second, flags, around }: BaseCall): Promise<Resolution> {
+  const { output, error } = flags;
+  checkEntity(target, 'resolve');
+  if (second === '') throw new UsageError('STEP is empty');
+  if (output !== undefined && error === undefined) {
+    return { output: readJson(await textFor(output, around), 'the output', '{"id":"ch-7"}') };
+  }
+  if (output !== undefined || error === undefined) {
+    const advice = 'For a step without an output, pass --output null.';
+    throw new UsageError('resolve takes either --output JSON or --error TEXT', advice);
+  }
+  if (error.trim() === '') throw new UsageError('--error is empty', 'Say why the step has failed.');
+  return { error };
+}
+
+async function planOf(
+  call: Call,
+  { kind, key }: { readonly kind: string; readonly key: string },
+  { output, error }: Resolution,
+): Promise<readonly string[]> {
+  const { guest, target, second: step, options } = call;
+  const [view, hide] = await Promise.all([
+    new InventoryReader(guest).show({ machine: `entity:${kind}`, key }, options),
+    hiding(call),
+  ]);
+  if (view === undefined) {
+    const { message, hint } = missingEntity(target);
+    throw new NotFoundError(message, hint);
+  }
+  const outcome =
+    error === undefined
+      ? `succeed with the output ${oneLine(hide.value(output))}`
+      : `fail with the error ${oneLine(hide.text(error))}`;
+  const plan = `the step ${step} of ${target} will ${shortened(outcome, MAX_OUTCOME_LENGTH)}`;
+  const all = view.invocations.flatMap(({ work = [] }) => work);
+  const atPath = all.filter(({ id }) => id === step);
+  const [work, other] = atPath.length > 0 ? atPath : all.filter(({ name }) => name === step);
+  // The entity refuses a name that is unknown or ambiguous, and lists the right ones.
+  if (work === undefined || other !== undefined) return [plan];
+  if (work.entity === null) return [plan, ...(work.key ? [`idempotency key: ${work.key}`] : [])];
+  const effect = work.isChild
+    ? `The child ${work.entity} gets its cancel event, if it has one, and its output is dropped.`
+    : `The answer of ${work.entity} is dropped, and nothing that it has done is undone.`;
+  return [plan, effect];
+}

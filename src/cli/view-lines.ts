@@ -1,0 +1,140 @@
+/** Formats what `show` prints about an actor or an entity. */
+import { inspect } from 'node:util';
+import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
+import { type AwaitedEntity, blockersIn, type FollowedWork } from '../inventory/awaited.ts';
+import type { InstanceView, NoteView } from '../inventory/view.ts';
+import { dueText, durationText } from './durations.ts';
+import { quoted } from './failures.ts';
+
+const CONTEXT_WIDTH = 80;
+
+export interface Shown {
+  /** The instance, as the user has named it. */
+  readonly id: string;
+  readonly view: InstanceView;
+  readonly work: readonly FollowedWork[];
+  /** Readable names for XState's own events. */
+  readonly names: Readonly<Record<string, string>>;
+  readonly hasHistory: boolean;
+  /** Whether it was read from a store, while no node runs. */
+  readonly isFromStore: boolean;
+  readonly now: number;
+}
+
+export function viewLines(shown: Shown): readonly string[] {
+  const { id, view, work, now } = shown;
+  const { state, since, node, halted, delays, invocations, events, context, steps } = view;
+  const known: Shown['names'] = { ...shown.names, [ANSWERED]: 'the timeout of a request' };
+  const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
+  const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
+  if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
+  lines.push(...blockerLines(work));
+  if (view.parent !== undefined) lines.push(`parent: ${view.parent}`);
+  if (view.oldVersion !== undefined) lines.push(`stored with the old version ${view.oldVersion}`);
+  const planned = halted === null ? 'planned' : 'planned, but held up';
+  for (const { event, due } of delays) {
+    lines.push(`${planned}: ${nameOf(event)}, ${dueText(due, now)}`);
+  }
+  for (const { event, at } of view.deferred ?? []) {
+    lines.push(`deferred: ${event}, for ${durationText(now - at)}`);
+  }
+  const names = invocations.map(({ name }) => name).join(', ');
+  if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
+  lines.push(...work.flatMap((each) => workLines(each, shown)));
+  // A halted entity refuses all events.
+  if (events.length > 0 && halted === null) lines.push(`waits for: ${events.join(', ')}`);
+  if (context !== undefined) lines.push(...valueLines('context: ', context));
+  if (!view.hasAllSteps) {
+    const inHistory = `for earlier transitions, run: chartmesh history ${quoted(id)}`;
+    lines.push(shown.hasHistory ? inHistory : 'earlier transitions are not known');
+  }
+  for (const step of steps) {
+    lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
+  }
+  for (const note of view.notes ?? []) {
+    lines.push(`${durationText(now - note.at)} ago: ${noteText(note)}`);
+  }
+  return [...lines, ...remedyLines(shown)];
+}
+
+function blockerLines(work: readonly FollowedWork[]): readonly string[] {
+  const [first, ...others] = blockersIn(work);
+  if (first === undefined) return [];
+  const who = others.length > 0 ? `${others.length + 1} entities, such as ` : '';
+  return [`blocked by ${who}${first.entity}, which is ${first.status}: ${first.error}`];
+}
+
+function workLines(work: FollowedWork, shown: Shown): readonly string[] {
+  const { name, entity, isChild, awaited, progress } = work;
+  if (entity === null) {
+    const reported = progress === undefined ? [] : valueLines(`${name}: progress `, progress);
+    return [stepLine(work, shown.now), ...reported];
+  }
+  if (awaited === undefined) {
+    return [`${pathOf(work)}: ${isChild ? 'its child is' : 'its request went to'} ${entity}`];
+  }
+  const inner = 'work' in awaited ? awaited.work.flatMap((each) => workLines(each, shown)) : [];
+  return [
+    `${name}: waits for ${isChild ? 'its child' : 'the answer of'} ${entity}`,
+    ...[`${entity}  ${statusText(awaited, shown)}`, ...inner].map((line) => `  ${line}`),
+  ];
+}
+
+function stepLine(work: FollowedWork, now: number): string {
+  const { name, status, key, attempt, lastError, retryAt } = work;
+  if (status === 'halted') {
+    const when = attempt > 0 ? `after attempt ${attempt}` : 'before its first attempt';
+    return `${pathOf(work)}: halted ${when}${key ? `; idempotency key: ${key}` : ''}`;
+  }
+  const next = retryAt === null ? 'waits for a permit' : dueText(retryAt, now);
+  const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
+  return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
+}
+
+/** The name, followed by the path for `resolve` if that differs. */
+function pathOf({ name, id = name }: FollowedWork): string {
+  return id === name ? name : `${name} (${id})`;
+}
+
+function statusText(awaited: AwaitedEntity, { now, isFromStore }: Shown): string {
+  switch (awaited.status) {
+    case 'missing':
+      return 'does not exist: the message to it has not run yet';
+    case 'unserved':
+      return isFromStore ? 'is of a kind that this store lacks' : 'no node serves its kind';
+    case 'cycle':
+      return 'see above: these entities wait for each other';
+    case 'skipped':
+      return 'not read: the search has reached its limit';
+    case 'unknown':
+      return `cannot be read: ${awaited.error}`;
+    default: {
+      const { status, state, since, error } = awaited;
+      const position = `${state} for ${durationText(now - since)}`;
+      if (status === 'done') return `${position}; finished`;
+      return error === null ? position : `${position}; ${status}: ${error}`;
+    }
+  }
+}
+
+function noteText({ type, by, step, error }: NoteView): string {
+  const what = [type, step, by && `by ${by}`].filter(Boolean).join(' ');
+  if (error === undefined) return what;
+  return `${what}${type === 'resolved' ? ', with the error' : ''}: ${error}`;
+}
+
+/** The ways out of a halt in which a step or a request is open. */
+function remedyLines({ id, view, work }: Shown): readonly string[] {
+  if (view.halted === null || view.isUnreadable || work.length === 0) return [];
+  const entity = quoted(id);
+  const step = work.length === 1 && work[0] ? quoted(work[0].name) : 'STEP';
+  return [
+    `to try again: chartmesh retry ${entity}`,
+    `if you know the outcome: chartmesh resolve ${entity} ${step} --output JSON, or --error TEXT`,
+    `to cancel it with an event: chartmesh retry ${entity} --event EVENT`,
+  ];
+}
+
+function valueLines(label: string, value: unknown): readonly string[] {
+  return (label + inspect(value, { depth: null, breakLength: CONTEXT_WIDTH })).split('\n');
+}

@@ -44,10 +44,8 @@ export function viewLines(shown: Shown): readonly string[] {
   // A halted entity refuses all events.
   if (events.length > 0 && halted === null) lines.push(`waits for: ${events.join(', ')}`);
   if (context !== undefined) lines.push(...valueLines('context: ', context));
-  if (!view.hasAllSteps) {
-    const inHistory = `for earlier transitions, run: chartmesh history ${quoted(id)}`;
-    lines.push(shown.hasHistory ? inHistory : 'earlier transitions are not known');
-  }
+  if (shown.hasHistory) lines.push(`for its history, run: chartmesh history ${quoted(id)}`);
+  else if (!view.hasAllSteps) lines.push('earlier transitions are not known');
   for (const step of steps) {
     lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
   }

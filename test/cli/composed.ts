@@ -2,6 +2,7 @@
 import { expect } from 'vitest';
 import { type AnyActorLogic, assign, setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import type { StoreClusterConfig } from '../../src/index.ts';
 import { askEntity, isDefiniteFailure, runEntity, step } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
@@ -67,7 +68,9 @@ function waitingFor(logic: AnyActorLogic, inputOf: (key: string) => object) {
 }
 
 /** Resolves when `carriers/a` has halted. `shipments/a` waits for it, and `orders/a` for that. */
-export async function blockedOrder(config: Parameters<typeof LocalNode.start>[0] = {}) {
+export async function blockedOrder(
+  config: Partial<Pick<StoreClusterConfig, 'store' | 'guestsMayManage'>> = {},
+) {
   const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore(), ...config });
   const serve = (name: string, machine: ReturnType<typeof waitingFor>) =>
     entities(node.cluster, defineKind({ name, machine, history }));

@@ -59,6 +59,7 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
     'orders: 1 halted',
     '  1 by: no currency: EURO (orders/o-1)',
     `  ${remedy}`,
+    '  If a retry cannot succeed, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.',
     `no problem in the nodes; nodes that answer: ${node.id}\n`,
   ].join('\n');
   expect(await cli('doctor')).toEqual({ code: 0, stdout, stderr: '' });
@@ -128,6 +129,7 @@ test('`history` lists each transition with who caused it, including a repair', {
     ['xstate.init', 'open', 'bob'],
     ['convert', 'open', 'bob', "{ currency: 'EURO', token: '[hidden]' }"],
     ['pay', 'charging'],
+    ['(halted)', 'no currency: EURO'],
     [
       'chartmesh.repair',
       'charging',

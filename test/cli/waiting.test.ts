@@ -22,7 +22,7 @@ const CARRIER = [
   `halted: ${CAUSE}`,
   'runs after a retry: book',
   'book: halted after attempt 2; idempotency key: carriers/a/KEY',
-  'for earlier transitions, run: chartmesh history carriers/a',
+  'for its history, run: chartmesh history carriers/a',
   `N s ago: halted: ${CAUSE}`,
   'to try again: chartmesh retry carriers/a',
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',

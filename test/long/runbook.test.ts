@@ -5,6 +5,7 @@ import { MeterProvider } from '@opentelemetry/sdk-metrics';
 import { expect, onTestFinished, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
 import { defineKind, entities, invocationKey, memoryStore } from '../../src/durable/index.ts';
+import { runEntity, step } from '../../src/machine.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { callProgram } from '../support/call-program.ts';
@@ -20,7 +21,8 @@ async function expectAsShown(node: LocalNode, shown: string) {
     text
       .replace(node.id, 'shop@10.0.0.1:4369')
       .replace(/\d{4}-\S+Z/g, 'TIME')
-      .replace(/\/\S{8}#/, '/LIFE#')
+      .replace(/\/\S{8}#/g, '/LIFE#')
+      .replace(/\b\d+ (s|h)\b/g, 'AGE')
       .replace(/ +/g, ' ');
   const [line = ''] = shown.split('\n');
   const [, , ...args] = (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
@@ -36,7 +38,8 @@ async function expectAsShown(node: LocalNode, shown: string) {
   const expected = [0, asOnThePage(shown)];
   // Charges continue after a retry or a repair has ended. A person would be slower than they are,
   // so the other commands are polled.
-  if (args[0] === 'retry' || args[0] === 'repair') expect(await call()).toEqual(expected);
+  if (['retry', 'repair', 'resolve'].includes(args[0] ?? ''))
+    expect(await call()).toEqual(expected);
   else await expect.poll(call).toEqual(expected);
 }
 
@@ -140,4 +143,39 @@ test('a repair lets an order with bad data be paid', async () => {
   for (const shown of calls) await expectAsShown(node, shown);
 
   expect(charged).toEqual([{ cents: 1_900, currency: 'EUR' }]);
+});
+
+test('`show` leads from an order to its halted shipment, and `resolve` lets both finish', async () => {
+  const book = step(() => Promise.reject(new Error('no answer from the carrier')), { retries: 0 });
+  const shipment = setup({ actors: { book } }).createMachine({
+    initial: 'booking',
+    states: {
+      booking: { invoke: { id: 'book', src: 'book', onDone: 'booked' } },
+      booked: { type: 'final' },
+    },
+  });
+  const ship = runEntity('shipments', { cancel: null });
+  const order = setup({ actors: { ship } }).createMachine({
+    initial: 'shipping',
+    states: {
+      shipping: { invoke: { src: 'ship', input: { key: 's-9' }, onDone: 'shipped' } },
+      shipped: { type: 'final' },
+    },
+  });
+  const node = await LocalNode.start({
+    nodeName: 'shop',
+    store: memoryStore(),
+    guestsMayManage: true,
+  });
+  const history = { keepMs: 86_400_000 };
+  await entities(node.cluster, defineKind({ name: 'shipments', machine: shipment, history }))
+    .started;
+  const orders = entities(node.cluster, defineKind({ name: 'orders', machine: order, history }));
+  const created = await orders.create('o-9');
+
+  const calls = callsOf(blockOf('docs/production/runbook.md', '$ npx chartmesh show orders/o-9'));
+  expect(calls).toHaveLength(2);
+  for (const shown of calls) await expectAsShown(node, shown);
+
+  await expect.poll(() => created.snapshot()).toMatchObject({ value: 'shipped' });
 });

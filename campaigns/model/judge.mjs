@@ -1,4 +1,4 @@
-// Judges a diary by the promises of docs/durable.md. Each finding has one of these kinds:
+// Judges a diary by the promises of docs/start/concepts.md. Each finding has one of these kinds:
 //
 //   order     events, messages, delays or a `forget` ran in another order than promised
 //   doubling  something ran twice, or ran although it had been refused

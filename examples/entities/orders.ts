@@ -60,6 +60,7 @@ const order = setup({
           states: {
             asked: {
               invoke: {
+                id: 'charge',
                 src: 'charge',
                 input: ({ context }) => context,
                 onDone: 'paid',
@@ -82,7 +83,7 @@ const order = setup({
   },
 });
 
-const orderKind = defineKind({ name: 'orders', machine: order });
+const orderKind = defineKind({ name: 'orders', machine: order, requireNames: true });
 
 try {
   // The nodes find each other through the store.

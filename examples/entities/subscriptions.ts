@@ -27,12 +27,16 @@ const subscription = setup({
 }).createMachine({
   initial: 'paying',
   states: {
-    paying: { invoke: { src: 'pay', onDone: 'paid' } },
+    paying: { invoke: { id: 'pay', src: 'pay', onDone: 'paid' } },
     paid: { after: { month: 'paying' } },
   },
 });
 
-const subscriptionKind = defineKind({ name: 'subscriptions', machine: subscription });
+const subscriptionKind = defineKind({
+  name: 'subscriptions',
+  machine: subscription,
+  requireNames: true,
+});
 
 const sim = createSimulation({
   seed: Number(process.env.SEED ?? 1),

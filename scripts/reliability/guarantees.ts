@@ -36,7 +36,7 @@ export const GUARANTEES: readonly Guarantee[] = [
   {
     title: 'Acknowledged events survive crashes',
     text: `An event that an entity has acknowledged is stored, and is applied once and in order.
-[Concepts](../concepts.md) has the exact guarantees. In these campaigns, real processes serve entities
+[Concepts](../start/concepts.md) has the exact guarantees. In these campaigns, real processes serve entities
 under load while faults are injected. Afterwards the stored state is compared with what the callers
 were told. A wrong event is one that was lost, duplicated or applied out of order.`,
     campaigns: {
@@ -88,7 +88,7 @@ commits, and entities then continue from their older state.`,
   {
     title: 'Deploys lose no work, and limits hold',
     text: `A node that stops hands its entities over, and repeats no step that ends in time. A
-[limit](../machines.md#concurrency-and-rate-limits) holds for the whole cluster, even through crashes.
+[limit](../entities/limits.md) holds for the whole cluster, even through crashes.
 In the rolling restarts, five nodes, their callers and PostgreSQL saturate the machine's two cores,
 so the latency includes waiting for a CPU.`,
     campaigns: {

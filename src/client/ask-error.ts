@@ -3,6 +3,10 @@ import type { Failure, Issue, Reason } from './protocol.ts';
 /**
  * An event or a `create` call failed. It does not extend `ClusterError`, so that pages need not
  * load that class.
+ *
+ * The client itself retries after `unavailable`, after a `too_many_requests` of the handler, and
+ * after network failures. Any reason comes with `maybe` if an earlier attempt of the call got no
+ * answer. `no` covers only this call, and not an earlier call with the same `once`.
  */
 export class AskError extends Error {
   override readonly name = 'AskError';

@@ -23,11 +23,34 @@ export interface Client<TKinds> {
   readonly connection: Readable<ConnectionState>;
   /** The server's current time, for countdowns. */
   now(): number;
-  /** Drops all states and reads them again. Call it after a login or a logout. */
+  /**
+   * Drops all states and reads them again. Call it after a login or a logout.
+   *
+   * The client cannot always notice such a change itself. A pending click never runs for the next
+   * login, but stays in `pending` until it is refused.
+   */
   reconnect(): void;
 }
 
-/** Creates a client for the handler at this URL. `TApi` is the type of that handler. */
+/**
+ * Creates a client for the handler at this URL. `TApi` is the type of that handler.
+ *
+ * The client needs neither Node.js nor XState, and is at most 6 kB gzipped. A serverless function
+ * can call `ask` and `create` without a subscriber, which opens no stream. That client keeps the
+ * states of its answers, so create one for each user.
+ *
+ * @example
+ * ```ts
+ * import { connect } from 'chartmesh/client';
+ * import type { Handler } from 'chartmesh/web';
+ *
+ * // Usually `typeof api`, from `import type`, which also types the states and events.
+ * const client = connect<Handler>('/api');
+ *
+ * client.connection.subscribe(({ status }) => console.log(status));
+ * client.entity('orders', 'o-17').subscribe(({ value }) => console.log(value));
+ * ```
+ */
 export function connect<TApi extends { readonly '~kinds'?: unknown }>(
   url: string,
   options?: ConnectOptions,

@@ -8,6 +8,21 @@ import { CLIENT } from './limits.ts';
 import type { Frame, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
+/**
+ * The state of the page's one stream. It is `idle` while no entity is watched, `connecting` during
+ * a request, and `live` while the stream is open.
+ *
+ * It is `polling` every 2 s behind a buffering proxy or in a fifth tab, and every 15 s in a hidden
+ * page. A fifth tab polls because HTTP/1.1 allows six connections. Only pages on HTTPS or localhost
+ * can count their tabs.
+ *
+ * It is `offline` after a failed request, which is retried with a backoff that starts at up to 250
+ * ms, and doubles up to 1 s for events and 5 s for streams. A request to a process that hangs takes
+ * 15 s to fail, so let your proxy skip dead processes, as nginx does by default.
+ *
+ * Each added or removed entity restarts the stream, and so does a click that the stream has not
+ * confirmed after 2 s. Under constant restarts, every third request delivers its first states.
+ */
 export interface ConnectionState {
   readonly status: 'idle' | 'connecting' | 'live' | 'polling' | 'offline';
   /** Why the handler refused the request. Absent after a network failure. */

@@ -14,11 +14,39 @@ import type { AnswerTo, Shape } from './shape.ts';
 import { type EntitySnapshot, type Parts, reusing, snapshotOf } from './snapshot.ts';
 
 export interface AskOptions {
-  /** An idempotency key: this caller's events with the same key run only once. Default: random. */
+  /**
+   * An idempotency key: this caller's events with the same key run only once. Default: random.
+   *
+   * It has at most 128 characters.
+   */
   readonly once?: string;
+  /**
+   * The timeout of this event, including retries. Default: that of `connect`.
+   *
+   * It includes the wait for earlier events, of which there may be 1,000. Raise it for large
+   * bursts, but keep it below the `onceForMs` of the kind, after which a retried event would run
+   * again. An event that has waited for 99% of it is not sent, and rejects with `timeout` and
+   * `delivered: 'no'`. The time in which the computer sleeps counts, and so does a forward jump of
+   * its clock.
+   */
   readonly timeoutMs?: number;
 }
 
+/**
+ * An entity in a page. An event runs once, or its call fails. The client sends the events of an
+ * entity one at a time, and retries each under one idempotency key until `timeoutMs` is over, also
+ * while the page is offline or rate-limited. Creations are retried in the same way, and a retry
+ * does not undo a `forget`.
+ *
+ * If the machine keeps the `replyTo` of an event, the call waits for the reply, and the page's
+ * later events for that entity wait behind it. Unless `answers` lists the event, a wait beyond
+ * `askMs` is logged. Each answer has the whole view. If that takes over 15 s to arrive, the event
+ * runs, but rejects with `timeout` and `delivered: 'maybe'`.
+ *
+ * Data travels as JSON, so a `Date` arrives as a string, and an instance of a class as its public
+ * fields. The client refuses a value that JSON would lose, such as `NaN`, a `Map` or a `FormData`,
+ * with the reason `bad_request` and a `cause` that names the field.
+ */
 export interface EntityActor<TShape extends Shape> extends Readable<EntitySnapshot<TShape>> {
   readonly id: string;
   readonly kind: string;

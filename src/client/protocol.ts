@@ -1,7 +1,33 @@
 /** The protocol between a client and a handler of `chartmesh/web`: JSON over three POST routes. */
 import type { StateValue } from 'xstate';
 
-/** Why the handler refused or failed a request. Later releases may add reasons. */
+/**
+ * Why the handler refused or failed a request. Later releases may add reasons.
+ *
+ * - `bad_request` (400): the request does not follow the protocol, or its body has a field
+ *   `__proto__` or a number such as `1e999`. A wrong method has the status 405, and a wrong content
+ *   type 415.
+ * - `unauthenticated` (401): there is no caller, the login has ended, or the response redirects to
+ *   another page.
+ * - `forbidden` (403): `send` or `create` does not allow it.
+ * - `cross_origin` (403): the page has an origin that is not listed.
+ * - `missing` (404): there is no entity, or no right to read it.
+ * - `timeout` (408): no outcome came in time, or the body came too slowly.
+ * - `refused` (409): the machine takes no such event now, defers it, or has finished.
+ * - `exists` (409): the entity was created with another input.
+ * - `once_conflict` (409): another event has run with this `once`.
+ * - `other_caller` (409): somebody else has logged in since the click.
+ * - `too_large` (413): the request has too many bytes, levels or entities.
+ * - `invalid` (422): the event is not listed, or a schema refuses it. See `issues`.
+ * - `too_many_streams` (429): this caller, or all callers, have too many streams.
+ * - `too_many_requests` (429): this caller exceeds its rate, or 1,000 events are waiting.
+ * - `failed` (500): a rule or the machine has thrown. The log has the error under `id`.
+ * - `unavailable` (503): the cluster or the store does not answer, or the handler is closed.
+ *
+ * A halted entity answers `failed`, even to the retry of an event that has run. Its page keeps the
+ * last view with an empty `can`, and is not notified of the halt. An entity whose whole state does
+ * not fit into a message between nodes also answers `failed`, however small its view.
+ */
 export type Reason =
   | 'bad_request'
   | 'unauthenticated'

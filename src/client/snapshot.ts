@@ -5,7 +5,23 @@ import type { AskError } from './ask-error.ts';
 import type { State, Visible } from './protocol.ts';
 import type { AsJson, ProgressOf, Shape } from './shape.ts';
 
-/** The snapshot of an entity. Its status is never `error`, on which `useSelector` would throw. */
+/**
+ * The snapshot of an entity. Its status is never `error`, on which `useSelector` would throw.
+ *
+ * Snapshots are deeply frozen. A state never goes backwards, whichever process serves the next
+ * request, unless the store was restored from a backup. A slow page may skip states, and gets the
+ * newest.
+ *
+ * A state that is not `stale` may still lag: on a busy process, for twice `pingMs` on a silent
+ * stream, until the stream ends if its process has lost the cluster, and for up to 48 s after a
+ * failed hand-over.
+ *
+ * `can` is true for the events that the rule `send` and the guards allow, and that the state does
+ * not defer. It is computed at each transition and for each new stream, so it may be a minute late
+ * for a guard that reads the clock. Use an `after` instead. All watchers share one copy of the
+ * context for it, so guards must not change the context. If a guard or `send` throws without
+ * reading the event's data, `can` omits the event, and the error is logged.
+ */
 export type EntitySnapshot<TShape extends Shape> = {
   /** True while this state may be out of date, because no connection is confirming it. */
   readonly stale: boolean;

@@ -48,6 +48,8 @@ export interface ForgetOptions extends AskOptions {
   /**
    * If true, `forget` also deletes the messages that wait in the entity's inbox, and does not keep
    * them as dead letters. Default: false, which leaves them to a new entity with the same key.
+   *
+   * A purge that is interrupted can leave its key halted. Repeat it.
    */
   readonly purge?: boolean | undefined;
 }
@@ -56,6 +58,19 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
   /**
    * Resumes an entity that has halted (stopped after an error). Resolves to false if there was
    * nothing to retry or restart.
+   *
+   * If a machine throws on an event from outside, the event is refused and the entity continues. If
+   * it throws during its own work, such as after a delay, there is no event to refuse, and the
+   * entity halts in its last good state. An entity is unreadable if its stored state is
+   * incompatible with the machine. Its record stays unchanged, and it resumes by itself on a node
+   * that can read it.
+   *
+   * Both conditions are marked in the store, and reported once as `entity.halted` on `events$` and
+   * in the log. Asks fail with that reason, and messages wait. `snapshot()` returns the last state,
+   * with the cause in `halted`.
+   *
+   * If the entity halts again before `retry` returns, the call rejects, and no `entity.halted`
+   * event is emitted.
    *
    * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
    * the entity's node runs a release that lacks one of the given options.
@@ -93,6 +108,11 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
   repair(key: string, changes: RepairChanges, options?: RepairOptions): Promise<RepairResult>;
   /**
    * Removes an entity and its state.
+   *
+   * Its history, stored replies, deferred events and dead letters are deleted too. History entries
+   * beyond the first 1,000 become unreadable at once, and are deleted within about a minute.
+   * Pending actions run first, unless the entity is halted or unreadable, and the messages that it
+   * has sent are still delivered. A later `create` makes a new entity, which does its work again.
    *
    * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
    * `purge` is set and the entity's node runs a release that lacks this option.

@@ -31,6 +31,25 @@ export interface ScanOptions {
  * Migrates and loads each stored entity in memory. It writes nothing, runs no action, and needs no
  * cluster.
  *
+ * It uses the same code as a node, and needs only the `select` privilege. Run it before you upgrade
+ * XState or chartmesh too. It reads in pages, so its memory use does not grow with the number of
+ * entities. It does not read posts that wait in an inbox.
+ *
+ * The command `chartmesh check MODULE` checks each kind that the module exports, also in arrays and
+ * plain objects. It loads TypeScript through `tsx` if the project has it, and otherwise by Node.js
+ * itself.
+ *
+ * @example
+ * ```ts
+ * import { type AnyKind, check, sqliteStore } from 'chartmesh/durable';
+ *
+ * declare const orderKind: AnyKind;
+ *
+ * const { ok, findings } = await check(orderKind, { store: sqliteStore('shop.db') });
+ * for (const { text, remedy } of findings) console.log(text, remedy);
+ * process.exitCode = ok ? 0 : 1;
+ * ```
+ *
  * @throws InvalidEntityOptionError, StoreError, StoreSetupError; EntityError `cancelled`
  */
 export async function check(kind: AnyKind, options: ScanOptions): Promise<Report> {
@@ -47,6 +66,14 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
  * Checks each stored entity like `check`, and rewrites those that are outdated but compatible with
  * the current machine. It is safe to run while nodes serve the kind, and can be stopped and run
  * again.
+ *
+ * Each write replaces only the record that was read, so no event is lost. It also stores the values
+ * of a new index or sort. Halted entities stay halted, and each entity keeps the time at which it
+ * entered its state. Nodes notice newly started work within 15 seconds. A node that has just died
+ * delays the call by its `leaseMs`.
+ *
+ * It does not know the nodes' `secretNames`. If work that it starts causes a transition, the
+ * history redacts all fields of the event except `type`.
  *
  * @throws the errors of `check`; EntityError `outdated` while a node serves another version
  */

@@ -27,11 +27,37 @@ export type DeadLetterSelection =
   | { readonly all: true };
 
 export interface DeadLetterCalls {
-  /** Lists the refused messages and posts, newest first. @throws EntityError */
+  /**
+   * Lists the refused messages and posts, newest first.
+   *
+   * The table `chartmesh_dead` keeps each for 14 days, or until its key is forgotten. The
+   * receiver's node also logs it, and emits it on `Cluster.actors.deadLetters$`. It is stored but
+   * not emitted if that node dies during the write. If the node loses the entity before the write
+   * is confirmed, it emits `delivered: 'maybe'`, since the next node may still run the message.
+   *
+   * Any node or guest can list dead letters while a node serves the kind. A guest can `resend` and
+   * `discard` only if the nodes have `guestsMayManage`.
+   *
+   * @throws EntityError
+   */
   deadLetters(page?: DeadLetterPage, options?: AskOptions): Promise<EntityDeadLetter[]>;
   /**
    * Moves dead letters back into the inbox, unchanged and in order. Resolves to how many were
    * moved.
+   *
+   * Each goes back whole, with its `by` and its `once`, behind the events that are already waiting.
+   * It goes back once, even if two calls name it. If the store's response is lost, the count of
+   * `resend` or `discard` may be too low.
+   *
+   * - An event that is refused again becomes a new dead letter. A finished entity refuses
+   *   everything, so discard those with the reason `finished`.
+   * - A refused event does not use up its `once`, so each refused repeat is a dead letter of its
+   *   own. When any event with that `once` runs, all of them are deleted, so a later `resend`
+   *   cannot run it twice.
+   * - A dead letter with the reason `once_conflict` reuses the `once` of a different event that has
+   *   run. Discard it unless its event is really new. `resend` runs it after `onceForMs` has
+   *   passed.
+   * - An entity whose `askEntity` was refused gets no second reply.
    *
    * @throws EntityError
    */

@@ -61,6 +61,10 @@ export interface EntityCluster {
 /**
  * The stored state of an entity. A reference to one of the entity's own actors appears in it as
  * `{ id }`.
+ *
+ * It does not have the states of child machines. An error in it has only its name, message, code
+ * and causes. A `replyTo` that the machine has kept in its context appears as `{ id }` too, so do
+ * not pass a whole context to your clients.
  */
 export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readonly<
   Pick<
@@ -114,7 +118,32 @@ export interface Entity<TKind extends AnyKind>
     EntityRef<EventOf<TKind>, StateOf<TKind>, OutputFrom<TKind['machine']>>,
     'ask' | 'post' | 'history'
   > {
-  /** Sends an event, and resolves once the new state is stored. @throws EntityError */
+  /**
+   * Sends an event, and resolves once the new state is stored.
+   *
+   * The result is the value that the machine passes to `reply`, or else undefined. The default
+   * timeout is 10 s.
+   *
+   * To reply in a later transition, copy the event's `replyTo` into the context or an input, as in
+   * `{ asker: event.replyTo }`. The ask then stays open, even across crashes. If the entity
+   * finishes without a reply, the ask resolves to its `output`. A stored copy of the whole event,
+   * or a spread of it, has no `replyTo` and does not keep the ask open.
+   *
+   * A machine can delegate an ask by sending another entity an event with the ask's `replyTo`. The
+   * receiver then replies to the caller, even after both have crashed. If the receiver refuses the
+   * event, the ask fails with that reason. With `replyTo: self`, the reply goes to the sender as
+   * another message, so it must be an event.
+   *
+   * The calls `create`, `ask`, `send`, `retry` and `forget` from one node for one key run in order.
+   * Each runs at most once, even if a connection breaks or the entity moves. A node has at most
+   * 100,000 pending asks and sends, and refuses further ones as `overloaded`. The event and the
+   * reply have the size limits of the messages of actors, as does `snapshot()`.
+   *
+   * While the store is unavailable, an ask waits for its `timeoutMs`, and then fails with the
+   * store's error as `cause`. If its event has not started by then, it never will.
+   *
+   * @throws EntityError
+   */
   ask<TType extends EventOf<TKind>[keyof EventOf<TKind> & 'type']>(
     event: { readonly type: TType } & Question<EventOf<TKind>>,
     options?: EntityAskOptions,
@@ -123,6 +152,31 @@ export interface Entity<TKind extends AnyKind>
    * Stores an event in the entity's inbox, and resolves when it is stored. The event runs later,
    * exactly once. If the entity refuses it, it becomes a dead letter.
    *
+   * The event runs even if your process dies or no node was running, and waits while its entity is
+   * halted. The schema and the machine see it only when it runs. The posts from one node for one
+   * key keep their order, but a later `ask` may overtake them. If the store's response is lost, the
+   * node retries, and the event is stored only once. If the call times out anyway, the error has
+   * `delivered: 'maybe'`, and only a post with `once` is safe to repeat.
+   *
+   * **Deadlines.** An entity reads its inbox before it fires a delay, and runs both in
+   * chronological order. The store's clock dates the event, and a node's clock dates the deadline.
+   * A delay that starts while the entity catches up counts from that moment. A backlog of posts, as
+   * after a `retry`, runs without waiting for steps. Let the states that cannot take these events
+   * yet defer them, or they become dead letters.
+   *
+   * **Guests, and nodes that serve no entities.** If you pass the `store` to `createGuest` or
+   * `Cluster.start`, a post needs no other node. With only the kind's name, this requires that the
+   * kind has been served from that store. A guest writes to its store only if no node replies
+   * within a second. Such a node keeps up to four connections for posts. Both stop posting to their
+   * store once they have seen the kind in another store.
+   *
+   * Without the store, a post needs a node that serves the kind, and otherwise fails as
+   * `not_served`. That node stores the event or, for a PostgreSQL `tx`, says where the tables are.
+   * A SQLite `tx` is refused.
+   *
+   * Like `ask`, a post waits up to its `timeoutMs` for its own node to start. With `tx` it fails at
+   * once as `stopped`, because the transaction holds locks.
+   *
    * @throws EntityError, TransactionError
    */
   post(event: Question<EventOf<TKind>>, options?: PostOptions): Promise<void>;
@@ -130,13 +184,39 @@ export interface Entity<TKind extends AnyKind>
    * Reads a page of the entity's transitions, oldest first unless `descending`. An empty page marks
    * the end. The entity is not loaded into memory.
    *
+   * It includes every answered event. A page also ends at 512 KiB, or at half of
+   * `limits.maxMessageBytes` if that is less, so a short page may not be the last. There is no
+   * limit on the number of entries. A key without an entity has an empty history.
+   *
    * @throws InvalidEntityOptionError for a kind without `history`; EntityError
    */
   history(page?: HistoryPage): Promise<HistoryEntry<TKind>[]>;
 }
 
 export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
-  /** Your open transaction in the database of the store. The call takes effect at its commit. */
+  /**
+   * Your open transaction in the database of the store. The call takes effect at its commit.
+   *
+   * Await each call before you commit or roll back. `timeoutMs` and `signal` never interrupt the
+   * transaction. A creation keeps its order with the posts after it, but events from overlapping
+   * transactions may run in either order. No other call takes `tx`: `ask`, `retry` and `forget`
+   * refuse it, and `send` ignores it with a warning.
+   *
+   * Calls with the same `tx` run one after another. If one statement fails, the calls behind it
+   * fail too, and none is left to run in that client's next transaction.
+   *
+   * On PostgreSQL a call sends two statements, takes no lock that a node waits for, and is never
+   * retried. Database errors reach you unchanged, and your `search_path` does not matter. The role
+   * needs `insert` on `chartmesh_inbox`, and `select` on `chartmesh_store` and `chartmesh_shard`.
+   *
+   * No `NOTIFY` is sent, since it would serialize all commits. The nodes poll for the event 10 ms
+   * after the call, and then back off to at most 15 s. The event of a short transaction therefore
+   * runs soon after its commit.
+   *
+   * A process without the `store` asks a node before it posts with `tx`. With a `pg` client or an
+   * adapter, a third statement marks the transaction first. A `tx` object of your own lacks that
+   * protection, so await its posts before you roll back.
+   */
   readonly tx?: Transaction | SqliteDatabase | undefined;
   /**
    * What to do if the entity exists. By default, the call fails with the reason `exists` if the
@@ -165,18 +245,65 @@ interface SqliteDatabase {
   prepare(sql: string): unknown;
 }
 
-/** The conditions of `list` and `count`. An entity matches if it meets all that are given. */
+/**
+ * The conditions of `list` and `count`. An entity matches if it meets all that are given.
+ *
+ * An unknown state, index or option fails with an `InvalidEntityOptionError`. The conditions have
+ * these costs:
+ *
+ * - A page by state or value reads about as many rows as its most selective condition matches, or
+ *   as it takes to fill the page in key order, whichever is less.
+ * - `status: 'halted'` and `olderThanMs` use an index, but `'active'` and `'done'` do not. Add `in`
+ *   when few entities match.
+ * - A sorted page reads the sort's index from the cursor until the page is full, and skips the
+ *   entities that other conditions reject. Put a selective index into `within`.
+ * - `count` reads each entity that it counts.
+ * - The first `in` or `where` of a kind, and the first after `migrateAll`, reads all records to
+ *   look for old ones. Later calls read a few rows for that. While a running node could still write
+ *   old records and none is stored, every call reads them all.
+ * - If more than 125,000 entities are in the requested states, they are searched in key order. If
+ *   they all have late keys, the first page scans all other entities.
+ * - `in` examines each distinct stored state value, and many parallel regions make many values. For
+ *   a value above 2,000 bytes it reads the whole record.
+ *
+ * Long reads are split into several statements, so asks continue meanwhile, even on SQLite. A node
+ * runs at most 1,000 calls per kind at once, and refuses further ones as `overloaded`.
+ */
 export interface Filter<TKind extends AnyKind> {
-  /** Only entities in this state, or in any of these states. A state includes its child states. */
+  /**
+   * Only entities in this state, or in any of these states. A state includes its child states.
+   *
+   * It covers all regions of the root machine, but not the states of invoked machines. It takes the
+   * names of the current machine, and follows the `states` of migrations. The call fails as
+   * `outdated` if a record has another version, and its migration is missing or is a function.
+   *
+   * During a deploy, a node with the old version forwards the call to a node with the new one,
+   * which translates the names. The items then have the new state names, as the results of `ask`
+   * do. The call fails as `outdated` while no new node runs, or if the new version has removed the
+   * state or merged it with another. Each node accepts only the names of its own machine, so map a
+   * name that comes from a client to a state in your route.
+   */
   readonly in?: StatePath<TKind['machine']> | readonly StatePath<TKind['machine']>[];
   /**
    * Only entities whose `index` values equal these. `undefined` is refused as a value, so that a
    * missing customer id, for example, cannot list the entities of all customers.
+   *
+   * `2` does not equal `'2'`, and case matters. The call fails as `outdated` if a record was
+   * written without that index. The same holds for a sort, also if its `within` has changed.
    */
   readonly where?: [keyof IndexOf<TKind>] extends [never] ? never : Partial<IndexOf<TKind>>;
-  /** Only entities with this status. `halted` includes unreadable entities. */
+  /**
+   * Only entities with this status. `halted` includes unreadable entities.
+   *
+   * An incompatible entity of another version is listed with `halted`, but this filter finds it
+   * only after a node has tried to run it. `check` finds them all.
+   */
   readonly status?: 'active' | 'done' | 'halted';
-  /** Only entities that have been in their current state for at least this long. */
+  /**
+   * Only entities that have been in their current state for at least this long.
+   *
+   * A change of the context does not restart that time.
+   */
   readonly olderThanMs?: number;
 }
 
@@ -190,6 +317,8 @@ export interface Page<TPosition> {
 /**
  * Selects a page of entities, ordered by one of the sorts in the kind's `sort` option. Entities
  * with the same sort value are ordered by key.
+ *
+ * An entity whose sort value changes while you page may appear twice, or not at all.
  */
 export interface SortedPage<TSort extends string> {
   /**
@@ -203,12 +332,36 @@ export interface SortedPage<TSort extends string> {
   readonly from?: number | undefined;
   /** Only entities whose sort value is lower than this. */
   readonly below?: number | undefined;
-  /** The `cursor` of the last item of the previous page. */
+  /**
+   * The `cursor` of the last item of the previous page.
+   *
+   * It stays valid if that entity is gone.
+   */
   readonly after?: string | undefined;
   /** The maximum number of items on the page. Default: 100. At most 1,000. */
   readonly limit?: number | undefined;
 }
 
+/**
+ * An item of `list`: the stored state, in migrated form. A record that this release cannot decode
+ * is listed with `halted` and without `context`.
+ *
+ * Keys are ordered by their UTF-8 bytes, so `'10'` precedes `'9'`, and `'Z'` precedes `'a'`. Pages
+ * and counts are not a consistent snapshot. In key order, an entity that matches throughout appears
+ * exactly once, and one that changes meanwhile at most once.
+ *
+ * A large page is sent in several messages, and `timeoutMs` applies to each. A single state above
+ * `limits.maxMessageBytes` fails the call as `too_large`. The `cause` has its key, which you can
+ * pass as `after`.
+ *
+ * You may also read the table with SQL, but never modify it. A row without a `body` belongs to a
+ * key without an entity, such as a deleted one, and is removed within hours.
+ *
+ * ```sql
+ * select key, state, since, due, halted from chartmesh_entity
+ * where kind = 'orders' and body is not null
+ * ```
+ */
 export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
   readonly key: string;
   /** When the entity entered its current state. */
@@ -218,6 +371,13 @@ export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
 /**
  * A transition, as the handler of a change feed receives it. It is a history entry in which no
  * field is redacted, plus the context that was stored with the transition.
+ *
+ * Transitions that share a write all have the context after the last of them. `emitted` has the
+ * types from `setup({ types: { emitted } })`.
+ *
+ * `forget` adds a last entry with the event `chartmesh.forget`, so that a handler can delete its
+ * own rows. `forgetAfterMs` adds the same event with `isExpired: true`. The next entity with that
+ * key starts at `seq` 1.
  */
 export type FeedEntry<TKind extends AnyKind> = HistoryEntry<TKind> & {
   readonly context: SnapshotFrom<TKind['machine']> extends { context: infer T } ? T : never;
@@ -236,6 +396,9 @@ export interface EntitiesOf<TKind extends AnyKind>
    *
    * Once such a request is committed, every call for its key finds the entity: a read or an event
    * waits for the creation. Only `list`, `count` and `history` may lag until it has run.
+   *
+   * A key has at most 1,024 bytes. While an entity is halted, a repeated `create` fails as `halted`
+   * and changes nothing.
    *
    * @throws EntityError, with the reason `exists` for another input unless `ifExists` is set
    */
@@ -289,6 +452,27 @@ export interface EntitiesOf<TKind extends AnyKind>
    * the transition from the feed, so what `handle` writes in it is written exactly once. If
    * `handle` throws, the transition is retried.
    *
+   * **Consumers.** Call it once per name, on any node that serves the kind. Guests and other nodes
+   * cannot consume. Each consumer can process the entries of all nodes: those of its own within
+   * milliseconds, and others within half a second. Entities are served in turn, so a busy one does
+   * not starve the others. A consumer pauses while its node or its kind is stopped, and resumes
+   * with the next start. It holds its current entry and under 1 MiB of prefetched ones in memory.
+   *
+   * **Failures.** An entry fails if its handler throws or times out, or if its commit is refused.
+   * It is retried indefinitely, with a backoff that doubles from a second to a minute. Effects
+   * outside `tx` repeat after a failure, a crash or a lock conflict. Each failure is reported as
+   * `entity.troubled` with a `FeedError`, at most ten per feed and minute on each node. A deadlock
+   * or a lost connection is reported from the second attempt on.
+   *
+   * If a handler hangs in its first attempt at an entry, its node processes no other entry of that
+   * feed until the timeout. Retries do not block other entries. A handler that crashes its process
+   * does not count as a failed attempt, so it crashes the next process too.
+   *
+   * **Lag.** The metrics `chartmesh.feed.waiting` and `chartmesh.feed.lag` include failing entries,
+   * and feeds that no node consumes or declares. Both examine at most 100,000 entries. When entries
+   * have waited for a minute, each node that serves the kind without consuming the feed reports it
+   * once, as `unconsumed` or `undeclared`.
+   *
    * @throws InvalidEntityOptionError for a name that is not in `feeds`
    */
   feed<TName extends string>(
@@ -299,6 +483,10 @@ export interface EntitiesOf<TKind extends AnyKind>
   /**
    * Deletes a feed that the kind no longer declares, and resolves to the number of waiting
    * transitions that were removed. It deletes in batches, and `timeoutMs` applies to each batch.
+   *
+   * Remove the feed from `feeds` on all nodes first. A node that still declares it refuses the
+   * call, or brings the feed back. The call can be repeated after a failure. Entities that are
+   * awake reload their state and repeat their running work, with the same idempotency keys.
    *
    * @throws InvalidEntityOptionError, EntityError
    */
@@ -312,6 +500,43 @@ const services = new WeakMap<Actors, ClusterEntities>();
  * store given to `Cluster.start`. Each entity runs on exactly one node, and gets events from any
  * node, by its key. On a guest (a client of the cluster), the call serves nothing, and only gives
  * access to the entities of other nodes.
+ *
+ * All nodes that serve a kind must use the same tables, or each would run its own entity for a key.
+ * Connected nodes report this mistake as `STORES_DIFFER`, after about ten seconds if one database
+ * is a copy of the other. The `chartmesh_*` tables are created on first use. An idle node sends
+ * about three statements a second: one to renew its lease, and two to find the other nodes. Feeds
+ * add two more, however many kinds and feeds there are.
+ *
+ * When the store is unavailable, each node reports `store.failed` after about 3 s. Shortly before
+ * its lease expires, it aborts running steps and invoked promises. When the store is back, the
+ * nodes resume by themselves and run that work again. A node also reports `store.failed`, and is
+ * not ready, if the store responds but certain statements keep failing. If only one entity's
+ * statements fail for 10 s, as when an open transaction locks its row, `entity.troubled` names that
+ * entity.
+ *
+ * The store alone decides which state is current. If it loses commits, the nodes that notice report
+ * `store.rewound`, and continue from what the store still has.
+ *
+ * For a development server that runs your module again after each save, pass `ifServed: 'replace'`,
+ * and `ifRunning: 'keep'` to `Cluster.start`. Earlier handles, references and `expose` keep
+ * working.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { defineKind, entities, sqliteStore } from 'chartmesh/durable';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: { type: 'final' } },
+ * });
+ * const orderKind = defineKind({ name: 'orders', machine, requireNames: true });
+ *
+ * await Cluster.start({ store: sqliteStore('shop.db') });
+ * const order = await entities(Cluster, orderKind).create('o-17');
+ * await order.ask({ type: 'pay' }, { once: 'payment-9', by: 'ada' });
+ * ```
  *
  * @throws InvalidEntityOptionError
  */

@@ -38,9 +38,68 @@ export interface KindOptions<
   TIndexName extends PropertyKey = keyof TIndex,
   TFeed extends string = string,
 > extends Tuning {
-  /** The name of the kind, the same on all nodes. Entities are stored under it. */
+  /**
+   * The name of the kind, the same on all nodes. Entities are stored under it.
+   *
+   * It has at most 255 bytes, and no slash.
+   */
   readonly name: TName;
-  /** What each entity runs: a machine of XState 5, or logic of `fromTransition`. */
+  /**
+   * What each entity runs: a machine of XState 5, or logic of `fromTransition`.
+   *
+   * Machines run unchanged, including wrapped and recursive ones. Logic that cannot be stored, such
+   * as an XState 6 machine or logic with its own persisted form, is refused with an error that
+   * names it. An entity may be unloaded and restored between any two events, which leads to these
+   * rules:
+   *
+   * - Put side effects into a `step`. An async action counts as done as soon as it returns its
+   *   promise, and is not retried. The node warns once about each such action, and reports a
+   *   rejection as `ACTION_REJECTED`.
+   * - Never modify the context in place. A change in an ordinary action comes after the write and
+   *   may be lost. Nodes and simulations report it.
+   * - Name actors, actions and delays in `setup`. This includes the logic that you pass to `spawn`
+   *   and the actions that you enqueue in `enqueueActions`. An enqueued function cannot be stored,
+   *   and the node warns about it, as it does about each running child that is not stored.
+   * - Store plain data. Contexts, inputs, delayed events and the output may hold the same values as
+   *   the messages of actors. Any other value is refused, and the error gives its path.
+   * - Compare objects by an id. An object that is referenced twice is restored as two objects.
+   *   `===`, `includes` and the keys of a `Map` or `Set` work only for primitives, references to
+   *   the entity's own actors (running or ended), and a stored `replyTo`. Compare references to
+   *   entities and outside actors with `equals`.
+   * - Compare errors by `name`. A stored error keeps its plain fields and its built-in class, but
+   *   not a class of your own.
+   * - Keep contexts small. Each write stores the whole state, so remove finished children with
+   *   `stopChild`.
+   *
+   * An entity differs from a plain XState actor in these ways:
+   *
+   * - Actions run after the new state is stored, so `self.getSnapshot()` in an action already
+   *   returns that state.
+   * - Events that arrive together are stored together. If one event enters a state and the next
+   *   leaves it, that state's `invoke` never starts.
+   * - The actions and invocations of the last stored transition may run again after a crash, a
+   *   store failure, or an event whose new state could not be used. Each has an idempotency key
+   *   that stays the same: `key` in a step, `key` beside `context` in an action, and
+   *   `invocationKey(self)` in an invoked promise.
+   * - A child's id stays a string or a number, and any other id becomes a string. Children without
+   *   an id are named `actor-1` and so on.
+   * - When an entity sleeps, the `sessionId` of its children changes, and your own `subscribe` and
+   *   `on` subscriptions end.
+   * - A reference to a stopped child keeps its `id` and its last snapshot: `status`, `value`,
+   *   `tags`, `context`, `output`, `error`, `matches`, `hasTag`, `can` and `getMeta`. That snapshot
+   *   has no children, history or references.
+   * - `cancel(id)` cancels all delayed events with that id. A negative or `NaN` delay fires at
+   *   once, and `Infinity` counts as a hundred years. Delays that became due while no node was
+   *   running fire in order as soon as a node is back.
+   *
+   * As in XState, a `sendTo` whose target is `undefined` goes to the machine itself. The node warns
+   * if no state takes that event.
+   *
+   * A state with its delays, a message and a reply may each have 20 MiB and 4 million values; more
+   * is refused as `not_storable`. One write takes up to 256 events or delays, and the rest take the
+   * next. One event may cause 120,000 transitions, or the machine's `maxIterations`, after which
+   * the machine throws.
+   */
   readonly machine: TMachine;
   /**
    * Refuses a machine whose stored work a later version could only guess at. Give each `invoke` an
@@ -49,31 +108,106 @@ export interface KindOptions<
    * It refuses inline action functions, and an `invoke` without an `id` if the machine invokes the
    * same actor elsewhere. `reply` and XState's own actions, such as `assign`, may stay inline.
    * `check` lists the same places as notes.
+   *
+   * Without this option, a node has to guess in two cases after a deploy.
+   *
+   * **Inline actions.** A record lists the actions of its last transition until they have run. An
+   * inline action is matched by its state, its event and the words of its source code, even after a
+   * build with tsx, tsc or a minifier. If the build has inlined other code into it, or the match is
+   * uncertain, the entity is unreadable, and `check` reports `unknown_action` with the name under
+   * which `setup` can supply the action. The new action runs in place of the old one if only the
+   * arguments of a factory function have changed, or, in minified code, only a called function, a
+   * key or a number. Of two actions with the same source code, the one at the stored position runs,
+   * and `check` warns with `ambiguous`.
+   *
+   * **Several invokes of one actor.** A running invocation belongs to the `invoke` that has its id,
+   * or to which `states` of the last migration leads. A generated id consists of the state and a
+   * position. The node also compares the stored input with those of the other candidates. It calls
+   * their `input` functions with the stored context, so even a new `id` can make an entity
+   * unreadable. An input is unknown if its function reads `event` or `self`, or if the actor is a
+   * machine.
+   *
+   * - If the id is gone, or is generated and both inputs are plain values, the entity is unreadable
+   *   when the matched `invoke` has a different input and another has the stored one.
+   * - `check` warns with `ambiguous`, and nodes emit `entity.troubled`, if the inputs contradict
+   *   the match or, without a matching id, do not confirm it. A wrong match that they do not
+   *   contradict goes unnoticed.
+   * - Invokes in one state are paired by their inputs if these are values, and otherwise by order.
+   *   If their number changes, the entity is unreadable until the old ones get their stored ids,
+   *   such as `id: '0.order.open'`.
+   * - An invocation whose id is gone is not matched if its state has new child states of which
+   *   several invoke its actor.
    */
   readonly requireNames?: boolean | undefined;
   /**
    * Computes the machine's input from the key. With this option, the first event for a key creates
    * the entity. Without it, only `create` does.
+   *
+   * Only an event for which the new machine has a transition creates it, so another event for an
+   * unknown key fails as `no_transition`, and not as `not_found`. A later `create` succeeds without
+   * an input, or with the one that this function returns.
    */
   readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
   /**
    * Validates each event that comes from outside the entity. The machine gets the schema's output.
+   *
+   * It is a synchronous Standard Schema, such as one from Valibot or Zod. It does not see
+   * `replyTo`, the input of `create`, or the events that the machine raises itself.
    */
   readonly schema?: SchemaOf<TEvent> | undefined;
   /**
    * Enables `history()`, and keeps each transition for `keepMs`. With `Infinity`, transitions stay
    * until `forget`. Default: no history.
+   *
+   * Each transition adds one row to `chartmesh_history`, and no extra statement. The nodes delete
+   * expired rows every minute, in batches of 1,000, so a history may start above `seq` 1. A changed
+   * `keepMs` also applies to existing entries. While nodes have different values, the shorter one
+   * wins.
+   *
+   * Adding the option needs no new `version`. An existing entity's history then starts with its
+   * next transition, which has `seq` 1 and a `from` that is not null. If the kind has had a feed,
+   * the feed's numbering continues instead. If you remove the option, the existing entries expire
+   * after the last `keepMs`. An entity that has had a history keeps counting its transitions, so a
+   * gap in `seq` shows where it ran without one, as on an old node during a deploy.
+   *
+   * The history and feed entries of one write may take 128 MiB in total, which only a large context
+   * in many feeds approaches. Beyond that, an event is refused as `not_storable`, and the entity's
+   * own work halts it.
    */
   readonly history?: { readonly keepMs: number } | undefined;
   /**
    * The names of the change feeds that receive each transition. A transition is kept until the
    * handler registered with `feed()` has processed it. Default: none.
+   *
+   * A kind has at most 16 feeds, and needs no `history` for them. Each transition is stored for
+   * each feed in the same statement as the state, and waits in `chartmesh_inbox`.
+   *
+   * A new feed starts for each entity with its first write on a node that declares the feed. It
+   * misses earlier transitions without a warning, including those on old nodes during the deploy.
+   * From then on the entity remembers the feed, and writes to it until `dropFeed`, even if the kind
+   * no longer declares it. A feed therefore has no gaps.
    */
   readonly feeds?: readonly TFeed[] | undefined;
   /**
    * The values by which the filter `where` of `list` and `count` can select entities. Each has a
    * name and a function, as in `{ customer: ({ context }) => context.customerId }`. The values are
    * written with the state.
+   *
+   * A kind has at most 16 indexes. A name starts with an ASCII letter, and has at most 64 letters,
+   * digits and `_.-`. Each function runs on each write, and returns a string of at most 512 bytes,
+   * a finite number, a boolean or null. Values are not unique, are stored in plain text, and are
+   * deleted by `forget`. A PostgreSQL database refuses the write if its encoding lacks a character
+   * of a value.
+   *
+   * If a function throws or returns anything else, the event still runs, but `where` does not find
+   * the entity by that index. The node reports `INDEX_VALUE`, and `check` warns with
+   * `no_index_value`. Fix the function, and run `migrateAll` to store the values.
+   *
+   * A value dates from the entity's last write, so give an index a new name if you change what it
+   * means, in its function or by a migration. A node without the index refuses it as unknown, and
+   * removes its value from each entity that it writes. `check` counts the entities that lack a new
+   * index or sort as `outdated`, among those "of other versions". `migrateAll` cannot write an
+   * unreadable entity, so fix its migration or `forget` it.
    */
   readonly index?: {
     readonly [TKey in keyof TIndex]: (state: {
@@ -83,6 +217,8 @@ export interface KindOptions<
   /**
    * The sort orders that `list` offers, by name. Each entity's sort values are stored with its
    * state.
+   *
+   * A kind has at most 8 sorts. In other respects a sort behaves like an index.
    */
   readonly sort?: {
     readonly [TKey in TSort]: {
@@ -98,12 +234,54 @@ export interface KindOptions<
       readonly within?: NoInfer<TIndexName>;
     };
   };
-  /** The version of the machine. Raise it when stored states become incompatible. Default: 1. */
+  /**
+   * The version of the machine. Raise it when stored states become incompatible. Default: 1.
+   *
+   * During a deploy, only the nodes with the newest version run the kind's entities. An older
+   * version cannot read the records of a newer one, so if the only new node dies, the records that
+   * it has written are unreadable until it is back. For that reason `migrateAll` never runs
+   * automatically.
+   */
   readonly version?: TVersion | undefined;
   /**
    * Migrations, keyed by the version that they start from. Each takes a stored state one version
    * closer to `version`. It is a function, or an object that maps old names to new ones:
    * `{ 1: { states: { open: 'unpaid' } } }` renames a state of version 1. Default: none.
+   *
+   * Each time a node loads an entity, it matches the stored states, history states, delays,
+   * invocations, children and pending actions against the machine. It stores the new version with
+   * the next write. Without a migration, stored entities behave as follows:
+   *
+   * - They continue after a change of transitions, guards or code, and with new states. They also
+   *   continue with another `id` of the machine or of an `invoke`, and when a promise becomes a
+   *   `step` or the reverse, with the same idempotency key.
+   * - They keep their deadline when a named delay gets another length.
+   * - When a state gets child states or regions, they are in the initial ones, and no `entry` runs.
+   * - They get a new `after` or `invoke` when they next enter its state, and take a new `always`
+   *   with their next event.
+   * - They lack a new field of the context, and do not finish when their state becomes final.
+   *   `check` warns about both.
+   * - They lose what a removed history state remembered, and the node warns.
+   * - They get the old event of a delayed `raise` that is renamed, and `check` and the node warn.
+   *
+   * They are unreadable in these cases:
+   *
+   * - They are in a renamed or removed state, or remember it.
+   * - They wait for a delay that is renamed or removed, or whose number in `after` has changed.
+   * - They run an actor that is renamed, whose `invoke` is removed, or that has changed from a
+   *   promise to a machine or the reverse.
+   * - A crash has left an action pending that is renamed, or that is inline and has changed.
+   *
+   * A running invocation is matched by its id. If that id is gone, it continues under the only free
+   * `invoke` of the same actor in the entity's active states. Likewise, a delay continues in
+   * another active state that has a delay of the same name. Inline logic is known only by its
+   * position in a state. When you split work, such as a charge into deposit and rent, leave the
+   * running part in its old state with its old `id`, and give the new part a new state.
+   *
+   * A rollback forgets the completed invocations and delays that the old machine lacks, and `check`
+   * and the node warn about them as `dropped`. If the newer version returns while the entity is
+   * still in that state, its `start` runs them again with new idempotency keys. To prevent that,
+   * remove them from `start` first, or roll back to a machine that keeps them in their states.
    */
   readonly migrate?: NoInfer<MigrationsTo<TMachine, TVersion>> | undefined;
 }
@@ -208,6 +386,19 @@ const definitions = new WeakMap<object, EntityKind>();
 /**
  * Defines a kind of entities. The call starts nothing, so tools can import the module that defines
  * it.
+ *
+ * @example
+ * ```ts
+ * import { defineKind } from 'chartmesh/durable';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'open',
+ *   states: { open: { on: { pay: 'paid' } }, paid: { type: 'final' } },
+ * });
+ *
+ * export const orderKind = defineKind({ name: 'orders', machine, requireNames: true });
+ * ```
  *
  * @throws InvalidEntityOptionError, UnstorableMachineError, UnsupportedXStateError
  */

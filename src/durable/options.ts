@@ -19,24 +19,62 @@ import { keyFault } from './store/storable.ts';
 export interface Tuning {
   /**
    * An idle entity is removed from memory after this time, until its next event. Default: a minute.
+   *
+   * An entity stays loaded, or awake, while it has running code or a waiting caller. A finished one
+   * is unloaded as soon as its actions have run and its replies are sent. Idle entities stay in a
+   * cache, which saves a read for their next event. The least recently used ones sleep before
+   * `idleMs` when the cache exceeds the node's `entityCacheBytes`. An entity counts as 12 kB plus
+   * five times its stored size. No call waits for an eviction.
+   *
+   * When many entities are due or receive messages at once, each node wakes 1,000 per kind at a
+   * time. While more are waiting, each sleeps again as soon as its work is done. An entity whose
+   * promise runs for over a second no longer counts towards the 1,000, since it may be waiting for
+   * one that is still asleep.
    */
   readonly idleMs?: number | undefined;
-  /** An entity that has reached a final state is deleted after this time. Default: never. */
+  /**
+   * An entity that has reached a final state is deleted after this time. Default: never.
+   *
+   * Its history is deleted with it. A repeated `create` then makes a new entity, which does its
+   * work again.
+   */
   readonly forgetAfterMs?: number | undefined;
   /** How long an idempotency key (`once`) is remembered, to deduplicate retries. Default: a day. */
   readonly onceForMs?: number | undefined;
   /**
    * How long a stopping node may take to hand its entities over to other nodes. The entities'
    * running promise actors get half of this time to finish. Default: 5 s.
+   *
+   * A stopping node starts no new attempts. It aborts those that outlast their time, reports each
+   * as `STEP_FAILED_HAND_OVER`, and the next node runs them again. Calls that are still pending at
+   * the end fail as `stopped`. A single process that restarts with the same name and port resumes
+   * at once, without waiting for a takeover.
+   *
+   * A new node takes over its share without aborting any attempt. Entities move in shards, each
+   * 1/256 of a kind's keys. A shard moves once its running attempts have ended and their results
+   * are stored, at the latest after twice the longest `timeoutMs` of its steps. Events, delays and
+   * reads continue meanwhile. A new attempt may stay `queued` for up to that longest `timeoutMs`,
+   * so a step that awaits another step can time out. Invoked promises get `handOverMs` to finish,
+   * and then run again.
    */
   readonly handOverMs?: number | undefined;
   /**
    * The maximum number of entities of the kind that a node keeps in memory at once. At the limit,
    * another entity cannot start until one leaves memory. Entities that wait for each other's
    * replies can therefore deadlock. Default: no limit.
+   *
+   * At the limit, idle entities sleep to make room. Use it only if your entities neither wait for
+   * each other nor run endless callbacks. The node reports `NO_PLACE` when an entity has waited for
+   * a minute, and not again until the queue has emptied.
    */
   readonly maxAwake?: number | undefined;
-  /** The keys of entities that stay in memory and running even when idle. Each runs on one node. */
+  /**
+   * The keys of entities that stay in memory and running even when idle. Each runs on one node.
+   *
+   * Such an entity starts by itself, and counts as halted if it cannot start. Removing or renaming
+   * a key does not stop the old entity, so call `forget` for it. `check` warns about a removed key,
+   * and a node reports `SCHEDULE_CHANGED` when it loads that entity.
+   */
   readonly keepAwake?: readonly string[] | undefined;
 }
 

@@ -186,6 +186,12 @@ export const isTransactionReason = reasonIn(TRANSACTION_ADVICE);
 /**
  * The `tx` passed to `post` or `create` was refused. Unless the reason is `aborted`, the
  * transaction is still usable.
+ *
+ * A refused call has stored nothing. `not_open` also means that the transaction has ended, and
+ * `permission` that it is read-only. `other_database` includes a copy of the store's database.
+ * `no_store` means that `tx` is a SQLite database, and this node has not opened the kind's store.
+ * `unknown_kind` means that the node has only the name of a kind that was never served from its
+ * store. `aborted` stands for any of the other causes, on a `tx` whose results have no `rows`.
  */
 export class TransactionError extends ReasonError<TransactionErrorReason> {
   readonly code = 'TRANSACTION_REFUSED';

@@ -8,6 +8,7 @@ import type { Clock } from '../ports.ts';
  * `declare module 'chartmesh/web'`.
  */
 export interface Caller {
+  /** At most 256 bytes. */
   readonly id: string;
   /** When the login expires, in milliseconds since 1970. Its streams close at that time. */
   readonly until?: number | undefined;

@@ -41,6 +41,9 @@ const exposures = new WeakMap<object, Exposure>();
 /**
  * Defines what callers may do with the entities of a kind. `handle` is the result of `entities`.
  *
+ * Nothing is read, sent or created, and no context, reply or error message leaves the server,
+ * unless a rule allows it.
+ *
  * @throws InvalidWebOptionError
  */
 export function expose<

@@ -7,20 +7,63 @@ import { WEB_LIMITS } from '../limits/web.ts';
 import type { Caller } from './caller.ts';
 import { checkNames, type Exposure, exposureOf } from './expose.ts';
 
+/**
+ * The limits of one process. A request beyond one is refused at once.
+ *
+ * - `bodyBytes` (65,536): the size of a request body.
+ * - `bodyDepth` (32): the nesting of objects and arrays.
+ * - `bodyMs` (10,000): the time to receive a whole body.
+ * - `entitiesPerStream` (100): the watched entities of one page. One more fails them all.
+ * - `streamsPerCaller` (20): the open streams of one caller.
+ * - `streams` (20,000): the open streams of all callers.
+ * - `stateBytesPerCaller` (33,554,432): the memory of the states that one caller watches.
+ * - `stateBytes` (268,435,456): the memory of the states that all callers watch.
+ * - `requestsPerSecond` (50): the sustained rate of one caller.
+ * - `requestBurst` (200): the burst of one caller.
+ * - `streamMs` (60,000): the lifetime of a stream.
+ * - `pingMs` (15,000): the keep-alive interval of a stream.
+ * - `askMs` (10,000): the wait for an answer or a first state.
+ *
+ * The two memory limits count each watched entity once, with its whole context. An entity that does
+ * not fit is `unavailable`. Reaching a limit on streams or states is logged once a minute, as
+ * `WEB_STREAM_LIMIT`.
+ *
+ * An entity without a first state after `askMs`, or after half the lifetime of its stream, is
+ * `unavailable`. So is a request whose `caller` or schema takes longer than `askMs`, which is
+ * logged as `WEB_LATE`.
+ */
 export type Limits = { readonly [TName in keyof typeof WEB_LIMITS]: number };
 
 export interface WebOptions<TKinds, TExtra> {
-  /** Authenticates each request. If it returns no caller, nothing can be read or sent. */
+  /**
+   * Authenticates each request. If it returns no caller, nothing can be read or sent.
+   *
+   * A stream ends at the caller's `until`, and after `streamMs` at the latest. The client opens the
+   * next one without a flicker, and this function runs again. A revoked role therefore lasts for up
+   * to a minute, while a right in the context ends with the transition that removes it. After
+   * `forget`, the entity is `missing` at once.
+   */
   caller(
     request: Request,
     extra: TExtra,
   ): Caller | null | undefined | Promise<Caller | null | undefined>;
   /** The results of `expose`, under the names that clients use. */
   readonly kinds: TKinds;
-  /** Other origins whose pages may make requests with cookies (CORS). */
+  /**
+   * Other origins whose pages may make requests with cookies (CORS).
+   *
+   * Requests must be POSTs of JSON. Their `Sec-Fetch-Site` must be `same-origin`, unless their
+   * origin is listed here, as in `https://shop.example`. Programs other than browsers send no such
+   * header, and pass this check.
+   */
   readonly origins?: readonly string[] | undefined;
   readonly limits?: Partial<Limits> | undefined;
-  /** Receives server errors. The client sees only `id`. Default: a process warning. */
+  /**
+   * Receives server errors. The client sees only `id`. Default: a process warning.
+   *
+   * That warning is `CHARTMESH_WEB_FAILED`. The log also has the cause of an `unavailable`, at most
+   * once a second for each kind.
+   */
   onError?(error: unknown, id: string): void;
 }
 

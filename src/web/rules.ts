@@ -83,7 +83,11 @@ interface CreationFacts<TData> {
 
 /** Offers `create(data)` to clients. */
 export interface Creation<TMachine extends AnyStateMachine, TData> {
-  /** Validates the data passed to `create`. Use `null` if there is none. */
+  /**
+   * Validates the data passed to `create`. Use `null` if there is none.
+   *
+   * A creation may be retried, so the schema must be deterministic.
+   */
   readonly schema: TData;
   readonly allow: (facts: CreationFacts<NoInfer<TData>>) => boolean;
   /** Builds the machine's input. It must be deterministic, or a retried `create` fails. */
@@ -98,11 +102,41 @@ interface ProgressRule {
 /**
  * The access rules of a kind. Rules are synchronous, and only `true` allows. Do asynchronous
  * lookups in `caller`.
+ *
+ * Rules run for each watcher at each transition, and `send` for each listed event. Each run gets
+ * its own copy of the fields that it reads, which takes time for large ones. An `Error` in the
+ * context has only its name, message, code and causes.
+ *
+ * An entity takes an event only if the fields of the context that `read` and `send` have used are
+ * unchanged. Otherwise the rules run again. After three runs the request is `unavailable`, and the
+ * log names the fields. A field counts with everything inside it, so keep rights apart from data
+ * that changes often. What `caller` has looked up is as old as the request.
+ *
+ * Rules see only their own `version` of the machine. While a deploy changes it, an entity on a node
+ * of the other version is `unavailable`, and the log shows `OTHER_VERSION`. Clients keep the last
+ * state and retry their events. A new entity begins on whichever version serves its key, so each
+ * version must accept the `input` and the first events of the other. A process that does not list a
+ * kind yet answers `missing`, and one that does not list an event answers `invalid`.
  */
 export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgress = NoData> {
+  /** Whether the caller may see the entity. For other callers it is `missing`. */
   read(facts: Facts<MachineIn<THandle>>): boolean;
-  /** Returns the context as this caller may see it. */
+  /**
+   * Returns the context as this caller may see it.
+   *
+   * The entity is `unavailable` if `read` or `view` throws, or if the view holds a `Set`, a `Map`,
+   * an `Error`, an iterator or a promise, which JSON would empty. In a view or an answer, `NaN` and
+   * `Infinity` become null.
+   */
   view(facts: Facts<MachineIn<THandle>>): TView;
+  /**
+   * The events that clients may send, each with a Standard Schema, or null if it has no data.
+   *
+   * The machine receives the caller's id as `event.by`. Do not use `by` or `replyTo` for your own
+   * data: a string in `by` is replaced, and any other value in either field makes the event
+   * `invalid`. An event that the `schema` of the kind refuses is `invalid` without `issues`, and is
+   * logged.
+   */
   readonly events?: TSchemas & Record<Exclude<keyof TSchemas, EventIn<THandle>['type']>, never>;
   /**
    * Whether the caller may send this event. Applies to an existing entity that the caller may read.
@@ -115,18 +149,30 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
   readonly create?:
     | Creation<MachineIn<THandle>, TData>
     | ((facts: { caller: Caller; key: string; event: Checked<NoInfer<TSchemas>> }) => boolean);
-  /** The machine's replies stay on the server, unless a function here exposes them. */
+  /**
+   * The machine's replies stay on the server, unless a function here exposes them.
+   *
+   * `forget` erases stored answers, so a function receives undefined for an event that is retried
+   * after it.
+   */
   readonly answers?: TAnswers & {
     readonly [TType in EventIn<THandle>['type']]?: (facts: {
       caller: Caller;
       answer: Answer<EventIn<THandle>, { readonly type: TType }>;
     }) => unknown;
   };
-  /** The named delays whose due times clients may see. */
+  /**
+   * The named delays whose due times clients may see.
+   *
+   * They can be any `after` of the entity's own machine, and the 32 earliest delayed events with an
+   * `id`. Since an `id` may be computed, a misspelt name gives no countdown and no error.
+   */
   readonly delays?: readonly TDelay[];
   /**
    * Progress reports stay on the server, unless a function here exposes them. The keys are the step
    * names from `setup({ actors })`. Pages read the result as `state.progress[name]`.
+   *
+   * Of several steps with one name, the first that has a report is shown.
    */
   readonly progress?: TProgress & Readonly<Record<string, ProgressRule['show']>>;
 }

@@ -9,6 +9,9 @@ import { systemClock } from '../system/clock.ts';
  * Adapts a handler to `node:http`. The handler receives the Node.js request as its second argument,
  * with whatever middleware has added. The listener rejects only if the handler does. `clock` is for
  * tests.
+ *
+ * `request.url` has the `Host` of the request, or `localhost` if that is invalid. `X-Forwarded-*`
+ * is never used. A reader that takes less than 64 kB in 30 s is disconnected.
  */
 export function toNode<TIncoming extends IncomingMessage = IncomingMessage>(
   handler: (request: Request, req: TIncoming) => Promise<Response>,

@@ -26,6 +26,9 @@ export interface Handler<TKinds = Record<string, Exposed>, TExtra = unknown> {
   /**
    * Reads an entity as this caller sees it, for server-side rendering. Pass the result to the
    * client as `initial`.
+   *
+   * A client on a server keeps nothing of `initial`, so one client can render for all users. In the
+   * page, a component that mounts again does not go back to its first state.
    */
   read(
     request: Request,
@@ -54,6 +57,41 @@ const STREAM_HEADERS = {
 /**
  * Serves exposed kinds to `chartmesh/client`. The handler keeps no client state between requests,
  * so any node or guest can serve any request.
+ *
+ * The client makes three POST requests below the handler's path:
+ *
+ * - `/watch` takes `{ entities: [{ kind, key }], poll, client? }`, and returns lines of JSON.
+ * - `/ask` takes `{ kind, key, event, once, as? }`, and returns `{ caller, answer?, state }`.
+ * - `/create` takes `{ kind, key, data?, once?, as? }`, and returns `{ caller, state }`.
+ *
+ * The lines `hello`, `state`, `progress`, `ping` and `bye` begin with `data:`, as in server-sent
+ * events. Each stream begins with the stored states, and with `poll` it ends after them. A
+ * `progress` line replaces that field of the last state. A request ends the caller's previous
+ * stream with the same `client`. `as` is the caller that the client expects. A failure is `{ error:
+ * { reason, delivered, issues?, id? } }`. `src/client/protocol.ts` has the types.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { defineKind, entities } from 'chartmesh/durable';
+ * import { type Caller, expose, web } from 'chartmesh/web';
+ * import { createMachine } from 'xstate';
+ *
+ * declare function loginOf(request: Request): Promise<Caller | null>;
+ *
+ * const machine = createMachine({ initial: 'new', states: { new: {} } });
+ * const accountKind = defineKind({ name: 'accounts', machine, requireNames: true });
+ *
+ * export const api = web({
+ *   caller: (request) => loginOf(request),
+ *   kinds: {
+ *     accounts: expose(entities(Cluster, accountKind), {
+ *       read: ({ caller, key }) => caller.id === key,
+ *       view: () => ({}),
+ *     }),
+ *   },
+ * });
+ * ```
  *
  * @throws InvalidWebOptionError
  */

@@ -66,8 +66,19 @@ function versionsOf(blocks: readonly Fence[]): readonly Map<string, Fence>[] {
   return versions;
 }
 
-/** The errors of one compiler run, each as `path:line: message`. */
+/**
+ * The errors, each as `path:line: message`. A page with `declare module` is compiled by itself,
+ * because its declarations would apply to all other pages.
+ */
 export async function typeErrors(all: readonly Examples[]): Promise<readonly string[]> {
+  const augments = ({ blocks }: Examples) =>
+    blocks.some(({ code }) => /^declare module/m.test(code));
+  const errors = [...(await errorsOfRun(all.filter((examples) => !augments(examples))))];
+  for (const examples of all.filter(augments)) errors.push(...(await errorsOfRun([examples])));
+  return errors;
+}
+
+async function errorsOfRun(all: readonly Examples[]): Promise<readonly string[]> {
   const files = new Map<string, Fence & { path: string }>(
     all
       .flatMap(({ path, blocks }) => versionsOf(blocks).map((version) => ({ path, version })))

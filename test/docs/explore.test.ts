@@ -15,13 +15,13 @@ async function expectToPass(machine: Record<string, string>, scenario: string) {
 
 test('its subscription passes in node:test', () =>
   expectToPass(
-    { 'subscription.mjs': blockOf('docs/machines.md', '// subscription.mjs') },
+    { 'subscription.mjs': blockOf('docs/explore.md', '// subscription.mjs') },
     blockOf('docs/explore.md', '// subscription.test.mjs'),
   ));
 
 test('its payment passes in node:test', { tags: 'full' }, () =>
   expectToPass(
-    { 'payment.mjs': blockOf('docs/machines.md', '// payment.mjs') },
+    { 'payment.mjs': blockOf('docs/explore.md', '// payment.mjs') },
     blockOf('docs/explore.md', '// payment.test.mjs'),
   ),
 );

@@ -3,9 +3,9 @@
  * machine is easy to get wrong, the search must also fail for the wrong version.
  */
 import { describe, expect, test } from 'vitest';
-import { type AnyStateMachine, createMachine } from 'xstate';
+import type { AnyStateMachine } from 'xstate';
 import { defineKind } from '../../src/durable/index.ts';
-import { reply, type StepArgs } from '../../src/machine.ts';
+import type { StepArgs } from '../../src/machine.ts';
 import { type ExploreOptions, explore, type Play } from '../../src/testing/index.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { load, machineIn, replaced, sourceOf } from './load-source.ts';
@@ -58,7 +58,7 @@ const WRONG_PAYMENT = violates('charged once if paid, and otherwise not');
 
 const tutorial = () => blockOf('docs/start/tutorial.md', '// order.ts');
 const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const charge');
-const subscriptionPage = () => blockOf('docs/machines.md', '// subscription.mjs');
+const stepsPage = () => blockOf('docs/entities/steps.md', '// order.ts');
 
 function fixedTutorial(): string {
   const diffs = [
@@ -77,34 +77,6 @@ async function nextOrder(edit = (text: string) => text) {
     'bank.ts': sourceOf('examples/next/lib/bank.ts'),
   };
   return (await load(files)).orderKind.machine;
-}
-
-async function subscription(program: string, options: ExploreOptions) {
-  const machine: AnyStateMachine = await machineIn(program, 'subscription');
-  const subscriptions = defineKind({ name: 'subscriptions', machine });
-  const account = createMachine({
-    initial: 'open',
-    on: { price: { actions: reply(() => 900) } },
-    states: { open: { on: { lock: 'locked' } }, locked: {} },
-  });
-  const accounts = defineKind({ name: 'accounts', machine: account });
-  return explore(
-    {
-      kinds: [subscriptions, accounts],
-      world: (): Charges => new Map(),
-      steps: { charge: bank },
-      start: async ({ of }) => {
-        await of(accounts).create('ann');
-        await of(subscriptions).create('s', { account: 'ann' });
-      },
-      always: {
-        'never charged and locked': ({ world, state }) =>
-          taken(world) === 0 || state(accounts, 'ann')?.value === 'open',
-      },
-      forMs: 20 * DAY_MS,
-    },
-    options,
-  );
 }
 
 /** With `isDeclined`, Ann's card is declined, and the only question is who holds the seats. */
@@ -219,7 +191,7 @@ function total(machine: AnyStateMachine, type: string, options: ExploreOptions, 
 const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> = {
   'the fixed tutorial': async (options) => payment(await machineIn(fixedTutorial()), options),
   'the retry recipe': async (options) => payment(await machineIn(retryRecipe()), options),
-  'the subscription of machines.md': (options) => subscription(subscriptionPage(), options),
+  'the order of steps.md': async (options) => payment(await machineIn(stepsPage()), options),
   'the shop': (options) => shop(options),
   'the shop with a declined card': (options) => shop(options, { isDeclined: true }),
   'the second version of the shop': (options) => shop(options, { version: 'v2/' }),
@@ -240,7 +212,8 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   'the README': (options) => paidOnce('README.md', '// shop.mjs', options, 'shipped'),
   'the recipe for own tables': (options) =>
     paidOnce('docs/recipes/own-tables.md', 'const sold', options),
-  'the invoices of feeds.md': (options) => paidOnce('docs/feeds.md', 'const sold', options),
+  'the invoices of feeds.md': (options) =>
+    paidOnce('docs/entities/feeds.md', '// order.ts', options),
   'examples/keyed-requests/tenants.ts': async (options) => {
     const program = sourceOf('examples/keyed-requests/tenants.ts').replace(
       /^import [^;]*\/sharding.*;$/gm,
@@ -283,8 +256,8 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
       options,
     );
   },
-  'the deferred webhook of machines.md': async (options) => {
-    const kind = kindOf(await machineIn(blockOf('docs/machines.md', '// payment.mjs'), 'payment'));
+  'the deferred webhook of events.md': async (options) => {
+    const kind = kindOf(await machineIn(blockOf('docs/entities/events.md', '// payment.ts')));
     const charge = ({ key }: StepArgs<unknown>, { will, of }: Play<undefined>) =>
       will('the webhook', () => of(kind).get('e').post({ type: 'settled' }, { once: key }));
     return explore(
@@ -372,10 +345,9 @@ describe.each([true, false])('with prune: %s, the search finds', (prune) => {
     await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
   });
 
-  test('an account that is locked after any error', oneFault, async () => {
-    await expect(
-      subscription(replaced(subscriptionPage(), GUARDED, '$1'), { prune }),
-    ).rejects.toMatchObject(violates('never charged and locked'));
+  test('an order that is declined after any error', oneFault, async () => {
+    const machine = await machineIn(replaced(stepsPage(), GUARDED, '$1'));
+    await expect(payment(machine, { prune })).rejects.toMatchObject(WRONG_PAYMENT);
   });
 
   test('a guard that mistakes an interrupted attempt for a declined card', twoFaults, async () => {

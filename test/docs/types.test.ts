@@ -9,7 +9,7 @@ import { sourceOf } from './load-source.ts';
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md'];
 
 /** These show parts of modules. */
-const FRAGMENTS = /^docs\/(?:machines|testing|tls|versions|web)\.md$/;
+const FRAGMENTS = /^docs\/(?:testing|tls)\.md$/;
 
 const WRONG_PAGE = [
   ...['```ts', '// price.ts', 'export const price = 1;', '```'],

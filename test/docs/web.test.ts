@@ -1,37 +1,28 @@
-/** docs/web.md: its server and its page run together, and its tables are true. */
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+/** docs/entities/browser.md: its server and its page run together. The reference's numbers hold. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { buildSync } from 'esbuild';
 import { expect, onTestFinished, test } from 'vitest';
 import { WEB_LIMITS } from '../../src/limits/web.ts';
 import { Refusal } from '../../src/web/refusal.ts';
 import { blockOf } from '../readme/blocks.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
 import { Program } from '../support/program.ts';
+import { commentsOf } from './comments.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
-const rowsOf = (heading: string) =>
-  tableRows(section(readFileSync(`${root}docs/web.md`, 'utf8'), heading)).map(
-    ([name = '', value = '']) => [backticked(name)[0], Number(value.replaceAll(',', ''))] as const,
+/** The items of a list in a doc comment that have a name and a number, as in "- `streams` (20)". */
+const rowsOf = (path: string) =>
+  [...commentsOf(path).matchAll(/^- `(\w+)` \(([\d,]+)\)/gm)].map(
+    ([, name, value = '']) => [name, Number(value.replaceAll(',', ''))] as const,
   );
-
-const shopAt = (port: number) => `
-  import { Cluster } from 'chartmesh';
-  import { defineKind, memoryStore } from 'chartmesh/durable';
-  import { createMachine } from 'xstate';
-  await Cluster.start({ store: memoryStore(), port: ${port} });
-  const pay = { guard: ({ context }) => context.cents > 0, target: 'paid' };
-  const states = { open: { on: { pay } }, paid: {} };
-  const machine = createMachine({ context: ({ input }) => input, initial: 'open', states });
-  export const orderKind = defineKind({ name: 'orders', machine });
-  export const loginOf = () => ({ id: 'ann' });`;
 
 const MAIN = `
   import { Cluster } from 'chartmesh';
   import { renderToStaticMarkup } from 'react-dom/server';
   import { client, Order } from './page.tsx';
-  import { server } from './server.ts';
+  import { server, sessions } from './server.ts';
+  sessions.set(null, { id: 'ann' });
   const show = (id) => console.log(renderToStaticMarkup(<Order id={id} />));
   const [empty, full] = [client.entity('orders', 'a'), client.entity('orders', 'b')];
   show('a');
@@ -44,15 +35,15 @@ const MAIN = `
   server.close();
   await Cluster.stop();`;
 
-test('the server and the page of docs/web.md pay an order', async () => {
+test('the server and the page of docs/entities/browser.md pay an order', async () => {
   mkdirSync(`${root}.tmp`, { recursive: true });
   const folder = mkdtempSync(`${root}.tmp/docs-`);
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const port = await freePort();
   const files = {
-    'shop.ts': shopAt(await freePort()),
-    'server.ts': blockOf('docs/web.md', 'loginOf(request)').replace('3000', `${port}`),
-    'page.tsx': blockOf('docs/web.md', 'useSelector(order').replace(
+    'order.ts': blockOf('docs/entities/browser.md', '// order.ts'),
+    'server.ts': blockOf('docs/entities/browser.md', '// server.ts').replace('3000', `${port}`),
+    'page.tsx': blockOf('docs/entities/browser.md', 'useSelector(order').replace(
       "'/api'",
       `'http://127.0.0.1:${port}/api'`,
     ),
@@ -79,12 +70,12 @@ test('the server and the page of docs/web.md pay an order', async () => {
   ]);
 });
 
-test('docs/web.md has every limit, with its default', () => {
-  expect(rowsOf('Limits')).toEqual(Object.entries(WEB_LIMITS));
+test('the reference has every limit, with its default', () => {
+  expect(rowsOf('src/web/options.ts')).toEqual(Object.entries(WEB_LIMITS));
 });
 
-test('docs/web.md has the status of each reason', () => {
-  const rows = rowsOf('Errors');
+test('the reference has the status of each reason', () => {
+  const rows = rowsOf('src/client/protocol.ts');
   expect(rows).toHaveLength(16);
   expect(rows.map(([reason]) => [reason, new Refusal(reason as never).status])).toEqual(rows);
 });

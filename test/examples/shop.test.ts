@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDatabase } from '../../src/durable/store/sqlite/driver.ts';
+import { blockInComments } from '../docs/comments.ts';
 import { ROOT } from '../package/packed.ts';
 import { blockOf } from '../readme/blocks.ts';
 import { Program } from '../support/program.ts';
@@ -49,7 +50,7 @@ describeSqlite('the shop', () => {
 
     const database = await openDatabase(file);
     onTestFinished(() => void database.close());
-    const rows = database.prepare(blockOf('docs/durable.md', 'select ')).all({});
+    const rows = database.prepare(blockInComments('src/durable/entities.ts', 'select ')).all({});
     expect(rows).toEqual([
       expect.objectContaining({ key: 'o-17', state: 'shipped', halted: null }),
     ]);

@@ -216,18 +216,18 @@ describePostgres('the transaction adapters', () => {
     app.env.PRISMA_SCHEMA_ENGINE_BINARY = '/bin/true';
     app.env.HOME = app.folder;
     await app.run('node_modules/prisma/build/index.js', 'generate', '--no-hints');
-    const drizzle = blockOf('docs/posting.md', 'drizzle-orm');
+    const drizzle = blockOf('docs/guides/transactions.md', 'drizzle-orm');
     const cases = [
       [
         'const prisma = new PrismaClient({ adapter: new PrismaPg(pool) })',
-        blockOf('docs/posting.md', 'fromPrisma'),
+        blockOf('docs/guides/transactions.md', 'fromPrisma'),
       ],
-      ['const sql = postgres(options)', blockOf('docs/posting.md', 'fromPostgresJs')],
+      ['const sql = postgres(options)', blockOf('docs/guides/transactions.md', 'fromPostgresJs')],
       ['const db = drizzleOnPg(pool)', drizzle],
       ['const db = drizzleOnPostgresJs(postgres(options))', drizzle],
       [
         'const db = new Kysely<{ payments: typeof payment }>({ dialect: new PostgresDialect({ pool }) })',
-        blockOf('docs/posting.md', 'kysely'),
+        blockOf('docs/guides/transactions.md', 'kysely'),
       ],
     ] as const;
     const IMPORT = /^import .*$/gm;

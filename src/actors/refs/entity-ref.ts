@@ -9,6 +9,10 @@ export interface EntityAskOptions extends AskOptions {
   /**
    * An idempotency key, such as the id of a payment. The event runs once however often it is
    * retried with this key, and each retry gets the first reply.
+   *
+   * It has at most 1,024 bytes, and identifies one event for one entity, whether asked or posted. A
+   * different event with the same key is refused as `once_conflict`. The key is remembered for the
+   * `onceForMs` of the kind.
    */
   readonly once?: string | undefined;
   /** Who caused the event, as recorded in the history. The machine does not see it. */
@@ -99,7 +103,18 @@ export class EntityRef<
     return `${this.kind}/${this.key}`;
   }
 
-  /** Sends an event. Never throws: an event that cannot be processed becomes a dead letter. */
+  /**
+   * Sends an event and waits for nothing, so the event can be lost. Prefer `ask` or `post`. It
+   * never throws.
+   *
+   * A process that dies loses the events that are not stored yet. `Cluster.stop()` waits a second
+   * for them. An event that is refused, or not stored within 10 s, is logged and emitted on the
+   * sender's `Cluster.actors.deadLetters$`, but is not stored. After a timeout, its
+   * `error.delivered` says whether it may have run.
+   *
+   * The name has other meanings elsewhere: `send` of `chartmesh/client` retries its event, and the
+   * command `send` waits until the event has arrived.
+   */
   send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
     this.#host.entities?.send(this.kind, this.key, event, options);
   }
@@ -149,6 +164,10 @@ export class EntityRef<
   /**
    * Emits the stored state, then the latest state after each change. The subscription survives when
    * the entity sleeps or moves to another node, and completes in a final state.
+   *
+   * It also completes when the entity is deleted. All subscribers in a process share the objects,
+   * so do not modify them. If a write reaches the store late, after a failed hand-over, the
+   * subscription may miss it for up to 48 s.
    */
   get snapshots$(): Observable<TState> {
     return this.#router.snapshots(this.kind, this.key) as Observable<TState>;

@@ -18,7 +18,12 @@ import { pollFeeds } from './feed-poll.ts';
 import type { ScanLoop } from './scan-loop.ts';
 
 export interface FeedOptions {
-  /** The timeout of one handler call. Default: 10 s. On SQLite it is at most 500 ms. */
+  /**
+   * The timeout of one handler call. Default: 10 s. On SQLite it is at most 500 ms.
+   *
+   * It may be from 100 ms to 10 minutes. A timeout closes `tx`, but cannot stop the code of the
+   * handler.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -26,6 +31,8 @@ export interface Feed {
   /**
    * Stops consuming the feed on this node, and resolves when the running handlers have ended.
    * Further entries stay in the store, where the handlers of other nodes can take them.
+   *
+   * Never await it inside the handler, since it waits for that handler.
    */
   stop(): Promise<void>;
 }

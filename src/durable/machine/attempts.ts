@@ -22,6 +22,10 @@ export interface StepArgs<TInput, TProgress = unknown> {
    * Aborted when the attempt has to end. `signal.reason.reason` says why: `timeout`, `cancelled`,
    * `hand_over` (the node is stopping) or `interrupted`. After `cancelled`, no further attempt
    * follows. After the other reasons, another attempt may follow.
+   *
+   * `cancelled` means that the machine has left the state, or that the entity was deleted. Cancel
+   * work at a provider only for that reason. `signal.reason` is a `StepError` after a timeout, and
+   * otherwise an `AbortError`.
    */
   readonly signal: AbortSignal;
   /**
@@ -32,6 +36,11 @@ export interface StepArgs<TInput, TProgress = unknown> {
   /**
    * Saves a checkpoint, which replaces the previous one. Later attempts get it as `progress`, and
    * snapshots show it.
+   *
+   * A report has at most 1 MiB, and is discarded when the step ends. It is not an event, so it has
+   * no history or feed entry. A crash loses up to `reportMs` of reports. A report just before a
+   * throw, a timeout or a hand-over is kept. An interrupted attempt that has changed the progress
+   * does not count against `retries`.
    *
    * @throws for a value that cannot be stored
    */

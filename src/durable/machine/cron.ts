@@ -27,6 +27,39 @@ export function scheduleIn(delay: unknown): Schedule | undefined {
  * Creates a delay for `setup({ delays })` that ends at the next match of a five-field cron pattern,
  * in an IANA time zone.
  *
+ * The fields are minute, hour, day, month and weekday, as the package croner reads them. The zone
+ * is required, because nodes may have different ones.
+ *
+ * When daylight saving time skips an hour, a fixed time such as `30 2 * * *` runs right after the
+ * gap. When an hour repeats, it runs once. A pattern with `*` or an interval in its minute or hour
+ * has no runs in the gap, and runs in both repeated hours.
+ *
+ * A time that passes while no node is running fires once, when a node is back. Further missed times
+ * do not fire, nor do those that pass while the machine is in another state. A time does not fire
+ * twice when the clock is set back by up to a week, or when the entity moves to a node whose clock
+ * is behind.
+ *
+ * The deadline is computed on entering the state. A changed pattern applies from the next entry,
+ * unless a migration names the delay in `reschedule`. `check` warns about it, and a node reports
+ * `SCHEDULE_CHANGED` when it loads such an entity.
+ *
+ * In plain XState, it uses `now()` of the actor's clock if that has one, or else the date. On real
+ * timers, plain XState fires a delay of more than 24 days at once, and may repeat a time if the
+ * clock is set back.
+ *
+ * @example
+ * ```ts
+ * import { cron } from 'chartmesh/machine';
+ * import { setup } from 'xstate';
+ *
+ * export const report = setup({
+ *   delays: { nightly: cron('0 3 * * *', 'Europe/Prague') },
+ * }).createMachine({
+ *   initial: 'waiting',
+ *   states: { waiting: { after: { nightly: 'working' } }, working: { on: { done: 'waiting' } } },
+ * });
+ * ```
+ *
  * @throws InvalidArgumentError at once, for an unknown zone or a pattern that never matches
  */
 export function cron(

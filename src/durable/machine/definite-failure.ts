@@ -13,6 +13,13 @@ const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
  * `retryable: false`, or the receiver of an `askEntity` has refused the event. It does not pass
  * after a timeout, a crash, or a step that has run out of retries, because the call may then have
  * had its effect.
+ *
+ * A refusal must hold for the idempotency key, and not only for the attempt. A 402 does, but a 401
+ * says nothing about an earlier attempt whose response was lost.
+ *
+ * Any other error halts the entity. To continue without an operator, add a second `onError`
+ * transition to a state that asks the provider or undoes the call. `explore` finds the places where
+ * a machine gets this wrong.
  */
 export function isDefiniteFailure({ event }: { readonly event: object }): boolean {
   const { error } = fieldsOf(event);

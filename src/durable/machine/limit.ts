@@ -9,13 +9,22 @@ import { FIXED } from '../../limits.ts';
 export interface LimitOptions {
   /** The most attempts that run at once. Default: no limit. */
   readonly concurrency?: number | undefined;
-  /** At most `count` attempts start within any window of `perMs`. Default: no limit. */
+  /**
+   * At most `count` attempts start within any window of `perMs`. Default: no limit.
+   *
+   * The rate is measured by the clock of the store. It holds through crashes and outages, because
+   * no attempt starts without the store. It allows up to 50 ms for a request to reach the provider.
+   * A backlog drains a few percent slower than the rate, and more so on a busy machine.
+   */
   readonly rate?: { readonly count: number; readonly perMs: number } | undefined;
   /** The most attempts of one `group` that run at once. Default: no limit. */
   readonly perGroup?: number | undefined;
   /**
    * How long the permits of a node stay reserved after it has crashed or lost its connection to the
    * store. Other nodes may use them afterwards. Default: 6 seconds.
+   *
+   * It is at least 3,000. Under faults, `concurrency` holds only for calls that are shorter than
+   * this.
    */
   readonly graceMs?: number | undefined;
 }
@@ -37,6 +46,37 @@ const NAME = /^[\w.:/-]{1,100}$/;
 /**
  * Defines a limit for the whole cluster. All steps that have a limit of this name share it, on all
  * nodes that use the same store. In plain XState, the limit applies only within the process.
+ *
+ * While nodes disagree about its settings, as during a deploy, the strictest ones apply. On each
+ * node the steps of a group run oldest first, even after a restart, and a retry goes to the end of
+ * the queue. Attempts that get their permits at the same moment may start in any order.
+ *
+ * A permit is released when the step's function settles, even if the attempt was aborted earlier.
+ * The node reports `STEP_FAILED_UNSETTLED` if an attempt holds its permit for a minute beyond its
+ * timeout while others wait.
+ *
+ * All nodes write one row for each limit. A node that is further from the store gets a smaller
+ * share of scarce permits, and the others pause briefly for its writes.
+ *
+ * An entity with queued steps sleeps, and only its position in the queue stays in memory. It stays
+ * awake if it has more than eight of them, or if its kind sets `maxAwake`. After a takeover, the
+ * new owner reads each such entity once, oldest first. Until then, its steps are not in the queue
+ * and its delays are late.
+ *
+ * In plain XState, a limit uses the actor's clock, and steps share it only if they use the same
+ * object.
+ *
+ * @example
+ * ```ts
+ * import { limit, step } from 'chartmesh/machine';
+ *
+ * const provider = limit('mail', { concurrency: 10, rate: { count: 50, perMs: 1_000 } });
+ *
+ * export const send = step<void, { tenant: string }>(async ({ input }) => console.log(input), {
+ *   limit: provider,
+ *   group: ({ input }) => input.tenant,
+ * });
+ * ```
  *
  * @throws InvalidArgumentError
  */

@@ -59,6 +59,17 @@ const NO_NODE = { entities: null };
 /**
  * The address of an entity, as a target for `sendTo`.
  *
+ * The message is stored in the same write as the sender's new state, and the receiver removes it in
+ * the same write as its own. So each message runs once, and the messages from one sender to one
+ * receiver keep their order. Use the address only with `sendTo` and only in entities, because
+ * elsewhere it drops events.
+ *
+ * After a crash, it can take up to 15 s until a node finds a waiting message. Messages wait while
+ * their receiver is halted, or while no node serves its kind. A node reports the latter as
+ * `MESSAGES_WAIT` once they have waited at least 10 s, and `chartmesh doctor` names the kind.
+ * Messages between kinds in different stores need two nodes running at the same time: one that
+ * serves the sender's store, and one that serves the receiver's kind.
+ *
  * @throws InvalidArgumentError
  */
 export function entity<TName extends KindName>(
@@ -101,6 +112,40 @@ const ASKED = Symbol.for('chartmesh.askEntity');
  *
  * If the receiver keeps the `replyTo` and finishes without a reply, `onDone` gets its output. To
  * start a workflow and await its end, use `runEntity`.
+ *
+ * Its input is `{ key, payload }`, and it sends `{ ...payload, type }`, in order with the messages
+ * of `sendTo`. `onDone` gets undefined if the receiver takes the event without a reply. `onError`
+ * gets an `InvalidArgumentError` for an invalid `key` or `payload`, and after `timeoutMs` an error
+ * with `delivered: 'maybe'`. A late reply is dropped. Without `onError` the caller halts, and the
+ * refusal stays stored until you `resolve` the request or deploy a machine that handles it.
+ * `snapshot().questions` lists the pending requests.
+ *
+ * If the receiver passes the `replyTo` to another entity in a field of another name, the request
+ * stays pending until it gets a reply, or fails as `forgotten` if that entity is deleted. The node
+ * warns if that entity drops the `replyTo` or finishes, even if a third one will reply.
+ *
+ * @example
+ * ```ts
+ * import { askEntity } from 'chartmesh/machine';
+ * import { setup } from 'xstate';
+ *
+ * export const order = setup({
+ *   actors: { hold: askEntity('shows', 'hold', { timeoutMs: 60_000 }) },
+ * }).createMachine({
+ *   initial: 'reserving',
+ *   states: {
+ *     reserving: {
+ *       invoke: {
+ *         id: 'hold',
+ *         src: 'hold',
+ *         input: { key: 'gig', payload: { seats: 2 } },
+ *         onDone: 'reserved',
+ *       },
+ *     },
+ *     reserved: {},
+ *   },
+ * });
+ * ```
  *
  * @throws InvalidArgumentError
  */

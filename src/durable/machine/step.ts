@@ -29,15 +29,36 @@ export interface StepOptions<TInput = unknown> {
   /**
    * Computes the idempotency key from the input, so that it stays the same when the machine enters
    * the state again. Default: a new key for each invocation.
+   *
+   * The key must have 1 to 1,024 characters, or the step fails without an attempt. If a deploy
+   * turns a running `fromPromise` into a step, it keeps the `invocationKey` of the promise.
    */
   readonly key?: ((args: { readonly input: TInput }) => string) | undefined;
-  /** The number of retries. An error with `retryable: false` is not retried. Default: 10. */
+  /**
+   * The number of retries. An error with `retryable: false` is not retried. Default: 10.
+   *
+   * `Infinity` never gives up.
+   */
   readonly retries?: number | undefined;
-  /** The backoff before the first retry. It doubles each time, with jitter. Default: a second. */
+  /**
+   * The backoff before the first retry. It doubles each time, with jitter. Default: a second.
+   *
+   * The jitter shortens each backoff after the first by up to a quarter.
+   */
   readonly minDelayMs?: number | undefined;
-  /** The longest backoff. Default: five minutes. */
+  /**
+   * The longest backoff. Default: five minutes.
+   *
+   * An error with `retryAfterMs`, as from a `Retry-After` header, delays the next attempt by at
+   * least that long, even beyond this limit. The failed attempt still counts.
+   */
   readonly maxDelayMs?: number | undefined;
-  /** The timeout of one attempt, not counting its wait for a permit. Default: a minute. */
+  /**
+   * The timeout of one attempt, not counting its wait for a permit. Default: a minute.
+   *
+   * The attempt then fails with a `StepError` whose reason is `timeout`. The next attempt does not
+   * wait for a function that ignores its `signal`.
+   */
   readonly timeoutMs?: number | undefined;
   /** Progress passed to `report` is written at most once in this interval. Default: a second. */
   readonly reportMs?: number | undefined;
@@ -48,6 +69,9 @@ export interface StepOptions<TInput = unknown> {
   /**
    * Computes the step's group from its input, such as a tenant. Groups that wait for permits are
    * served in turn.
+   *
+   * It requires `limit` or `concurrency`, and a limit with `perGroup` requires it. The name of a
+   * group has at most 200 characters.
    */
   readonly group?: ((args: { readonly input: TInput }) => string) | undefined;
 }
@@ -62,6 +86,44 @@ const RULES = Symbol.for('chartmesh.step');
 /**
  * Like `fromPromise`, with durable retries under one idempotency key. `onError` gets the last
  * error.
+ *
+ * The attempt number and the time of the next retry are stored, and the entity can sleep during a
+ * backoff. Durations can be up to 24 days. Each failed attempt is logged as `step.failed`, even if
+ * `onError` handles it, so that an invalid API key does not pass for a declined card. Without a
+ * matching `onError`, the last error halts the entity.
+ *
+ * An attempt is repeated without backoff, even with `retries: 0`, in these cases:
+ *
+ * - Its process dies, or its node loses its lease.
+ * - Its machine throws, or reaches a state that cannot be stored, before the result is stored.
+ * - It outlasts the time that a stopping node gives it.
+ *
+ * Slow or failing writes repeat no attempt. Only the first two cases count against `retries`. Once
+ * `retries` is used up and at least ten attempts have counted, `onError` gets a `StepError` with
+ * the reason `interrupted`. An attempt that crashes its process every time halts its entity with a
+ * `PoisonError`.
+ *
+ * In plain XState, a step retries in memory, on the actor's clock and without jitter.
+ * `xstate/graph` traverses a machine without running its steps. `provide` replaces a step together
+ * with its options, while the fakes of `testEntities` and `explore` keep them.
+ *
+ * @example
+ * ```ts
+ * import { step } from 'chartmesh/machine';
+ *
+ * export const charge = step<void, { cents: number }>(
+ *   async ({ input, key, signal }) => {
+ *     const { ok, status } = await fetch(`${process.env.BANK_URL}/charges`, {
+ *       method: 'POST',
+ *       headers: { 'idempotency-key': key },
+ *       body: JSON.stringify(input),
+ *       signal,
+ *     });
+ *     if (!ok) throw Object.assign(new Error(`status ${status}`), { retryable: status !== 402 });
+ *   },
+ *   { retries: 5, timeoutMs: 10_000 },
+ * );
+ * ```
  *
  * @throws InvalidArgumentError
  */

@@ -23,7 +23,31 @@ const ENTRY_FORMAT = 1;
  */
 export const FORGET_EVENT = 'chartmesh.forget';
 
-/** One transition of an entity: the event that its machine took, and the result. */
+/**
+ * One transition of an entity: the event that its machine took, and the result.
+ *
+ * An entry includes the `always` transitions and raised events that follow at once. The state need
+ * not change, so an event that only gets a reply has an entry too. So do delays, results of
+ * invocations, events from children, and a repair, whose event is `chartmesh.repair`. The inner
+ * transitions and emitted events of a child machine are not recorded. An event that is refused,
+ * throws or repeats a `once` has no entry, and neither has a migration.
+ *
+ * **Redaction.** In the history, a field of the event or of an emitted event gets the value
+ * `'[hidden]'` if it has a name such as `password`, `token`, `card` or `email`, or one in the
+ * `secretNames` of the entity's node. In the strings of an error, anything that looks like a secret
+ * is redacted too, such as `token=abc`, a card number or the values in a query string. In other
+ * strings, only the password of a URL is redacted.
+ *
+ * **Values.** An entry can hold the same values as a message, with these differences:
+ *
+ * - The event has no `replyTo`.
+ * - An error becomes a plain object with its `name`, its `message` and its other fields.
+ * - The request in an HTTP client's error or response keeps only its `method` and `url`.
+ * - An actor becomes `{ id }`, and a reference to an entity becomes `{ id, kind, key }`.
+ * - A function, a cycle or a class instance, as an invocation may return, becomes `'[no data]'`.
+ * - If the event and the emitted events exceed 64 KiB together, the event or the emitted events
+ *   keep only their `type`. At most 50 such emitted events are kept.
+ */
 export interface HistoryEntry<
   TKind extends { readonly machine: AnyActorLogic } = { readonly machine: AnyActorLogic },
 > {
@@ -33,6 +57,7 @@ export interface HistoryEntry<
    * gaps: entries expire, and none are written while the kind keeps no history.
    */
   readonly seq: number;
+  /** The time on the node's clock, never earlier than that of the previous entry. */
   readonly at: Date;
   /**
    * The sender: the call's option `by`, or `kind/key` for an event from an entity or the result of
@@ -51,6 +76,7 @@ export interface HistoryEntry<
    * that version, so their type is not derived from the current machine.
    */
   readonly version: number;
+  /** The state value before the transition. It is null for the creation. */
   readonly from: StateValue | null;
   readonly to: StateValue;
   /** What the machine passed to `emit`. */

@@ -25,12 +25,27 @@ interface Counted<TReason> {
  * A group of entities with the same problem under the new machine version. If the reason is
  * `not_started`, they keep running, but without a delay or invocation that the new version adds to
  * their current state. With any other reason, they will halt.
+ *
+ * The other reasons are `no_migration`, `threw`, `unknown_state`, `unknown_actor`, `unknown_delay`
+ * and `unknown_action`. An invocation that `stopChild` has ended counts as `not_started`.
  */
 export type Finding = Counted<HaltingReason | 'not_started'>;
 
 /**
  * A group of entities that will keep running under the new machine version, but perhaps not as
  * intended.
+ *
+ * The reasons are `missing_field`, `dropped`, `not_finished`, `ambiguous`, `no_index_value`,
+ * `changed_schedule` and `not_kept_awake`.
+ *
+ * - `missing_field` compares only the top-level fields of a context with those of a new entity,
+ *   made from `input` or an empty object. If the machine throws for that input, there is no
+ *   warning.
+ * - A delayed `raise` or `sendTo` is `dropped` if no state of its receiver takes the event, even if
+ *   none ever did. There is no warning while an active state has an `always`. A stored `replyTo`
+ *   that a migration removes is `dropped` too.
+ * - A final child state is `not_finished` only if an `onDone` would certainly have left it, which
+ *   excludes one with a guard or without a target.
  */
 export type Warning = Counted<WarningReason>;
 

@@ -1,4 +1,4 @@
-/** Runs the blocks of docs/posting.md against real nodes. */
+/** Runs the blocks of docs/guides/transactions.md against real nodes. */
 import { expect } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, type EntityStore, entities } from '../../../src/durable/index.ts';

@@ -1,4 +1,4 @@
-/** The recipes of docs/web-servers.md, as the programs of examples/frameworks. */
+/** The recipes of docs/guides/web-servers.md, as the programs of examples/frameworks. */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
@@ -14,9 +14,9 @@ interface Counter extends Shape {
 }
 
 const RECIPES = {
-  hono: blockOf('docs/web-servers.md', 'new Hono()'),
-  express: blockOf('docs/web-servers.md', 'express()'),
-  fastify: blockOf('docs/web-servers.md', 'fastify()'),
+  hono: blockOf('docs/guides/web-servers.md', 'new Hono()'),
+  express: blockOf('docs/guides/web-servers.md', 'express()'),
+  fastify: blockOf('docs/guides/web-servers.md', 'fastify()'),
 };
 
 test.each(Object.entries(RECIPES))('%s streams, refuses and stops', async (name, recipe) => {

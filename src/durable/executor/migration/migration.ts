@@ -41,16 +41,33 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
 /**
  * Describes how a stored entity changes from one version of its machine to the next. A migration
  * runs no actions, and leaves everything that it does not mention unchanged.
+ *
+ * It neither finishes nor revives an entity, and does not change the stored progress of steps. Its
+ * functions may run several times for one entity, so they must have no side effects. The delay and
+ * `input` functions that it calls receive the event `{ type: 'chartmesh.migrate' }`.
+ *
+ * Pass references on unchanged. A migration fails if it copies an actor or a `replyTo`, as
+ * `structuredClone` does, or replaces an entity's address with a plain `{ kind, key }`. A copy
+ * beside the address is plain data, and `sendTo` throws for it. A reference to a child has only its
+ * `id`, as a string. Compare children with `===`, and other references with `equals`.
+ *
+ * `check` and `migrateAll` run without a node. They fail for an entity if its migration, or an
+ * `assign` or guard of the work that it starts, calls a method of a reference, such as `send`. Use
+ * `sendTo`.
  */
 export interface Migration<TMachine = AnyStateMachine> {
   /**
    * Maps old state paths to new ones. A state's children, history, delays and invocations move with
    * it.
+   *
+   * When a state loses its own `id`, name it as `'#id'`.
    */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
   /**
    * Maps the old names of actors in `setup` to new names, as in `{ charge: 'chargeCard' }`. A
    * renamed actor that is running keeps its idempotency key. Null drops the actor.
+   *
+   * Null also drops the delayed events for those children.
    */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
   /**
@@ -62,6 +79,8 @@ export interface Migration<TMachine = AnyStateMachine> {
   /**
    * The delays to restart, by their new names. If such a delay is pending and not yet due, its
    * deadline is computed again, counting from the moment at which the entity is migrated.
+   *
+   * Run `migrateAll` afterwards, or a sleeping entity is migrated only at its old deadline.
    */
   readonly reschedule?: readonly DelayName<TMachine>[];
   /** Converts the context. Annotate `old` with the type of the old context. */
@@ -81,6 +100,9 @@ export interface Migration<TMachine = AnyStateMachine> {
   /**
    * Lists newly added `after` delays and `invoke` actors that must also start in entities that are
    * already in the state concerned. Without this, they start only when an entity enters the state.
+   *
+   * Such a delay counts from the migration of each entity. Work that has already run since the
+   * state was entered is not repeated.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];
@@ -105,7 +127,12 @@ export interface UntypedMigration {
   readonly start?: { readonly delays?: readonly string[]; readonly actors?: readonly string[] };
 }
 
-/** The state that a migration function receives. */
+/**
+ * The state that a migration function receives.
+ *
+ * For changes that renaming cannot express, an entry of `migrate` can be a function that takes and
+ * returns the root machine's `{ value, context }`. History states do not follow such a function.
+ */
 export interface OldState {
   readonly value: unknown;
   /**

@@ -244,13 +244,13 @@ describePostgres('a post in a transaction', () => {
     await expectPostsOfFeed(await start({ schema: 'shop' }));
   });
 
-  describe('as docs/posting.md shows it', () => {
+  describe('as docs/guides/transactions.md shows it', () => {
     const payments = pgTable('payments', { id: text(), order: text() });
 
     test.each([
-      ['pg', blockOf('docs/posting.md', 'tx.release()')],
-      ['Drizzle', blockOf('docs/posting.md', 'drizzle-orm')],
-      ['Kysely', blockOf('docs/posting.md', 'kysely')],
+      ['pg', blockOf('docs/guides/transactions.md', 'tx.release()')],
+      ['Drizzle', blockOf('docs/guides/transactions.md', 'drizzle-orm')],
+      ['Kysely', blockOf('docs/guides/transactions.md', 'kysely')],
     ])('with %s is stored if and when its transaction commits', async (library, block) => {
       const database = await lab.database();
       const pool = lab.pool(database);
@@ -273,7 +273,7 @@ describePostgres('a post in a transaction', () => {
       const database = await lab.database();
       const { orders, expectSettled } = await serveOrders(postgresStore(lab.pool(database)));
       await orders.create('o-17');
-      const insert = blockOf('docs/posting.md', 'insert into chartmesh_inbox');
+      const insert = blockOf('docs/guides/transactions.md', 'insert into chartmesh_inbox');
       await lab.sql(database, insert + insert);
       await expect.poll(async () => (await orders.get('o-17').snapshot())?.context.settled).toBe(1);
       await expectSettled(1);

@@ -1,16 +1,9 @@
 /** Posts in a transaction of the application, on SQLite. */
 
-import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import {
-  entities,
-  memoryStore,
-  sqliteStore,
-  TransactionError,
-} from '../../../../src/durable/index.ts';
+import { entities, memoryStore, sqliteStore } from '../../../../src/durable/index.ts';
 import { openDatabase } from '../../../../src/durable/store/sqlite/driver.ts';
 import { blockOf } from '../../../readme/blocks.ts';
-import { backticked, tableRows } from '../../../readme/markdown.ts';
 import { describeSqlite, newFile } from '../../../support/sqlite.ts';
 import { serveOrders } from '../../entities/recipes.ts';
 import { expectPostsOfFeed, nodeOf, serveTabs } from '../../entities/tabs.ts';
@@ -82,7 +75,7 @@ describeSqlite('a post in a transaction', () => {
     },
   );
 
-  test('as docs/posting.md shows it is stored if and when its transaction commits', {
+  test('as docs/guides/transactions.md shows it is stored if and when its transaction commits', {
     tags: 'slow',
   }, async () => {
     const database = await open();
@@ -90,7 +83,7 @@ describeSqlite('a post in a transaction', () => {
       create table payments (id text references known deferrable initially deferred, "order" text)`);
     const { orders, run, expectSettled } = await serveOrders(sqliteStore(database));
     await orders.create('o-17');
-    const block = blockOf('docs/posting.md', 'begin immediate');
+    const block = blockOf('docs/guides/transactions.md', 'begin immediate');
     await expect(run(block, { database })).rejects.toThrow('FOREIGN KEY');
     database.exec(`insert into known values ('pay-9')`);
     await run(block, { database });
@@ -101,22 +94,15 @@ describeSqlite('a post in a transaction', () => {
     tags: 'slow',
   }, async () => {
     const database = await open();
-    const { orders, run, expectSettled } = await serveOrders(sqliteStore(database));
-    database.exec(blockOf('docs/posting.md', 'insert into chartmesh_inbox'));
-    await run(blockOf('docs/posting.md', "by: 'bank'"));
+    const { orders, expectSettled } = await serveOrders(sqliteStore(database));
+    database.exec(blockOf('docs/guides/transactions.md', 'insert into chartmesh_inbox'));
+    await orders.get('o-17').post({ type: 'settled', ok: true }, { once: 'pay-9', by: 'bank' });
     const letter = { reason: 'not_found', event: { type: 'settled', ok: true } };
     await expect
       .poll(() => orders.deadLetters())
       .toMatchObject([{ ...letter, by: 'bank' }, letter]);
     await orders.create('o-17');
-    await run(blockOf('docs/posting.md', 'orders.resend'));
+    await orders.resend({ key: 'o-17' });
     await expectSettled(1);
   });
-});
-
-test('docs/posting.md lists the reasons of a TransactionError', () => {
-  const page = readFileSync(new URL('../../../../docs/posting.md', import.meta.url), 'utf8');
-  const rows = tableRows(page.slice(page.indexOf('### Refusals'), page.indexOf('## Nodes that')));
-  const errors = rows.map(([name = '']) => new TransactionError(backticked(name)[0] as never));
-  expect(errors.filter(({ hint }) => hint !== undefined)).toHaveLength(7);
 });

@@ -1,0 +1,204 @@
+/** The guide to entities: its programs print what their comments say, and its machines work. */
+import { createServer, type RequestListener } from 'node:http';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { STEPS } from '../../src/limits/steps.ts';
+import { testEntities } from '../../src/testing/index.ts';
+import { blockOf, everyBlockOf, filesOf } from '../readme/blocks.ts';
+import { runFiles } from '../readme/run-program.ts';
+import { freePort } from '../support/free-port.ts';
+import { describeSqlite } from '../support/sqlite.ts';
+import { blockInComments } from './comments.ts';
+import { load, sourceOf } from './load-source.ts';
+
+const DAY_MS = 86_400_000;
+
+const PAGES = {
+  concepts: everyBlockOf('docs/start/concepts.md', 'ts'),
+  events: everyBlockOf('docs/entities/events.md', 'ts'),
+  steps: everyBlockOf('docs/entities/steps.md', 'ts'),
+  timers: everyBlockOf('docs/entities/timers.md', 'ts'),
+  messages: everyBlockOf('docs/entities/messages.md', 'ts'),
+  children: everyBlockOf('docs/entities/children.md', 'ts'),
+  limits: everyBlockOf('docs/entities/limits.md', 'ts'),
+  lists: everyBlockOf('docs/entities/lists.md', 'ts'),
+  history: everyBlockOf('docs/entities/history.md', 'ts'),
+  feeds: everyBlockOf('docs/entities/feeds.md', 'ts'),
+};
+
+/** The program must print the comments that follow its calls of `console.log`, and then end. */
+async function expectComments(blocks: readonly string[], main: string) {
+  const files = filesOf(blocks);
+  const comments = files[main]?.match(/(?<=console\.log\(.*\); \/\/ ).*/g) ?? [];
+  const program = runFiles(files, main);
+  expect(await program.exit(), program.log).toBe(0);
+  expect(program.stdout.trimEnd().split('\n')).toEqual(comments);
+}
+
+const loadBlock = (block: string) => load(filesOf([block]));
+
+async function started(options: Parameters<typeof testEntities>[0]) {
+  const entities = await testEntities(options);
+  onTestFinished(entities.dispose);
+  // The kinds are loaded at run time, so they have no types.
+  return entities as Awaited<ReturnType<typeof load>>;
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener);
+  const port = await freePort();
+  onTestFinished(() => void server.close());
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
+  return `http://127.0.0.1:${port}`;
+}
+
+test.each([
+  ['concepts', 'main.ts'],
+  ['events', 'main.ts'],
+  ['steps', 'resolve.ts'],
+  ['timers', 'hundred-days.ts'],
+  ['messages', 'last-seat.ts'],
+  ['messages', 'resend.ts'],
+  ['children', 'main.ts'],
+  ['limits', 'newsletter.ts'],
+  ['lists', 'main.ts'],
+  ['history', 'audit.ts'],
+] as const)('%s: %s prints what its comments say', (page, main) =>
+  expectComments(PAGES[page], main),
+);
+
+describeSqlite('feeds', () => {
+  test('main.ts writes an invoice', () => expectComments(PAGES.feeds, 'main.ts'));
+});
+
+test('the example of withDeferred defers an event in plain XState', () =>
+  expectComments([blockInComments('src/durable/machine/defer.ts', 'createActor')], 'main.ts'));
+
+test('terms: a signup is confirmed, or expires after a week', async () => {
+  const { signupKind } = await loadBlock(blockOf('docs/start/terms.md', '// signup.ts'));
+  const { of, skip } = await started({ kinds: [signupKind], steps: { sendMail: () => {} } });
+  const [ada, bob] = [await of(signupKind).create('ada'), await of(signupKind).create('bob')];
+  await ada.post({ type: 'confirm' });
+  await skip(7 * DAY_MS);
+  expect([await ada.snapshot(), await bob.snapshot()]).toMatchObject([
+    { value: 'confirmed' },
+    { value: 'expired' },
+  ]);
+});
+
+test('events: a webhook that overtakes the charge waits for it', async () => {
+  const { paymentKind } = await loadBlock(blockOf('docs/entities/events.md', '// payment.ts'));
+  const charge = ({ attempt }: { attempt: number }) => {
+    if (attempt === 1) throw new Error('no response');
+  };
+  const { of, skip } = await started({ kinds: [paymentKind], steps: { charge } });
+  const payment = await of(paymentKind).create('p-1');
+  await payment.post({ type: 'settled' });
+  expect(await payment.snapshot()).toMatchObject({ value: 'charging' });
+  await skip(2_000);
+  expect(await payment.snapshot()).toMatchObject({ value: 'paid' });
+});
+
+describe('steps', () => {
+  async function output(main: string, env: object) {
+    const files = { ...filesOf(PAGES.steps), 'main.ts': main };
+    const program = runFiles(files, 'main.ts', { env: { ...process.env, ...env } });
+    expect(await program.exit(), program.log).toBe(0);
+    return program.stdout;
+  }
+
+  test('the charge retries a status 503 under one key, and is declined at 402', async () => {
+    const keys: unknown[] = [];
+    const BANK_URL = await serve(({ headers }, response) => {
+      response.writeHead(keys.push(headers['idempotency-key']) === 1 ? 503 : 402).end();
+    });
+    const main = `
+      import { createActor, toPromise } from 'xstate';
+      import { orderKind } from './order.ts';
+      const order = createActor(orderKind.machine, { input: { cents: 900 } });
+      await toPromise(order.start());
+      console.log(order.getSnapshot().value);`;
+    expect(await output(main, { BANK_URL })).toBe('declined\n');
+    expect(keys).toEqual([expect.any(String), keys[0]]);
+  });
+
+  test('the import continues at the page that failed', async () => {
+    const paths: unknown[] = [];
+    const SITE = await serve(({ url }, response) => {
+      response.writeHead(paths.push(url) === 2 ? 503 : 200).end(url);
+    });
+    const main = `
+      import { createActor, toPromise } from 'xstate';
+      import { importPages } from './import-pages.ts';
+      const urls = ['/a', '/b', '/c'].map((path) => process.env.SITE + path);
+      await toPromise(createActor(importPages, { input: { urls } }).start());`;
+    expect(await output(main, { SITE })).toBe('/a\n/b\n/c\n');
+    expect(paths).toEqual(['/a', '/b', '/b', '/c']);
+  });
+
+  test('the page names the defaults', () => {
+    expect(sourceOf('docs/entities/steps.md').replace(/\s+/g, ' ')).toContain(
+      'ten retries, a minute for each attempt, and a backoff that doubles from one second to five',
+    );
+    expect(STEPS).toMatchObject({
+      retries: 10,
+      timeoutMs: 60_000,
+      minDelayMs: 1_000,
+      maxDelayMs: 300_000,
+    });
+  });
+});
+
+test('timers: a sale can be returned for thirty days', async () => {
+  const { saleKind } = await loadBlock(blockOf('docs/entities/timers.md', '// sale.ts'));
+  const { of, skip } = await started({ kinds: [saleKind] });
+  const [early, late] = [await of(saleKind).create('s-1'), await of(saleKind).create('s-2')];
+  await skip(29 * DAY_MS);
+  await early.ask({ type: 'return' });
+  await skip(DAY_MS);
+  await expect(late.ask({ type: 'return' })).rejects.toMatchObject({ reason: 'no_transition' });
+});
+
+describe('children', () => {
+  async function output(statements: string) {
+    const main = `
+      import { Cluster } from 'chartmesh';
+      import { entities, memoryStore } from 'chartmesh/durable';
+      import { basketKind } from './basket.ts';
+      import { orderKind } from './order.ts';
+      import { shipmentKind } from './shipment.ts';
+      await Cluster.start({ store: memoryStore() });
+      const kinds = [basketKind, orderKind, shipmentKind];
+      const [baskets, orders, shipments] = kinds.map((kind) => entities(Cluster, kind));
+      ${statements}
+      await parent.result();
+      const { value, context } = await parent.snapshot();
+      console.log(JSON.stringify({ value, context, dead: await shipments.deadLetters() }));
+      await Cluster.stop();`;
+    const program = runFiles({ ...filesOf(PAGES.children), 'main.ts': main });
+    expect(await program.exit(), program.log).toBe(0);
+    return JSON.parse(program.stdout);
+  }
+
+  test('an order that is cancelled too late ends as delivered', async () => {
+    const result = await output(`
+      const parent = await orders.create('o-1', { id: 'o-1', sku: 'tea' });
+      await shipments.get('o-1').ask({ type: 'dispatch' });
+      await parent.ask({ type: 'cancel' });
+      // Unlike an ask, a post runs after the forwarded event.
+      await shipments.get('o-1').post({ type: 'deliver' });`);
+    expect(result).toMatchObject({ value: 'delivered', dead: [] });
+  });
+
+  test('a basket collects the output of each shipment', async () => {
+    const result = await output(`
+      const parent = await baskets.create('b-1', { skus: ['tea', 'cups'] });
+      for (const { id, entity } of (await parent.snapshot()).questions) {
+        const types = id === 'tea' ? ['dispatch', 'deliver'] : ['cancel'];
+        for (const type of types) await shipments.get(entity.split('/')[1]).ask({ type });
+      }`);
+    expect(result).toMatchObject({
+      value: 'ended',
+      context: { isDelivered: { tea: true, cups: false } },
+    });
+  });
+});

@@ -3,6 +3,7 @@ import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { type AnyKind, kindWith } from '../../durable/kind.ts';
 import type { StepArgs, StepRules } from '../../durable/machine/attempts.ts';
 import { askedBy } from '../../durable/machine/other-entities.ts';
+import { runBy } from '../../durable/machine/run-entity.ts';
 import { rulesOf, step } from '../../durable/machine/step.ts';
 import { adviceFor } from '../../errors/unknown-name.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -143,7 +144,7 @@ const PROMISE_RULES = rulesOf(step(async () => {}, { retries: 0 })) as StepRules
 
 /** True for steps, promises, callbacks and observables. */
 function runsCode(logic: AnyActorLogic): boolean {
-  return logic.start !== undefined && askedBy(logic) === undefined;
+  return logic.start !== undefined && askedBy(logic) === undefined && runBy(logic) === undefined;
 }
 
 function needsFake(logic: AnyActorLogic, depth = 0): boolean {

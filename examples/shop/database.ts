@@ -12,7 +12,7 @@ const TABLES = `
 create table if not exists payments (id text primary key, order_id text not null, ok integer not null);
 create table if not exists invoices (
   order_id text primary key, customer text not null, cents integer not null,
-  refunded integer not null default 0
+  refunded_cents integer not null default 0
 );`;
 
 const INVOICES = 'select * from invoices order by order_id limit 1000';
@@ -43,7 +43,8 @@ export async function writeInvoice(
 ): Promise<void> {
   for (const fact of emitted) {
     if (fact.type === 'refunded') {
-      await tx.query('update invoices set refunded = 1 where order_id = $1', [key]);
+      const update = 'update invoices set refunded_cents = $1 where order_id = $2';
+      await tx.query(update, [fact.cents, key]);
     } else {
       const insert = 'insert into invoices (order_id, customer, cents) values ($1, $2, $3)';
       await tx.query(insert, [key, fact.customer, fact.cents]);

@@ -3,6 +3,7 @@ import { defineKind } from 'chartmesh/durable';
 import * as v from 'valibot';
 import { order } from './order.ts';
 import { report } from './report.ts';
+import { shipment } from './shipment.ts';
 import { show } from './show.ts';
 
 export const KEEP_HISTORY_MS = 90 * 86_400_000;
@@ -17,6 +18,7 @@ export const OrderEvents = v.variant('type', [
 export const orderKind = defineKind({
   name: 'orders',
   machine: order,
+  requireNames: true,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer },
   sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },
@@ -24,7 +26,20 @@ export const orderKind = defineKind({
   feeds: ['invoices'],
 });
 
-export const showKind = defineKind({ name: 'shows', machine: show });
+export const shipmentKind = defineKind({
+  name: 'shipments',
+  machine: shipment,
+  requireNames: true,
+  history: { keepMs: KEEP_HISTORY_MS },
+  forgetAfterMs: KEEP_HISTORY_MS,
+});
+
+export const showKind = defineKind({ name: 'shows', machine: show, requireNames: true });
 
 /** One entity of the whole cluster, which begins by itself. */
-export const reportKind = defineKind({ name: 'reports', machine: report, keepAwake: ['nightly'] });
+export const reportKind = defineKind({
+  name: 'reports',
+  machine: report,
+  requireNames: true,
+  keepAwake: ['nightly'],
+});

@@ -1,7 +1,10 @@
-/** An order, from the hold of its seats to the payment, and perhaps to a refund. */
-import { askEntity, entity, now, step } from 'chartmesh/machine';
-import { assign, emit, sendTo, setup } from 'xstate';
-import { services } from './services.ts';
+/** An order, from the hold of its seats to the payment and the shipments, or to a refund. */
+import { askEntity, entity, now, runEntity } from 'chartmesh/machine';
+import { assign, type DoneActorEvent, emit, enqueueActions, sendTo, setup } from 'xstate';
+import { type Extra, priceOf, refundOf, type Shipment, shipmentsOf } from './extras.ts';
+import type { shipmentKind } from './kinds.ts';
+import { calling } from './services.ts';
+import type { ShipmentOutput } from './shipment.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -10,29 +13,27 @@ export interface OrderInput {
   customer: string;
   show: string;
   seats: number;
+  extras?: Extra[];
 }
 
-export interface OrderContext extends OrderInput {
+export interface OrderContext extends Omit<OrderInput, 'extras'> {
   placedAt: number;
   cents: number;
+  shipments: Shipment[];
 }
 
-/** The customer sends the first three, and the provider the last. */
+/** The customer sends the first three, and the provider `settled`. The last ends a shipment. */
 export type OrderEvent =
   | { type: 'pay' }
   | { type: 'cancel' }
   | { type: 'refund' }
-  | { type: 'settled'; ok: boolean };
+  | { type: 'settled'; ok: boolean }
+  | DoneActorEvent<ShipmentOutput, `shipment.${string}`>;
 
 /** What the feed of invoices needs to know. It does not depend on the names of states. */
-export type OrderFact = { type: 'sold'; customer: string; cents: number } | { type: 'refunded' };
-
-/** All attempts of a step have one key, also after a crash, so the provider acts once. */
-export const calling = <TInput extends object>(path: string) =>
-  step<void, TInput>(({ input, key, signal }) => services.call(path, key, input, signal), {
-    timeoutMs: 10_000,
-    concurrency: 20,
-  });
+export type OrderFact =
+  | { type: 'sold'; customer: string; cents: number }
+  | { type: 'refunded'; cents: number };
 
 export const order = setup({
   types: {
@@ -45,14 +46,39 @@ export const order = setup({
     hold: askEntity('shows', 'hold'),
     confirm: askEntity('shows', 'confirm'),
     charge: calling<{ order: string; cents: number }>('/charge'),
-    refund: calling<{ order: string }>('/refund'),
+    refund: calling<{ order: string; cents: number }>('/refund'),
     remind: calling<{ order: string; customer: string }>('/remind'),
+    ship: runEntity<typeof shipmentKind>('shipments', { cancel: { type: 'cancel' } }),
   },
   actions: {
     release: sendTo(
       ({ context }) => entity('shows', context.show),
       ({ context }) => ({ type: 'release', order: context.id }),
     ),
+    startShipments: enqueueActions(({ context: { id, shipments }, enqueue }) => {
+      for (const { extra } of shipments) {
+        const input = { order: id, extra };
+        enqueue.spawnChild('ship', { id: `shipment.${extra}`, input: { input } });
+      }
+      enqueue.assign({ shipments: shipments.map((each) => ({ ...each, status: 'open' })) });
+    }),
+    // Unlike `stopChild`, this keeps waiting for the outputs, which say what has left already.
+    cancelShipments: enqueueActions(({ context, enqueue }) => {
+      for (const { extra, status } of context.shipments) {
+        if (status === 'open') enqueue.sendTo(`shipment.${extra}`, { type: 'cancel' });
+      }
+    }),
+    endShipment: enqueueActions(({ context, enqueue }, { extra, status }: ShipmentOutput) => {
+      enqueue.stopChild(`shipment.${extra}`);
+      enqueue.assign({
+        shipments: context.shipments.map((each) =>
+          each.extra === extra ? { ...each, status } : each,
+        ),
+      });
+    }),
+  },
+  guards: {
+    noneIsOpen: ({ context }) => context.shipments.every(({ status }) => status !== 'open'),
   },
   delays: {
     holdWithin: MINUTE_MS,
@@ -63,7 +89,17 @@ export const order = setup({
   },
 }).createMachine({
   id: 'order',
-  context: ({ input, self }) => ({ ...input, placedAt: now(self), cents: 0 }),
+  context: ({ input: { extras, ...input }, self }) => ({
+    ...input,
+    placedAt: now(self),
+    cents: 0,
+    shipments: shipmentsOf(extras),
+  }),
+  on: {
+    'xstate.done.actor.shipment.*': {
+      actions: { type: 'endShipment', params: ({ event }) => event.output },
+    },
+  },
   initial: 'holding',
   states: {
     holding: {
@@ -72,7 +108,9 @@ export const order = setup({
         input: ({ context: { id, show, seats } }) => ({ key: show, payload: { order: id, seats } }),
         onDone: {
           target: 'awaitingPayment',
-          actions: assign({ cents: ({ event }) => event.output.cents }),
+          actions: assign({
+            cents: ({ context, event }) => event.output.cents + priceOf(context.shipments),
+          }),
         },
         onError: 'unavailable',
       },
@@ -122,19 +160,27 @@ export const order = setup({
       },
     },
     paid: {
-      entry: emit(({ context: { customer, cents } }) => ({ type: 'sold', customer, cents })),
-      on: { refund: 'refunding' },
+      entry: [
+        emit(({ context: { customer, cents } }) => ({ type: 'sold', customer, cents })),
+        'startShipments',
+      ],
+      on: { refund: 'cancelling' },
     },
+    // The amount of the refund is known only when each shipment has ended.
+    cancelling: { entry: 'cancelShipments', always: { guard: 'noneIsOpen', target: 'refunding' } },
     // A refund must not be given up. After its last attempt the order halts, and waits for staff.
     refunding: {
       entry: 'release',
       invoke: {
         src: 'refund',
-        input: ({ context }) => ({ order: context.id }),
+        input: ({ context }) => ({ order: context.id, cents: refundOf(context) }),
         onDone: 'refunded',
       },
     },
-    refunded: { type: 'final', entry: emit({ type: 'refunded' }) },
+    refunded: {
+      type: 'final',
+      entry: emit(({ context }) => ({ type: 'refunded', cents: refundOf(context) })),
+    },
     cancelled: { type: 'final', entry: 'release' },
     unavailable: { type: 'final' },
   },

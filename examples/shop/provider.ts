@@ -10,8 +10,8 @@ import { listen, type Request } from './http.ts';
 const WEBHOOK_TRIES = 2_400;
 const WEBHOOK_PAUSE_MS = 250;
 
-const OfOrder = v.object({ order: v.string() });
-const Bill = v.object({ ...OfOrder.entries, cents: v.number() });
+const Bill = v.object({ order: v.string(), cents: v.number() });
+const Parcel = v.object({ order: v.string(), extra: v.string() });
 
 export interface Charge {
   readonly id: string;
@@ -28,7 +28,9 @@ export interface Charge {
  */
 export async function startProvider(shops: readonly string[], delay = async (_: Charge) => {}) {
   const charges = new Map<string, Charge>();
-  const refunds = new Set<string>();
+  /** The refunded cents, by order. */
+  const refunds = new Map<string, number>();
+  const parcels = new Set<string>();
   const closed = new AbortController();
 
   const report = async ({ id, order, ok }: Charge) => {
@@ -57,7 +59,14 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
 
   const server = await listen(0, {
     'POST /charge': charge,
-    'POST /refund': async ({ body }) => void refunds.add(v.parse(OfOrder, body).order),
+    'POST /refund': async ({ body }) => {
+      const { order, cents } = v.parse(Bill, body);
+      refunds.set(order, cents);
+    },
+    'POST /dispatch': async ({ body }) => {
+      const { order, extra } = v.parse(Parcel, body);
+      parcels.add(`${order} ${extra}`);
+    },
     'POST /remind': async ({ body }) => console.log('A reminder is mailed:', body),
     'POST /report': async () => console.log('The report is mailed.'),
   });
@@ -65,5 +74,5 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
     closed.abort();
     return server.close();
   };
-  return { url: server.url, charges, refunds, close };
+  return { url: server.url, charges, refunds, parcels, close };
 }

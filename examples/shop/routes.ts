@@ -10,6 +10,7 @@ import {
 } from 'chartmesh/durable';
 import * as v from 'valibot';
 import type { Database, writeInvoice } from './database.ts';
+import { EXTRA_NAMES } from './extras.ts';
 import { HttpError, type Request, type Routes } from './http.ts';
 import type { orderKind, showKind } from './kinds.ts';
 import { sum } from './show.ts';
@@ -39,7 +40,15 @@ type SortedQuery = SortedPage<'placed'> & { where: { customer: string } };
 export const Id = v.pipe(v.string(), v.regex(/^[a-z\d][\w-]{0,63}$/));
 const Count = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(100_000));
 const NewShow = v.object({ capacity: Count, centsPerSeat: Count });
-export const NewOrder = v.object({ show: Id, seats: v.pipe(Count, v.maxValue(20)) });
+const Extras = v.pipe(
+  v.array(v.picklist(EXTRA_NAMES)),
+  v.check((names) => new Set(names).size === names.length, 'an extra is listed twice'),
+);
+export const NewOrder = v.object({
+  show: Id,
+  seats: v.pipe(Count, v.maxValue(20)),
+  extras: v.optional(Extras, []),
+});
 const Wish = v.object({ type: v.picklist(['pay', 'cancel', 'refund']) });
 const Payment = v.object({ id: Id, order: Id, ok: v.boolean() });
 

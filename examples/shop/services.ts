@@ -1,4 +1,5 @@
-/** How the machines reach the payment provider, which also sends the shop's mail. */
+/** How the machines reach the payment provider, which also sends the shop's mail and parcels. */
+import { step } from 'chartmesh/machine';
 
 /** Tests replace `call`. The provider does the work of each `key` once. */
 export const services = {
@@ -14,3 +15,10 @@ export const services = {
     throw Object.assign(new Error(`The provider answers ${path} with ${status}`), { retryable });
   },
 };
+
+/** All attempts of a step have one key, also after a crash, so the provider acts once. */
+export const calling = <TInput extends object>(path: string) =>
+  step<void, TInput>(({ input, key, signal }) => services.call(path, key, input, signal), {
+    timeoutMs: 10_000,
+    concurrency: 20,
+  });

@@ -5,7 +5,7 @@ import { toNode } from 'chartmesh/web';
 import { apiOf } from './api.ts';
 import { openDatabase, writeInvoice } from './database.ts';
 import { listen } from './http.ts';
-import { reportKind, showKind } from './kinds.ts';
+import { reportKind, shipmentKind, showKind } from './kinds.ts';
 import { pageFile } from './page/files.ts';
 import { startProvider } from './provider.ts';
 import { type Release, routesOf } from './routes.ts';
@@ -25,6 +25,7 @@ export async function runShop(serveOrders: () => Release): Promise<void> {
     ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }),
   });
   const shows = entities(Cluster, showKind);
+  entities(Cluster, shipmentKind);
   const release = serveOrders();
   entities(Cluster, reportKind);
   release.orders.feed('invoices', writeInvoice);

@@ -85,10 +85,12 @@ async function shop(
   { version = '', isDeclined = false, edit = (text: string) => text } = {},
 ) {
   const names = [`${version}kinds.ts`, `${version}order.ts`, 'kinds.ts', 'order.ts'];
-  const files = [...names, 'show.ts', 'report.ts', 'services.ts'].map((name) => {
-    const text = sourceOf(`examples/shop/${name}`);
-    return [name, name === 'order.ts' ? edit(text) : text];
-  });
+  const files = [...names, 'show.ts', 'shipment.ts', 'extras.ts', 'report.ts', 'services.ts'].map(
+    (name) => {
+      const text = sourceOf(`examples/shop/${name}`);
+      return [name, name === 'order.ts' ? edit(text) : text];
+    },
+  );
   const kinds = await load(Object.fromEntries(files));
   const orders: ReturnType<typeof kindOf> = kinds.orderKind;
   const shows: typeof orders = kinds.showKind;

@@ -55,9 +55,11 @@ describeBrowser('the page of the shop', () => {
     };
 
     await click(first, '6');
+    await first.getByLabel('Programme book').check();
+    await first.getByLabel('Cast recording').check();
     await click(first, 'Order 6 seats');
     await allShow(['Reserved'], '90 free, 6 held, 0 sold');
-    expect(await texts(second, '.ticket h3')).toEqual(['6 seats €144.00']);
+    expect(await texts(second, '.ticket h3')).toEqual(['6 seats €185.00']);
     for (const page of [first, second]) {
       const [before = ''] = await texts(page, 'time');
       expect(before).toMatch(/^1[345]:\d\d$/);
@@ -66,7 +68,8 @@ describeBrowser('the page of the shop', () => {
 
     await click(second, 'Pay');
     await allShow(['Paid'], '90 free, 0 held, 6 sold');
-    expect(await texts(first, '.ticket :is(button, time)')).toEqual(['Refund']);
+    expect(await texts(first, '.ticket :is(button, time)')).toEqual(['Cancel and refund']);
+    await expect.poll(() => texts(first, '.shipment em')).toEqual(['Shipped', 'Being prepared']);
     await click(second, 'Order 2 seats');
     await allShow(['Reserved', 'Paid'], '88 free, 2 held, 6 sold');
     await picture(first, 'wide');
@@ -74,8 +77,13 @@ describeBrowser('the page of the shop', () => {
     await picture(second, 'narrow');
     expect(await second.evaluate('document.documentElement.scrollWidth')).toBe(380);
     await click(first, 'Cancel');
-    await click(second, 'Refund');
+    await click(second, 'Cancel and refund');
     await allShow(['Cancelled', 'Refunded'], '96 free, 0 held, 0 sold');
+    expect(await texts(first, '.shipment em, .refund')).toEqual([
+      'Shipped',
+      'Cancelled',
+      '€176.00 refunded',
+    ]);
     expect(await texts(ben, '.ticket')).toEqual([]);
 
     // Open pages do not keep the shop from stopping, and show that it is offline.

@@ -67,7 +67,7 @@ test('the shop passes its own tests', async () => {
     'examples/shop/shop.test.ts',
   ]);
   expect(await tests.exit(), tests.log).toBe(0);
-  expect(tests.stdout).toContain('# pass 2');
+  expect(tests.stdout).toContain('# pass 6');
 });
 
 test('the shop starts on SQLite, sells seats as its README says, and stops', async () => {
@@ -88,7 +88,7 @@ test('the shop starts on SQLite, sells seats as its README says, and stops', asy
   expect(curls).toHaveLength(6);
   await expect
     .poll(() => call([SHOP], 'admin', 'GET /admin/invoices'))
-    .toEqual([{ order_id: 'o-1', customer: 'ann', cents: 1_000, refunded: 0 }]);
+    .toEqual([{ order_id: 'o-1', customer: 'ann', cents: 1_900, refunded_cents: 0 }]);
   expect(await call([SHOP], 'ben', 'GET /shows/gig')).toEqual({ free: 98, centsPerSeat: 500 });
   await expect(call([SHOP], 'ben', 'GET /orders/o-1')).rejects.toThrow('not_found');
   shop.child.kill('SIGTERM');
@@ -165,7 +165,11 @@ describePostgres('the shop on two processes', () => {
     const wish = (order: string, type: string, key = type) =>
       call(urls, 'ann', `POST /orders/${order}/events`, { type }, key);
     const place = async (order: string, state = 'unpaid') => {
-      await call(urls, 'ann', `PUT /orders/${order}`, { show: 'gig', seats: 2 });
+      await call(urls, 'ann', `PUT /orders/${order}`, {
+        show: 'gig',
+        seats: 2,
+        extras: ['programme', 'vinyl'],
+      });
       await reaches(order, state);
     };
     const finish = async (order: string) => {
@@ -175,6 +179,7 @@ describePostgres('the shop on two processes', () => {
       }
       await reaches(order, 'paid');
       if (!isRefunded(order)) return;
+      await expect.poll(() => provider.parcels).toContain(`${order} programme`);
       await wish(order, 'refund');
       await reaches(order, 'refunded');
     };
@@ -217,9 +222,13 @@ describePostgres('the shop on two processes', () => {
       charges.flatMap((each) => (each.ok === ok ? each.order : [])).sort();
     expect(ordersWith(true)).toEqual(PAID);
     expect(ordersWith(false)).toEqual(PAID.filter(isDeclined));
-    expect(new Set(charges.map(({ cents }) => cents))).toEqual(new Set([1_000]));
+    expect(new Set(charges.map(({ cents }) => cents))).toEqual(new Set([5_100]));
     expect(charges.some(({ calls }) => calls > 1)).toBe(true);
-    expect([...provider.refunds].sort()).toEqual(PAID.filter(isRefunded));
+    // The programme leaves at once, and is not refunded. The recording takes a day.
+    expect([...provider.refunds].sort()).toEqual(PAID.filter(isRefunded).map((id) => [id, 4_200]));
+    await expect
+      .poll(() => [...provider.parcels].sort())
+      .toEqual(PAID.map((id) => `${id} programme`).sort());
 
     const client = new pg.Client(server.options);
     await client.connect();
@@ -227,8 +236,17 @@ describePostgres('the shop on two processes', () => {
     const rows = async (text: string) => (await client.query({ text, rowMode: 'array' })).rows;
     await expect.poll(() => rows('select kind, key from chartmesh_inbox')).toEqual([]);
     expect(await rows('select * from invoices order by order_id collate "C"')).toEqual(
-      PAID.map((order) => [order, 'ann', 1_000, Number(isRefunded(order))]),
+      PAID.map((order) => [order, 'ann', 5_100, isRefunded(order) ? 4_200 : 0]),
     );
+    expect(
+      await rows(`select state, count(*)::int from chartmesh_entity where kind = 'shipments'
+        group by state order by state`),
+    ).toEqual([
+      ['cancelled', 4],
+      ['preparing', 44],
+      ['shipped', 48],
+    ]);
+    expect(await rows('select kind, key from chartmesh_dead')).toEqual([]);
     expect((await rows('select * from payments')).sort()).toEqual(
       charges.map(({ id, order, ok }) => [id, order, Number(ok)]).sort(),
     );
@@ -269,7 +287,9 @@ describePostgres('the shop on two processes', () => {
         order,
       ).toEqual([null, ...steps.slice(0, -1).map(({ to }) => to)]);
       expect(
-        steps.flatMap(({ by, event }) => (by === null ? [] : `${by} ${event.type}`)),
+        steps.flatMap(({ by, event }) =>
+          by === null || event.type.includes('shipment') ? [] : `${by} ${event.type}`,
+        ),
         order,
       ).toEqual([
         'ann xstate.init',
@@ -281,8 +301,8 @@ describePostgres('the shop on two processes', () => {
         steps.flatMap(({ emitted }) => emitted),
         order,
       ).toEqual([
-        { type: 'sold', customer: 'ann', cents: 1_000 },
-        ...(isRefunded(order) ? [{ type: 'refunded' }] : []),
+        { type: 'sold', customer: 'ann', cents: 5_100 },
+        ...(isRefunded(order) ? [{ type: 'refunded', cents: 4_200 }] : []),
       ]);
     }
   });

@@ -2,6 +2,7 @@
 import { connect } from 'chartmesh/client';
 import { useEffect, useState } from 'react';
 import type { Api } from '../api.ts';
+import type { Extra } from '../extras.ts';
 
 const SHOWN_ORDERS = 8;
 
@@ -14,10 +15,10 @@ export const client = connect<Api>('/api', { headers });
 const CHANNEL = `orders of ${user}`;
 const news = new BroadcastChannel(CHANNEL);
 
-export async function placeOrder(show: string, seats: number): Promise<void> {
+export async function placeOrder(show: string, seats: number, extras: Extra[]): Promise<void> {
   const key = `o-${crypto.randomUUID().slice(0, 13)}`;
   try {
-    await client.entity('orders', key).create({ show, seats });
+    await client.entity('orders', key).create({ show, seats, extras });
   } finally {
     // An order may be stored although its answer was lost.
     news.postMessage(key);

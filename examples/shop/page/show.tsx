@@ -2,6 +2,7 @@
 import { useSelector } from '@xstate/react';
 import type { AskError } from 'chartmesh/client';
 import { useActionState, useState } from 'react';
+import { EXTRA_NAMES, EXTRAS } from '../extras.ts';
 import { client, euros, placeOrder, seatsText } from './client.ts';
 
 const CHOICES = [1, 2, 3, 4, 5, 6];
@@ -10,8 +11,12 @@ export function Show({ id }: { id: string }) {
   const show = useSelector(client.entity('shows', id), ({ context }) => context);
   const [seats, setSeats] = useState(2);
   const [failure, order, isOrdering] = useActionState(
-    () =>
-      placeOrder(id, seats).then(
+    (_: unknown, form: FormData) =>
+      placeOrder(
+        id,
+        seats,
+        EXTRA_NAMES.filter((name) => form.has(name)),
+      ).then(
         () => undefined,
         ({ reason }: AskError) => reason,
       ),
@@ -44,6 +49,14 @@ export function Show({ id }: { id: string }) {
         ))}
       </ul>
       <form action={order}>
+        <fieldset aria-label="Extras by post" className="extras">
+          {EXTRA_NAMES.map((name) => (
+            <label key={name}>
+              <input type="checkbox" name={name} /> {EXTRAS[name].title}{' '}
+              <small>{euros(EXTRAS[name].cents)}</small>
+            </label>
+          ))}
+        </fieldset>
         <fieldset aria-label="Seats">
           {CHOICES.map((count) => (
             <button

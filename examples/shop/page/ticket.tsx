@@ -1,6 +1,7 @@
 /** One order. Its buttons and its countdown are those of the machine on the server. */
 import { useSelector } from '@xstate/react';
 import { useEffect, useState } from 'react';
+import { EXTRAS, refundOf } from '../extras.ts';
 import { client, euros, seatsText } from './client.ts';
 
 const TIME_TO_PAY_MS = 15 * 60_000;
@@ -8,7 +9,7 @@ const TIME_TO_PAY_MS = 15 * 60_000;
 const BUTTONS = [
   { type: 'pay', text: 'Pay' },
   { type: 'cancel', text: 'Cancel' },
-  { type: 'refund', text: 'Refund' },
+  { type: 'refund', text: 'Cancel and refund' },
 ] as const;
 
 /** By the outermost state, of both versions. */
@@ -19,11 +20,20 @@ const TEXTS: Readonly<Record<string, string>> = {
   charging: 'Charging',
   confirming: 'Confirming',
   paid: 'Paid',
+  closing: 'Paid',
   closed: 'Paid',
+  cancelling: 'Cancelling',
   refunding: 'Refunding',
   refunded: 'Refunded',
   cancelled: 'Cancelled',
   unavailable: 'Sold out',
+};
+
+const SHIPMENT_TEXTS = {
+  ordered: '',
+  open: 'Being prepared',
+  shipped: 'Shipped',
+  cancelled: 'Cancelled',
 };
 
 export function Ticket({ id }: { id: string }) {
@@ -41,6 +51,15 @@ export function Ticket({ id }: { id: string }) {
         {seatsText(context.seats)} <small>{context.cents > 0 && euros(context.cents)}</small>
       </h3>
       <output>{TEXTS[name] ?? name}</output>
+      {context.shipments.map(({ extra, cents, status }) => (
+        <p key={extra} className="shipment" data-state={status}>
+          <span>
+            {EXTRAS[extra].title} <small>{euros(cents)}</small>
+          </span>
+          <em>{SHIPMENT_TEXTS[status]}</em>
+        </p>
+      ))}
+      {name === 'refunded' && <p className="refund">{euros(refundOf(context))} refunded</p>}
       {due !== undefined && <Countdown due={due} />}
       <footer>
         <code>{id}</code>

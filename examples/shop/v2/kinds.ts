@@ -4,11 +4,12 @@ import { KEEP_HISTORY_MS, OrderEvents } from '../kinds.ts';
 import type { OrderContext as OldContext } from '../order.ts';
 import { order } from './order.ts';
 
-export { reportKind, showKind } from '../kinds.ts';
+export { reportKind, shipmentKind, showKind } from '../kinds.ts';
 
 export const orderKind = defineKind({
   name: 'orders',
   machine: order,
+  requireNames: true,
   schema: OrderEvents,
   index: { customer: ({ context }) => context.customer, show: ({ context }) => context.show },
   sort: { placed: { by: ({ context }) => context.placedAt, within: 'customer' } },

@@ -2,15 +2,17 @@
  * The second version of an order. It has a currency, and is closed 30 days after its payment. A
  * state, a delay and an actor have new names. `kinds.ts` tells how stored orders follow.
  */
-import { askEntity, entity, now } from 'chartmesh/machine';
-import { assign, emit, sendTo, setup } from 'xstate';
-import { calling, type OrderEvent, type OrderFact, type OrderInput } from '../order.ts';
+import { askEntity, entity, now, runEntity } from 'chartmesh/machine';
+import { assign, emit, enqueueActions, sendTo, setup } from 'xstate';
+import { priceOf, refundOf, shipmentsOf } from '../extras.ts';
+import type { shipmentKind } from '../kinds.ts';
+import type { OrderContext as OldContext, OrderEvent, OrderFact, OrderInput } from '../order.ts';
+import { calling } from '../services.ts';
+import type { ShipmentOutput } from '../shipment.ts';
 
 const MINUTE_MS = 60_000;
 
-export interface OrderContext extends OrderInput {
-  placedAt: number;
-  cents: number;
+export interface OrderContext extends OldContext {
   currency: string;
 }
 
@@ -25,14 +27,39 @@ export const order = setup({
     hold: askEntity('shows', 'hold'),
     confirm: askEntity('shows', 'confirm'),
     chargeCard: calling<{ order: string; cents: number; currency: string }>('/charge'),
-    refund: calling<{ order: string }>('/refund'),
+    refund: calling<{ order: string; cents: number }>('/refund'),
     remind: calling<{ order: string; customer: string }>('/remind'),
+    ship: runEntity<typeof shipmentKind>('shipments', { cancel: { type: 'cancel' } }),
   },
   actions: {
     release: sendTo(
       ({ context }) => entity('shows', context.show),
       ({ context }) => ({ type: 'release', order: context.id }),
     ),
+    startShipments: enqueueActions(({ context: { id, shipments }, enqueue }) => {
+      for (const { extra } of shipments) {
+        const input = { order: id, extra };
+        enqueue.spawnChild('ship', { id: `shipment.${extra}`, input: { input } });
+      }
+      enqueue.assign({ shipments: shipments.map((each) => ({ ...each, status: 'open' })) });
+    }),
+    // Unlike `stopChild`, this keeps waiting for the outputs, which say what has left already.
+    cancelShipments: enqueueActions(({ context, enqueue }) => {
+      for (const { extra, status } of context.shipments) {
+        if (status === 'open') enqueue.sendTo(`shipment.${extra}`, { type: 'cancel' });
+      }
+    }),
+    endShipment: enqueueActions(({ context, enqueue }, { extra, status }: ShipmentOutput) => {
+      enqueue.stopChild(`shipment.${extra}`);
+      enqueue.assign({
+        shipments: context.shipments.map((each) =>
+          each.extra === extra ? { ...each, status } : each,
+        ),
+      });
+    }),
+  },
+  guards: {
+    noneIsOpen: ({ context }) => context.shipments.every(({ status }) => status !== 'open'),
   },
   delays: {
     holdWithin: MINUTE_MS,
@@ -44,7 +71,18 @@ export const order = setup({
   },
 }).createMachine({
   id: 'order',
-  context: ({ input, self }) => ({ ...input, placedAt: now(self), cents: 0, currency: 'EUR' }),
+  context: ({ input: { extras, ...input }, self }) => ({
+    ...input,
+    placedAt: now(self),
+    cents: 0,
+    shipments: shipmentsOf(extras),
+    currency: 'EUR',
+  }),
+  on: {
+    'xstate.done.actor.shipment.*': {
+      actions: { type: 'endShipment', params: ({ event }) => event.output },
+    },
+  },
   initial: 'holding',
   states: {
     holding: {
@@ -53,7 +91,9 @@ export const order = setup({
         input: ({ context: { id, show, seats } }) => ({ key: show, payload: { order: id, seats } }),
         onDone: {
           target: 'unpaid',
-          actions: assign({ cents: ({ event }) => event.output.cents }),
+          actions: assign({
+            cents: ({ context, event }) => event.output.cents + priceOf(context.shipments),
+          }),
         },
         onError: 'unavailable',
       },
@@ -100,21 +140,31 @@ export const order = setup({
       },
     },
     paid: {
-      entry: emit(({ context: { customer, cents } }) => ({ type: 'sold', customer, cents })),
-      on: { refund: 'refunding' },
-      after: { refundWithin: 'closed' },
+      entry: [
+        emit(({ context: { customer, cents } }) => ({ type: 'sold', customer, cents })),
+        'startShipments',
+      ],
+      on: { refund: 'cancelling' },
+      after: { refundWithin: 'closing' },
     },
+    // An order that finishes cancels its open shipments, although they are paid. So it waits.
+    closing: { always: { guard: 'noneIsOpen', target: 'closed' } },
+    // The amount of the refund is known only when each shipment has ended.
+    cancelling: { entry: 'cancelShipments', always: { guard: 'noneIsOpen', target: 'refunding' } },
     // A refund must not be given up. After its last attempt the order halts, and waits for staff.
     refunding: {
       entry: 'release',
       invoke: {
         src: 'refund',
-        input: ({ context }) => ({ order: context.id }),
+        input: ({ context }) => ({ order: context.id, cents: refundOf(context) }),
         onDone: 'refunded',
       },
     },
     closed: { type: 'final' },
-    refunded: { type: 'final', entry: emit({ type: 'refunded' }) },
+    refunded: {
+      type: 'final',
+      entry: emit(({ context }) => ({ type: 'refunded', cents: refundOf(context) })),
+    },
     cancelled: { type: 'final', entry: 'release' },
     unavailable: { type: 'final' },
   },

@@ -106,12 +106,16 @@ export const order = setup({
       invoke: {
         src: 'hold',
         input: ({ context: { id, show, seats } }) => ({ key: show, payload: { order: id, seats } }),
-        onDone: {
-          target: 'awaitingPayment',
-          actions: assign({
-            cents: ({ context, event }) => event.output.cents + priceOf(context.shipments),
-          }),
-        },
+        onDone: [
+          {
+            guard: ({ event }) => event.output.isHeld,
+            target: 'awaitingPayment',
+            actions: assign({
+              cents: ({ context, event }) => event.output.cents + priceOf(context.shipments),
+            }),
+          },
+          { target: 'unavailable' },
+        ],
         onError: 'unavailable',
       },
       // Messages to one entity keep their order, so the `release` comes after a late `hold`.

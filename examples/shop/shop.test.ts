@@ -41,6 +41,7 @@ async function openShop(t: TestContext, extras: Extra[] = []) {
     return [state?.value, ...(state?.context.shipments ?? []).map((each) => each.status)];
   };
   const deadLetters = async () => [
+    ...(await of(showKind).deadLetters()),
     ...(await orders.deadLetters()),
     ...(await shipments.deadLetters()),
   ];
@@ -48,7 +49,7 @@ async function openShop(t: TestContext, extras: Extra[] = []) {
 }
 
 test('held seats are not sold twice, and are free again when nobody pays', async (t) => {
-  const { orders, show, calls, skip, status } = await openShop(t, ['programme']);
+  const { orders, show, calls, skip, status, deadLetters } = await openShop(t, ['programme']);
   const late = await orders.create('o-2', { ...ORDER, id: 'o-2', customer: 'ben' });
   assert.equal((await late.snapshot())?.value, 'unavailable');
   await skip(16 * MINUTE_MS);
@@ -56,6 +57,7 @@ test('held seats are not sold twice, and are free again when nobody pays', async
   assert.deepEqual(calls, ['remind']);
   assert.deepEqual(await status(), ['cancelled', 'ordered']);
   assert.deepEqual((await show.snapshot())?.context, { ...GIG, held: {}, sold: {} });
+  assert.deepEqual(await deadLetters(), []);
 });
 
 test('a paid order ships each extra when it is ready', async (t) => {

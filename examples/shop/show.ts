@@ -3,7 +3,12 @@ import { type ReplyTo, reply } from 'chartmesh/machine';
 import { enqueueActions, setup } from 'xstate';
 
 export type ShowEvent =
-  | { type: 'hold'; order: string; seats: number; replyTo?: ReplyTo<{ cents: number }> }
+  | {
+      type: 'hold';
+      order: string;
+      seats: number;
+      replyTo?: ReplyTo<{ isHeld: boolean; cents: number }>;
+    }
   | { type: 'confirm'; order: string }
   | { type: 'release'; order: string };
 
@@ -40,18 +45,25 @@ export const show = setup({
   id: 'show',
   context: ({ input }) => ({ ...input, held: {}, sold: {} }),
   on: {
-    // When a guard says no, the event is refused, and the order that has asked gets an error.
-    hold: {
-      guard: ({ context: { capacity, held, sold }, event }) =>
-        sum(held) + sum(sold) + event.seats <= capacity,
-      actions: [
-        enqueueActions(({ context, event: { order, seats }, enqueue }) => {
-          enqueue.assign({ held: { ...context.held, [order]: seats } });
-          enqueue.raise({ type: 'release', order }, { id: order, delay: 'holdFor' });
-        }),
-        reply(({ context, event }) => ({ cents: context.centsPerSeat * event.seats })),
-      ],
-    },
+    hold: [
+      {
+        guard: ({ context: { capacity, held, sold }, event }) =>
+          sum(held) + sum(sold) + event.seats <= capacity,
+        actions: [
+          enqueueActions(({ context, event: { order, seats }, enqueue }) => {
+            enqueue.assign({ held: { ...context.held, [order]: seats } });
+            enqueue.raise({ type: 'release', order }, { id: order, delay: 'holdFor' });
+          }),
+          reply(({ context, event }) => ({
+            isHeld: true,
+            cents: context.centsPerSeat * event.seats,
+          })),
+        ],
+      },
+      // A sold-out show is normal, so it replies. A refused event would become a dead letter.
+      { actions: reply(() => ({ isHeld: false, cents: 0 })) },
+    ],
+    // When the guard says no, the event is refused, and the order that has asked gets an error.
     confirm: {
       guard: ({ context, event }) => Object.hasOwn(context.held, event.order),
       actions: enqueueActions(({ context: { held, sold }, event: { order }, enqueue }) => {

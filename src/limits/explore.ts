@@ -4,6 +4,12 @@ export const EXPLORE = {
   faults: 1,
   /** A few minutes of CPU time. */
   maxRuns: 10_000,
+  /** The same for the quick search. */
+  maxQuickRuns: 500_000,
+  /** The quick search repeats one of so many runs without look-ups, which costs little. */
+  auditEvery: 50,
+  /** Far more than `maxMoves` need, but it ends a loop of timers that never write. */
+  maxQuickInputs: 20_000,
   /** A longer run most likely belongs to a machine that never stops. */
   maxMoves: 300,
   /** More writes without a pause mean that entities keep sending messages to each other. */

@@ -14,8 +14,7 @@ export {
   type TestEntitiesOptions,
   testEntities,
 } from './entities/test-entities.ts';
-export { explore } from './explore/explore.ts';
-export { ExploreError, type ExploreErrorReason } from './explore/explore-error.ts';
+export { ExploreError, type ExploreErrorReason } from './explore/core/explore-error.ts';
 export type {
   ExploreOptions,
   ExploreResult,
@@ -23,8 +22,9 @@ export type {
   RunState,
   Scenario,
   WillOptions,
-} from './explore/scenario.ts';
-export type { TraceEntry } from './explore/trace.ts';
+} from './explore/core/scenario.ts';
+export type { TraceEntry } from './explore/core/trace.ts';
+export { explore } from './explore/explore.ts';
 export {
   createMemoryNetwork,
   type MemoryNetwork,

@@ -5,6 +5,7 @@ import type { FailedAttempt } from '../../inspect/events.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
 import type { Clock, Counters, Random } from '../../ports.ts';
+import type { MachineObserver } from '../executor/logic/effects.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
@@ -33,6 +34,7 @@ export interface EntityHost {
   readonly node: NodeId;
   readonly store: StoreSession;
   readonly simulation: SimulationHooks | undefined;
+  readonly observer?: MachineObserver;
   readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;

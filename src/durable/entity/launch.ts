@@ -75,6 +75,7 @@ export function launch(
     node,
     delegationMs: kind.onceForMs,
     watchesContext: host.simulation !== undefined,
+    observer: host.observer,
     policies: kind.policies,
     wasHalted,
     wake,

@@ -33,7 +33,12 @@ import { ActorTree } from './actor-tree.ts';
 import type { ChildEntities } from './child-entities.ts';
 import { Delays } from './delays.ts';
 import { EffectQueue } from './effect-queue.ts';
-import { type Effect, type EffectHost, effectFailed } from './logic/effects.ts';
+import {
+  type Effect,
+  type EffectHost,
+  effectFailed,
+  type MachineObserver,
+} from './logic/effects.ts';
 import { createRoot } from './logic/hosts.ts';
 import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
@@ -74,6 +79,7 @@ export interface ActorsHost {
   readonly self: EntityRef;
   /** Whether to check every transition and action for mutations of the context. */
   readonly watchesContext: boolean;
+  readonly observer?: MachineObserver | undefined;
   readonly policies: Pick<Policies, 'keptReplyTo'>;
   /**
    * Collects the entity's transitions for its history and feeds. Null if the entity has never had
@@ -126,11 +132,19 @@ export interface ActorsOwner {
  */
 class MachineClock {
   /** The latest deadline of a delay that has fired, in milliseconds since 1970. */
-  firedAt = 0;
+  lastDue = 0;
   readonly #clock: Clock;
+  readonly #observer: MachineObserver | undefined;
 
-  constructor(clock: Clock) {
+  constructor({ clock, observer }: ActorsHost) {
     this.#clock = clock;
+    this.#observer = observer;
+  }
+
+  /** `lastDue`, as the machine reads it. */
+  get firedAt(): number {
+    this.#observer?.dateRead();
+    return this.lastDue;
   }
 
   /**
@@ -141,16 +155,21 @@ class MachineClock {
    * is ignored. Using it would suspend the schedule until that time.
    */
   now(): number {
-    const date = this.wallNow();
-    return this.firedAt - date > STEPS.maxSetBackMs ? date : Math.max(date, this.firedAt);
+    return this.#notBeforeFired(this.wallNow());
   }
 
   wallNow(): number {
+    this.#observer?.dateRead();
     return this.#clock.wallNow();
   }
 
   fired(due: number): void {
-    this.firedAt = Math.max(Math.ceil(due), Math.min(this.firedAt, this.now()));
+    const now = this.#notBeforeFired(this.#clock.wallNow());
+    this.lastDue = Math.max(Math.ceil(due), Math.min(this.lastDue, now));
+  }
+
+  #notBeforeFired(date: number): number {
+    return this.lastDue - date > STEPS.maxSetBackMs ? date : Math.max(date, this.lastDue);
   }
 
   setTimeout(): never {
@@ -193,8 +212,8 @@ export class EntityActors implements EffectHost {
     this.#counter = stored?.counter ?? 0;
     this.effects = new EffectQueue((effect, error) => this.#failed(effect, error));
     this.delays = new Delays(host.clock, host.wake);
-    this.machineClock = new MachineClock(host.clock);
-    this.machineClock.firedAt = stored?.firedAt ?? 0;
+    this.machineClock = new MachineClock(host);
+    this.machineClock.lastDue = stored?.firedAt ?? 0;
     const { id, input, inspect } = host;
     const root = createRoot(this, () =>
       createActor(machine.logic, {
@@ -299,6 +318,10 @@ export class EntityActors implements EffectHost {
 
   get watchesContext(): boolean {
     return this.#host.watchesContext;
+  }
+
+  get observer(): MachineObserver | undefined {
+    return this.#host.observer;
   }
 
   get policies(): Pick<Policies, 'keptReplyTo'> {

@@ -473,7 +473,7 @@ export class Execution implements ActorsOwner {
     const root = this.#storedRoot;
     if (this.children.areOpen) this.children.cancelAbandoned(root);
     const parent = this.#parent;
-    const { firedAt } = this.#actors.machineClock;
+    const firedAt = this.#actors.machineClock.lastDue;
     const unwritten = {
       life: this.generation,
       at,

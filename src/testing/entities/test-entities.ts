@@ -4,9 +4,9 @@ import type { EntitiesOf } from '../../durable/entities.ts';
 import type { AnyKind } from '../../durable/kind.ts';
 import { fieldsOf } from '../../fields.ts';
 import { assertValid, SPAN } from '../clock/simulation-schema.ts';
-import { checkTestOptions } from '../explore/arguments.ts';
-import { assertListed } from '../explore/faked-kinds.ts';
-import type { Fakes } from '../explore/scenario.ts';
+import { checkTestOptions } from '../explore/core/arguments.ts';
+import { assertListed } from '../explore/core/faked-kinds.ts';
+import type { Fakes } from '../explore/core/scenario.ts';
 import { TestNode } from './test-node.ts';
 import { TimeDriver } from './time-driver.ts';
 
@@ -59,7 +59,7 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
  *   initial: 'running',
  *   states: { running: { after: { 86400000: 'over' } }, over: {} },
  * });
- * const trials = defineKind({ name: 'trials', machine });
+ * const trials = defineKind({ name: 'trials', machine, requireNames: true });
  *
  * const { of, skip, dispose } = await testEntities({ kinds: [trials] });
  * const trial = await of(trials).create('ann');

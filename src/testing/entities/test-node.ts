@@ -8,10 +8,15 @@ import type { StoreSession, WriteRequest } from '../../durable/store/entity-stor
 import { EXPLORE, TEST_ENTITIES } from '../../limits/explore.ts';
 import { systemClock } from '../../system/clock.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
-import { ExploreError } from '../explore/explore-error.ts';
-import { assertListed, FakedKinds, type FakedStep, isMistake } from '../explore/faked-kinds.ts';
-import { formatError } from '../explore/format.ts';
-import type { UntypedScenario } from '../explore/scenario.ts';
+import { ExploreError } from '../explore/core/explore-error.ts';
+import {
+  assertListed,
+  FakedKinds,
+  type FakedStep,
+  isMistake,
+} from '../explore/core/faked-kinds.ts';
+import { formatError } from '../explore/core/format.ts';
+import type { UntypedScenario } from '../explore/core/scenario.ts';
 import { observedStore } from '../simulation/observed-store.ts';
 import { createSimulation, type Simulation } from '../simulation/simulation.ts';
 

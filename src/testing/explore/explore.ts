@@ -1,13 +1,14 @@
 /** Searches all runs of a scenario up to a number of faults, those with fewer faults first. */
 import type { AnyKind } from '../../durable/kind.ts';
 import { EXPLORE } from '../../limits/explore.ts';
-import { checkArguments } from './arguments.ts';
-import { NO_FAULTS, planOf } from './choices.ts';
-import { ExploreError } from './explore-error.ts';
-import { FullEngine } from './full-engine.ts';
-import type { ExploreOptions, ExploreResult, Scenario } from './scenario.ts';
-import { ONE_RUN, withinBudget, withNames } from './scopes.ts';
-import { type Searched, search } from './search.ts';
+import { checkArguments } from './core/arguments.ts';
+import { NO_FAULTS, planOf } from './core/choices.ts';
+import { ExploreError } from './core/explore-error.ts';
+import type { ExploreOptions, ExploreResult, Scenario } from './core/scenario.ts';
+import { ONE_RUN, withinBudget, withNames } from './core/scopes.ts';
+import { type Searched, search } from './core/search.ts';
+import { FullEngine } from './full/full-engine.ts';
+import { quickSearch } from './quick/quick-search.ts';
 
 /**
  * Runs the kinds of a scenario once for each combination of crashes, failed calls, and late or
@@ -27,6 +28,10 @@ import { type Searched, search } from './search.ts';
  * When nothing else can happen, an operator retries each halted entity. If it is still halted after
  * four retries, the run violates the built-in invariant `no entity stays halted`.
  *
+ * The search runs the entities without a node, and computes each of their transitions only once. A
+ * simulated node confirms each failure. It also takes over the whole search, which is then much
+ * slower, if the shortcut could change the verdict: see `ExploreResult.fallback`.
+ *
  * A search that passes is no proof. It leaves out:
  *
  * - Runs with more faults, and events, keys and inputs that the scenario does not have.
@@ -38,6 +43,8 @@ import { type Searched, search } from './search.ts';
  * - Outages of more than 30 retries, and the jitter of backoffs.
  * - An operator who retries while a deadline is still ahead.
  * - A guard or a delay that reads the real date. Use `now()`.
+ * - A guard or an `assign` that reads a variable outside the machine. Only a sample of the runs
+ *   computes it again. With `prune: false`, all runs do.
  * - Differences of less than a second between two runs, which pruning treats as equal.
  *
  * @example
@@ -50,7 +57,7 @@ import { type Searched, search } from './search.ts';
  *   initial: 'open',
  *   states: { open: { on: { pay: 'paid' } }, paid: {} },
  * });
- * const orders = defineKind({ name: 'orders', machine });
+ * const orders = defineKind({ name: 'orders', machine, requireNames: true });
  *
  * await explore(
  *   {
@@ -78,16 +85,19 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   const { faults = EXPLORE.faults, choices, only, replay } = options;
   const refused = new Set<string>();
   const choiceCost = choices === undefined && only === undefined ? 'fault' : 'choice';
-  const full = new FullEngine({ scenario, refused, choiceCost });
+  const rules = { scenario, refused, choiceCost } as const;
+  const full = new FullEngine(rules);
   options.signal?.throwIfAborted();
   const plan = replay === undefined ? NO_FAULTS : planOf(replay);
   const first = await full.run({ plan, scope: ONE_RUN, isSeen: () => false });
-  if (replay !== undefined) return { runs: 1, ...full.findings.lists, refused: [] };
+  if (replay !== undefined) return { runs: 1, ...full.findings.lists, refused: [], fallback: null };
   for (const name of first.refused) refused.add(name);
   const scope = only ? withNames(only) : withinBudget(faults, choices ?? 0);
-  const searched = await search(full, scope, options);
+  const quick = await quickSearch({ rules, scope, options, full, withoutFaults: first });
+  const fallback = typeof quick === 'string' ? quick : null;
+  const searched = typeof quick === 'string' ? await search(full, scope, options, quick) : quick;
   assertTested(searched, only);
-  return { runs: searched.runs, ...searched.findings.lists, refused: [...refused] };
+  return { runs: searched.runs, ...searched.findings.lists, refused: [...refused], fallback };
 }
 
 /** Throws if the search has passed only because something that it should test never happened. */

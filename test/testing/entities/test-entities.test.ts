@@ -3,7 +3,7 @@ import { expect, expectTypeOf, onTestFinished, test } from 'vitest';
 import { assign, createMachine, sendTo, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import type { AnyKind } from '../../../src/durable/kind.ts';
-import { entity, limit, now, type StepOptions, step } from '../../../src/machine.ts';
+import { entity, limit, now, runEntity, type StepOptions, step } from '../../../src/machine.ts';
 import { type TestEntitiesOptions, testEntities } from '../../../src/testing/index.ts';
 
 const DAY_MS = 86_400_000;
@@ -145,6 +145,34 @@ test('steps wait for the permits of their limit', SLOW, async () => {
   for (const key of 'ab') await (await of(kind).create(key)).ask({ type: 'pay' });
   expect(await of(kind).count({ in: 'charging' })).toBe(1);
   expect(await of(kind).get('b').result()).toBe('paid');
+});
+
+test('a child entity runs with its fakes, and gives its output to its parent', async () => {
+  const machine = setup({ actors: { order: runEntity('orders', { cancel: null }) } }).createMachine(
+    {
+      context: { outcome: '' },
+      initial: 'waiting',
+      states: {
+        waiting: {
+          invoke: {
+            src: 'order',
+            input: { key: 'o' },
+            onDone: {
+              target: 'over',
+              actions: assign({ outcome: ({ event }) => String(event.output) }),
+            },
+          },
+        },
+        over: { type: 'final' },
+      },
+      output: ({ context }) => context.outcome,
+    },
+  );
+  const carts = defineKind({ name: 'carts', machine });
+  const { of } = await started({ kinds: [carts, orders], steps: { charge: () => 'paid' } });
+  const cart = await of(carts).create('c');
+  await of(orders).get('o').post({ type: 'pay' });
+  expect(await cart.result()).toBe('paid');
 });
 
 test('a mistake in a fake fails the call', async () => {

@@ -1,7 +1,19 @@
 import { describe, expect, test } from 'vitest';
-import { booking, importing, order, reminder, trip, webhook } from './scenarios.ts';
+import type { ExploreOptions, Scenario } from '../../../src/testing/index.ts';
+import { type Engine, outcomeOn } from './engines.ts';
+import { booking, importing, order, reminder, shipping, trip, webhook } from './scenarios.ts';
 
-const SCENARIOS = { order, webhook, booking, trip, importing, reminder };
+const SCENARIOS = { order, webhook, booking, trip, importing, reminder, shipping };
+
+const WATCHED = {
+  order: ['orders/o'],
+  webhook: ['payments/p'],
+  booking: ['bookings/b', 'shows/s', 'gates/g'],
+  trip: ['trips/t'],
+  importing: ['imports/i'],
+  reminder: ['reminders/r'],
+  shipping: ['orders/o'],
+};
 
 /** The scenario, its bug, the violated invariant, and a part of the trace. */
 const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])[] = [
@@ -27,6 +39,12 @@ const BUGS: readonly (readonly [keyof typeof SCENARIOS, string, string, string])
   ['importing', 'reports a page before copying it', 'each page once', 'imports/i/copy reports'],
   ['importing', 'relies on progress to copy only once', 'each page once', 'late: copy is called'],
   ['reminder', 'ignores its key', 'one mail', '! the process crashes before a write'],
+  [
+    'shipping',
+    'abandons its shipment',
+    'a parcel exactly if open',
+    'orders/o sends the creation to shipments/o.1',
+  ],
 ];
 
 /** Every run of the gate includes these bugs, which need different faults. */
@@ -34,15 +52,17 @@ const IN_GATE = [
   'does not defer an early webhook',
   'does not undo a failed booking',
   'ignores its key',
+  'abandons its shipment',
 ];
+
+/** The cancellation overtakes a late booking only if the retry goes wrong as well. */
+const faultsFor = (bug: string) => (bug.startsWith('has a hotel') ? 2 : 1);
 
 describe.each([true, false])('with prune: %s', (prune) => {
   for (const [name, bug, invariant, line] of BUGS) {
     const tags = prune && IN_GATE.includes(bug) ? 'slow' : 'full';
     test(`finds that the ${name} ${bug}`, { tags }, async () => {
-      // The cancellation overtakes a late booking only if the retry goes wrong as well.
-      const faults = bug.startsWith('has a hotel') ? 2 : 1;
-      await expect(SCENARIOS[name](bug, { prune, faults })).rejects.toMatchObject({
+      await expect(SCENARIOS[name](bug, { prune, faults: faultsFor(bug) })).rejects.toMatchObject({
         reason: 'violation',
         invariant,
         message: expect.stringContaining(line),
@@ -57,7 +77,28 @@ describe.each([true, false])('with prune: %s', (prune) => {
     ['trip', []],
     ['importing', []],
     ['reminder', []],
+    ['shipping', []],
   ] as const)('passes the correct %s', { tags: 'full' }, async ([name, unreached]) => {
     expect(await SCENARIOS[name]('', { prune })).toMatchObject({ unreached });
   });
+});
+
+describe('both engines give the same verdict', { tags: 'full' }, () => {
+  async function expectAgreement(name: keyof typeof SCENARIOS, bug: string) {
+    const outcome = (engine: Engine) => {
+      const search = (scenario: Scenario, options: ExploreOptions) =>
+        outcomeOn(engine, scenario, WATCHED[name], options);
+      const searched: unknown = SCENARIOS[name](bug, { faults: faultsFor(bug) }, search as never);
+      return searched as ReturnType<typeof search>;
+    };
+    const [quick, full] = [await outcome('quick'), await outcome('full')];
+    expect(quick.verdict).toEqual(full.verdict);
+    // The import reaches its rate limit with the first retry.
+    if (name !== 'importing') expect(quick.fallback).toBeNull();
+  }
+
+  for (const [name, bug] of BUGS) test(`if the ${name} ${bug}`, () => expectAgreement(name, bug));
+  test.for(Object.keys(SCENARIOS) as (keyof typeof SCENARIOS)[])('for the correct %s', (name) =>
+    expectAgreement(name, ''),
+  );
 });

@@ -1,7 +1,17 @@
-/** Correct scenarios, each of which can be built with one planted bug. */
+/**
+ * Correct scenarios, each of which can be built with one planted bug. `search` replaces `explore`,
+ * to compare the engines.
+ */
 import { assign, sendTo, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
-import { askEntity, entity, isDefiniteFailure, limit, step } from '../../../src/machine.ts';
+import {
+  askEntity,
+  entity,
+  isDefiniteFailure,
+  limit,
+  runEntity,
+  step,
+} from '../../../src/machine.ts';
 import { type ExploreOptions, explore } from '../../../src/testing/index.ts';
 
 const real = async (): Promise<void> => {
@@ -11,7 +21,7 @@ const call = () => step(real, { retries: 1 });
 const declined = () => Object.assign(new Error('declined'), { retryable: false });
 
 /** An order that calls a bank. */
-export function order(bug = '', options?: ExploreOptions) {
+export function order(bug = '', options?: ExploreOptions, search = explore) {
   const onError = {
     'cancels after any error': 'cancelled',
     'retries under a new key': { target: 'charging', reenter: true },
@@ -31,7 +41,7 @@ export function order(bug = '', options?: ExploreOptions) {
     },
   });
   const orders = defineKind({ name: 'orders', machine });
-  return explore(
+  return search(
     {
       kinds: [orders],
       world: () => new Map<string, boolean>(),
@@ -58,7 +68,7 @@ export function order(bug = '', options?: ExploreOptions) {
 }
 
 /** A payment whose result arrives by a webhook. */
-export function webhook(bug = '', options?: ExploreOptions) {
+export function webhook(bug = '', options?: ExploreOptions, search = explore) {
   const count = assign({ payments: ({ context }) => context.payments + 1 });
   const machine = setup({ actors: { charge: call() } }).createMachine({
     context: { payments: 0 },
@@ -77,7 +87,7 @@ export function webhook(bug = '', options?: ExploreOptions) {
   });
   const payments = defineKind({ name: 'payments', machine });
   const once = bug === 'does not deduplicate the webhook' ? {} : { once: 'event-1' };
-  return explore(
+  return search(
     {
       kinds: [payments],
       world: () => new Set<string>(),
@@ -99,7 +109,7 @@ export function webhook(bug = '', options?: ExploreOptions) {
  * Three kinds: a booking holds a seat of a show, and a gate admits the visitors that the show has
  * announced.
  */
-export function booking(bug = '', options?: ExploreOptions) {
+export function booking(bug = '', options?: ExploreOptions, search = explore) {
   const toShow = (type: string) => sendTo(entity('shows', 's'), { type });
   const toGate = (type: string) => sendTo(entity('gates', 'g'), { type });
   const bookings = defineKind({
@@ -148,7 +158,7 @@ export function booking(bug = '', options?: ExploreOptions) {
       states: { closed: { on: { open: 'open' } }, open: { on: { close: 'closed' } } },
     }),
   });
-  return explore(
+  return search(
     {
       kinds: [bookings, shows, gates],
       start: async ({ of, will }) => {
@@ -168,7 +178,7 @@ export function booking(bug = '', options?: ExploreOptions) {
 }
 
 /** A trip whose child machine books a room, and cancels it after an error. */
-export function trip(bug = '', options?: ExploreOptions) {
+export function trip(bug = '', options?: ExploreOptions, search = explore) {
   const room = setup({ actors: { book: call(), cancel: call() } }).createMachine({
     initial: 'booking',
     states: {
@@ -199,7 +209,7 @@ export function trip(bug = '', options?: ExploreOptions) {
     },
   });
   const trips = defineKind({ name: 'trips', machine });
-  return explore(
+  return search(
     {
       kinds: [trips],
       world: () => ({ room: 'free' }),
@@ -224,7 +234,7 @@ export function trip(bug = '', options?: ExploreOptions) {
 }
 
 /** A rate-limited import of two pages, with progress. */
-export function importing(bug = '', options?: ExploreOptions) {
+export function importing(bug = '', options?: ExploreOptions, search = explore) {
   const provider = limit('provider', { rate: { count: 1, perMs: 5_000 } });
   const machine = setup({
     actors: { copy: step(real, { retries: 1, limit: provider }) },
@@ -233,7 +243,7 @@ export function importing(bug = '', options?: ExploreOptions) {
     states: { copying: { invoke: { src: 'copy', onDone: 'done' } }, done: {} },
   });
   const imports = defineKind({ name: 'imports', machine });
-  return explore(
+  return search(
     {
       kinds: [imports],
       world: (): number[] => [],
@@ -257,7 +267,7 @@ export function importing(bug = '', options?: ExploreOptions) {
 }
 
 /** A reminder that an action sends. Only a crash repeats an action. */
-export function reminder(bug = '', options?: ExploreOptions) {
+export function reminder(bug = '', options?: ExploreOptions, search = explore) {
   let mails = new Set<unknown>();
   const machine = setup({
     actions: {
@@ -269,7 +279,7 @@ export function reminder(bug = '', options?: ExploreOptions) {
     states: { waiting: { after: { 600000: 'reminded' } }, reminded: { entry: 'mail' } },
   });
   const reminders = defineKind({ name: 'reminders', machine });
-  return explore(
+  return search(
     {
       kinds: [reminders],
       world: () => {
@@ -278,6 +288,56 @@ export function reminder(bug = '', options?: ExploreOptions) {
       },
       start: ({ of }) => of(reminders).create('r'),
       atEnd: { 'one mail': ({ world }) => world.size === 1 },
+    },
+    options,
+  );
+}
+
+/** An order that runs a shipment as a child entity, under a generated key. */
+export function shipping(bug = '', options?: ExploreOptions, search = explore) {
+  const shipments = defineKind({
+    name: 'shipments',
+    machine: setup({ actors: { pack: call(), unpack: call() } }).createMachine({
+      initial: 'packing',
+      states: {
+        packing: { invoke: { src: 'pack', onDone: 'packed' }, meta: { defer: ['cancel'] } },
+        packed: { on: { cancel: 'unpacking' } },
+        unpacking: { invoke: { src: 'unpack', onDone: 'over' } },
+        over: { type: 'final' },
+      },
+    }),
+  });
+  const cancel = bug === 'abandons its shipment' ? null : { type: 'cancel' };
+  const orders = defineKind({
+    name: 'orders',
+    machine: setup({ actors: { ship: runEntity('shipments', { cancel }) } }).createMachine({
+      initial: 'open',
+      states: {
+        open: { invoke: { src: 'ship', input: {} }, on: { cancel: 'cancelled' } },
+        cancelled: { type: 'final' },
+      },
+    }),
+  });
+  return search(
+    {
+      kinds: [orders, shipments],
+      world: () => ({ parcel: 'none' }),
+      steps: {
+        pack: (_, { world }) => {
+          if (world.parcel === 'none') world.parcel = 'packed';
+        },
+        unpack: (_, { world }) => {
+          world.parcel = 'unpacked';
+        },
+      },
+      start: async ({ of, may }) => {
+        await of(orders).create('o');
+        may('Ann cancels', () => of(orders).get('o').ask({ type: 'cancel' }));
+      },
+      atEnd: {
+        'a parcel exactly if open': ({ world, state }) =>
+          (world.parcel === 'packed') === state(orders, 'o')?.matches('open'),
+      },
     },
     options,
   );

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { entryOf, mermaidOf } from '../../../src/testing/explore/trace.ts';
+import { entryOf, mermaidOf } from '../../../src/testing/explore/core/trace.ts';
 import { booking, order, webhook } from './scenarios.ts';
 
 const SLOW = { tags: 'slow' };

@@ -75,6 +75,13 @@ export interface TransitionWatch {
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean;
 }
 
+/** Learns when a machine does more than compute, so that `explore` knows what it may look up. */
+export interface MachineObserver {
+  dateRead(): void;
+  /** Called during a transition, with an action of the application that runs after the write. */
+  actionHeld(action: unknown): void;
+}
+
 /**
  * The services that a running entity provides to its XState actors. The actors' logic is wrapped,
  * and hands its side effects to this host, which runs them once the entity's record is stored.
@@ -121,6 +128,7 @@ export interface EffectHost {
    * so otherwise only the first runs of each action are checked.
    */
   readonly watchesContext: boolean;
+  readonly observer?: MachineObserver | undefined;
   /** Carries traces through the entity's work (see `Tracing`). */
   readonly tracing: {
     current(): string | undefined;

@@ -218,6 +218,7 @@ export class HoldingScope {
         return () => sendTo(replyTo, value);
       }
     }
+    host.observer?.actionHeld(exec);
     const call = { host, self, transition: this.#transition, info, params };
     return () => host.hold(this.#names.effect(exec, call));
   }

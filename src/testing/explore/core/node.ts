@@ -1,7 +1,7 @@
 /** What a run needs of the node on which its entities live. */
-import type { EntitiesOf } from '../../durable/entities.ts';
-import type { AnyKind } from '../../durable/kind.ts';
-import type { SentRow } from '../../durable/store/entity-store.ts';
+import type { EntitiesOf } from '../../../durable/entities.ts';
+import type { AnyKind } from '../../../durable/kind.ts';
+import type { SentRow } from '../../../durable/store/entity-store.ts';
 import type { Calls } from './calls.ts';
 import type { Write } from './changes.ts';
 import type { StoredEntities } from './stored-entities.ts';

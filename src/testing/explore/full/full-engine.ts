@@ -1,13 +1,13 @@
-/** Executes each run on a simulated node. Every failure that `explore` reports comes from here. */
-import { EXPLORE } from '../../limits/explore.ts';
-import { NO_FAULTS } from './choices.ts';
-import { ExploreError, notDeterministic } from './explore-error.ts';
+/** Executes each run on a simulated node. Every trace that `explore` reports comes from here. */
+import { EXPLORE } from '../../../limits/explore.ts';
+import { NO_FAULTS } from '../core/choices.ts';
+import { ExploreError, notDeterministic } from '../core/explore-error.ts';
+import { FakedKinds } from '../core/faked-kinds.ts';
+import { Findings } from '../core/findings.ts';
+import { Run, type RunOrder, type RunRules } from '../core/run.ts';
+import type { Engine } from '../core/search.ts';
+import { isReaction, lineOf } from '../core/trace.ts';
 import { ExploredNode } from './explored-node.ts';
-import { FakedKinds } from './faked-kinds.ts';
-import { Findings } from './findings.ts';
-import { Run, type RunOrder, type RunRules } from './run.ts';
-import type { Engine } from './search.ts';
-import { isReaction, lineOf } from './trace.ts';
 
 interface Outcome {
   readonly run: Run;

@@ -1,5 +1,5 @@
 /** Turns the actions of `will` and `may` into moves. */
-import { EntityError } from '../../errors/durable.ts';
+import { EntityError } from '../../../errors/durable.ts';
 import type { Agenda, Move } from './agenda.ts';
 import { formatError } from './format.ts';
 import type { ScenarioFailure } from './scenario.ts';

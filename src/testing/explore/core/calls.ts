@@ -1,7 +1,7 @@
 /** Turns each attempt of a faked step into two moves: its request and its response. */
-import type { StepArgs } from '../../durable/machine/attempts.ts';
-import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits/explore.ts';
+import type { StepArgs } from '../../../durable/machine/attempts.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
 import type { Agenda } from './agenda.ts';
 import { type FakedStep, isMistake } from './faked-kinds.ts';
 import { formatError, formatValue } from './format.ts';

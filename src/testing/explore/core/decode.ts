@@ -1,17 +1,19 @@
 /** Decodes records and messages without a node. Many runs can share their bytes, so it caches. */
-import { RecordForm } from '../../durable/executor/record-form.ts';
-import type { EntityRecord } from '../../durable/record/entity-record.ts';
-import { EnvelopeCodec } from '../../durable/record/envelope.ts';
-import { readMessage } from '../../durable/record/message.ts';
-import { InertReferences } from '../../durable/versions/inert-references.ts';
-import { fieldsOf } from '../../fields.ts';
+import { RecordForm } from '../../../durable/executor/record-form.ts';
+import { unwrapped } from '../../../durable/record/child-message.ts';
+import type { EntityRecord } from '../../../durable/record/entity-record.ts';
+import { EnvelopeCodec } from '../../../durable/record/envelope.ts';
+import { readMessage } from '../../../durable/record/message.ts';
+import { InertReferences } from '../../../durable/versions/inert-references.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { INIT_EVENT } from '../../../xstate/logic.ts';
 import { keyOf } from './keys.ts';
 
 const envelopes = new EnvelopeCodec();
 const form = new RecordForm(new InertReferences().codec);
 
 /** Computes the result for each object once. The results are shared, so they must not change. */
-export function cached<TKey extends object, TValue>(compute: (key: TKey) => TValue) {
+function cached<TKey extends object, TValue>(compute: (key: TKey) => TValue) {
   const results = new WeakMap<TKey, TValue>();
   return (key: TKey): TValue => {
     const result = results.get(key) ?? compute(key);
@@ -20,8 +22,10 @@ export function cached<TKey extends object, TValue>(compute: (key: TKey) => TVal
   };
 }
 
+export const envelopeOf = cached((body: Uint8Array) => envelopes.read(body));
+
 export const recordOf = cached(
-  (body: Uint8Array): EntityRecord => form.read(envelopes.read(body).record),
+  (body: Uint8Array): EntityRecord => form.read(envelopeOf(body).record),
 );
 
 const stateBytesOf = cached((body: Uint8Array) =>
@@ -52,7 +56,8 @@ export const contentOf = cached((body: Uint8Array): Content => {
     return { name: 'the reply', key, from: null, isRequest: false };
   }
   const event = form.readEvent(message.event);
-  const name = String(fieldsOf(event).type);
+  const { type } = fieldsOf(unwrapped(event));
+  const name = type === INIT_EVENT ? 'the creation' : String(type);
   return {
     name,
     key: keyOf([event, message.back?.id]),

@@ -1,5 +1,5 @@
 /** Evaluates the conditions of a scenario: its invariants, and the `when` of its actions. */
-import { fieldsOf } from '../../fields.ts';
+import { fieldsOf } from '../../../fields.ts';
 import { formatError, serialize } from './format.ts';
 import type { ScenarioFailure } from './scenario.ts';
 

@@ -2,11 +2,11 @@
  * Executes a scenario once, by one plan. The node works until it is idle. Then the invariants are
  * checked, and the world makes one move, or time passes.
  */
-import { isFeedKind } from '../../durable/record/transition-entry.ts';
-import type { SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
-import { fieldsOf } from '../../fields.ts';
-import { kindOf } from '../../inspect/dead-letter.ts';
-import { EXPLORE } from '../../limits/explore.ts';
+import { isFeedKind } from '../../../durable/record/transition-entry.ts';
+import type { SentRow, WriteRequest } from '../../../durable/store/entity-store.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { kindOf } from '../../../inspect/dead-letter.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
 import { Actions } from './actions.ts';
 import { Agenda, type Move } from './agenda.ts';
 import { checkWillOptions } from './arguments.ts';

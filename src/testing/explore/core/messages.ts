@@ -1,6 +1,6 @@
 /** Delays messages between entities. Those from one sender to one receiver keep their order. */
-import { isFeedKind } from '../../durable/record/transition-entry.ts';
-import type { SentRow, WriteRequest } from '../../durable/store/entity-store.ts';
+import { isFeedKind } from '../../../durable/record/transition-entry.ts';
+import type { SentRow, WriteRequest } from '../../../durable/store/entity-store.ts';
 import type { Agenda } from './agenda.ts';
 import type { Choices } from './choices.ts';
 import { contentOf } from './decode.ts';

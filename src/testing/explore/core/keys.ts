@@ -1,6 +1,6 @@
 /** Turns values into strings by which states are compared. */
 import { hash } from 'node:crypto';
-import { EXPLORE } from '../../limits/explore.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
 import { serialize } from './format.ts';
 
 export function hashOf(text: string): string {

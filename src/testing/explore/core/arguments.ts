@@ -1,9 +1,16 @@
 /** Validates the arguments of `explore` and `testEntities`. */
 import * as v from 'valibot';
-import { isKind } from '../../durable/kind.ts';
-import { fieldsOf } from '../../fields.ts';
-import { SimulationError } from '../clock/simulation-error.ts';
-import { assertValid, CALLBACK, flag, number, options, SPAN } from '../clock/simulation-schema.ts';
+import { isKind } from '../../../durable/kind.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { SimulationError } from '../../clock/simulation-error.ts';
+import {
+  assertValid,
+  CALLBACK,
+  flag,
+  number,
+  options,
+  SPAN,
+} from '../../clock/simulation-schema.ts';
 import { TOKEN } from './choices.ts';
 import type { ExploreOptions, UntypedScenario, WillOptions } from './scenario.ts';
 

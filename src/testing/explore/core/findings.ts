@@ -1,7 +1,7 @@
 /** Collects what the runs of a search have reached, and what went wrong without a violation. */
 import { enqueueActions } from 'xstate';
-import { fieldsOf } from '../../fields.ts';
-import type { StateNode } from '../../xstate/machines.ts';
+import { fieldsOf } from '../../../fields.ts';
+import type { StateNode } from '../../../xstate/machines.ts';
 import { formatEvent } from './format.ts';
 import type { ExploreResult } from './scenario.ts';
 

@@ -1,11 +1,11 @@
 /** Formats values, events and durations for traces. */
 import { inspect } from 'node:util';
 import type { StateValue } from 'xstate';
-import { cut } from '../../errors.ts';
-import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits/explore.ts';
-import { afterIn, isAfter } from '../../xstate/ids.ts';
-import { INIT_EVENT } from '../../xstate/logic.ts';
+import { cut } from '../../../errors.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
+import { afterIn, isAfter } from '../../../xstate/ids.ts';
+import { INIT_EVENT } from '../../../xstate/logic.ts';
 
 const UNABRIDGED = { depth: null, maxArrayLength: null, maxStringLength: null, compact: true };
 

@@ -1,8 +1,8 @@
 /** What a user passes to `explore`, and what it returns. */
 import type { AnyActorLogic, InputFrom, OutputFrom } from 'xstate';
-import type { EntitiesOf, StateOf } from '../../durable/entities.ts';
-import type { AnyKind } from '../../durable/kind.ts';
-import type { StepArgs } from '../../durable/machine/attempts.ts';
+import type { EntitiesOf, StateOf } from '../../../durable/entities.ts';
+import type { AnyKind } from '../../../durable/kind.ts';
+import type { StepArgs } from '../../../durable/machine/attempts.ts';
 
 /** The current run, as invariants see it. */
 export interface RunState<TWorld, TKinds extends AnyKind = AnyKind> {
@@ -115,22 +115,34 @@ export interface ExploreOptions {
    * The search fails as `stale_replay` if they no longer occur. `faults` and `choices` are ignored.
    */
   readonly only?: readonly string[];
-  /** The search fails as `incomplete` if it needs more runs than this. Default: 10,000. */
+  /**
+   * The search fails as `incomplete` if it needs more runs than this. Default: 500,000, or 10,000
+   * in the full simulation.
+   */
   readonly maxRuns?: number;
   /**
    * The token of an `ExploreError`. Only that run is executed. A token counts writes and moves, so
    * it rarely survives a change of the machine.
    */
   readonly replay?: string;
-  /** Whether a run stops in a state that an earlier run has reached. Default: true. */
+  /**
+   * Whether a run stops in a state that an earlier run has reached. With false, the search takes no
+   * shortcut at all, and so uses the full simulation. Default: true.
+   */
   readonly prune?: boolean;
   /** Ends the search, which then rejects. Pass the signal of the test, so that its timeout does. */
   readonly signal?: AbortSignal;
   /**
    * Called before each run. The search is complete for fewer `faults` than the current number, and
-   * at least `waiting` runs with that number are still to come.
+   * at least `waiting` runs with that number are still to come. `fallback` is set as in the result.
+   * The counts start again if the search has to change its method.
    */
-  readonly onProgress?: (progress: { faults: number; runs: number; waiting: number }) => void;
+  readonly onProgress?: (progress: {
+    faults: number;
+    runs: number;
+    waiting: number;
+    fallback?: string;
+  }) => void;
 }
 
 export interface ExploreResult {
@@ -149,6 +161,19 @@ export interface ExploreResult {
    * `orders/o-1: settled (no_transition)`.
    */
   readonly deadLetters: readonly string[];
+  /**
+   * Why the search needed the full simulation, which is many times slower; null if it did not. The
+   * usual causes are:
+   *
+   * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
+   *   as `tx`. Read entities with `state`.
+   * - A step that may have to wait for its `limit` or `concurrency`.
+   * - A fake that is actor logic, or a result that is not plain data.
+   *
+   * A kind with actions needs no fallback, but each run computes its transitions. An action that is
+   * replaced by `() => {}` does not count.
+   */
+  readonly fallback: string | null;
 }
 
 /** A mistake in a function of the scenario, as opposed to a bug in a machine. */

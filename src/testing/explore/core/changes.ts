@@ -1,9 +1,9 @@
 /** Describes what one write changes, for the trace and the findings. */
 import type { AnyEventObject, StateValue } from 'xstate';
-import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
-import { isFeedKind, readEntry } from '../../durable/record/transition-entry.ts';
-import type { InboxRow, WriteRequest } from '../../durable/store/entity-store.ts';
-import { slotInId } from '../../xstate/ids.ts';
+import type { EntityRecord, StoredActor } from '../../../durable/record/entity-record.ts';
+import { isFeedKind, readEntry } from '../../../durable/record/transition-entry.ts';
+import type { InboxRow, WriteRequest } from '../../../durable/store/entity-store.ts';
+import { slotInId } from '../../../xstate/ids.ts';
 import { contentOf, recordOf } from './decode.ts';
 import { formatEvent, formatState, formatValue } from './format.ts';
 import { entryOf, type TraceEntry } from './trace.ts';
@@ -13,6 +13,11 @@ export interface Write {
   readonly request: WriteRequest;
   /** Inbox rows that the entity has read, among them those that the write refuses. */
   readonly inbox: readonly InboxRow[];
+  /**
+   * The revision that the write replaces, if other runs share the write. They reach it after more
+   * or fewer writes, so only the difference to the new revision holds for all.
+   */
+  readonly replaces?: number;
 }
 
 export interface Changes {

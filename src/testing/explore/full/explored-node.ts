@@ -1,15 +1,16 @@
 /** The simulated node of one run. It can crash at a write, and it moves the virtual time. */
-import { type EntitiesOf, entities, serviceOf } from '../../durable/entities.ts';
-import type { AnyKind } from '../../durable/kind.ts';
-import { isQueuedDue } from '../../durable/record/due-times.ts';
-import type { InboxRow, SentRow, StoreSession } from '../../durable/store/entity-store.ts';
-import { EXPLORE } from '../../limits/explore.ts';
-import { observedStore } from '../simulation/observed-store.ts';
-import { createSimulation, type Simulation } from '../simulation/simulation.ts';
-import { formatDuration } from './format.ts';
-import { coarse } from './keys.ts';
-import type { NodeHost, RunNode } from './node.ts';
-import { entryOf } from './trace.ts';
+import { type EntitiesOf, entities, serviceOf } from '../../../durable/entities.ts';
+import type { AnyKind } from '../../../durable/kind.ts';
+import { isQueuedDue } from '../../../durable/record/due-times.ts';
+import type { InboxRow, SentRow, StoreSession } from '../../../durable/store/entity-store.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
+import { observedStore } from '../../simulation/observed-store.ts';
+import { createSimulation, type Simulation } from '../../simulation/simulation.ts';
+import { formatDuration } from '../core/format.ts';
+import { coarse } from '../core/keys.ts';
+import type { NodeHost, RunNode } from '../core/node.ts';
+import { deadlinesOf } from '../core/stored-entities.ts';
+import { entryOf } from '../core/trace.ts';
 
 const NODE = 'n1';
 const STORE = { latencyMs: { min: 0.5, max: 0.5 } };
@@ -64,7 +65,12 @@ export class ExploredNode implements RunNode {
   }
 
   get idleMs(): number {
-    const idleMs = this.#sim.store.idleMs([this.#wallMs], WAKE_MS);
+    // A deadline that has just passed may still fire, unless its entity is halted.
+    const ahead = this.#host.stored.writes.flatMap((write) => {
+      const graceMs = write.columns.halted === null ? WAKE_MS : 0;
+      return deadlinesOf(write).filter((at) => at > this.#wallMs - graceMs);
+    });
+    const idleMs = Math.min(...ahead) - this.#wallMs;
     return idleMs > this.leftMs ? Number.POSITIVE_INFINITY : idleMs;
   }
 

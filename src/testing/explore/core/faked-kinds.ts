@@ -1,13 +1,13 @@
 /** Copies the kinds of a scenario, with a fake in place of all logic that could reach a service. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
-import { type AnyKind, kindWith } from '../../durable/kind.ts';
-import type { StepArgs, StepRules } from '../../durable/machine/attempts.ts';
-import { askedBy } from '../../durable/machine/other-entities.ts';
-import { runBy } from '../../durable/machine/run-entity.ts';
-import { rulesOf, step } from '../../durable/machine/step.ts';
-import { adviceFor } from '../../errors/unknown-name.ts';
-import { fieldsOf } from '../../fields.ts';
-import { EXPLORE } from '../../limits/explore.ts';
+import { type AnyKind, kindWith } from '../../../durable/kind.ts';
+import type { StepArgs, StepRules } from '../../../durable/machine/attempts.ts';
+import { askedBy } from '../../../durable/machine/other-entities.ts';
+import { runBy } from '../../../durable/machine/run-entity.ts';
+import { rulesOf, step } from '../../../durable/machine/step.ts';
+import { adviceFor } from '../../../errors/unknown-name.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
 import {
   coreOf,
   invokedBy,
@@ -15,8 +15,8 @@ import {
   logicIn,
   replaces,
   statesOf,
-} from '../../xstate/machines.ts';
-import { SimulationError } from '../clock/simulation-error.ts';
+} from '../../../xstate/machines.ts';
+import { SimulationError } from '../../clock/simulation-error.ts';
 import { ExploreError } from './explore-error.ts';
 import type { Findings } from './findings.ts';
 import { formatError } from './format.ts';

@@ -1,4 +1,4 @@
-import { ReasonError } from '../../errors.ts';
+import { ReasonError } from '../../../errors.ts';
 import { lineOf, mermaidOf, type TraceEntry } from './trace.ts';
 
 const ADVICE = {

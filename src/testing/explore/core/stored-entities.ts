@@ -1,9 +1,9 @@
 /** Follows the writes of a run, and so knows each entity's stored state without waking it. */
 import type { StateValue } from 'xstate';
-import { withMatches } from '../../actors/refs/matches.ts';
-import { isQueuedDue } from '../../durable/record/due-times.ts';
-import type { EntityRecord, StoredActor } from '../../durable/record/entity-record.ts';
-import type { StoredReceipt, WriteRequest } from '../../durable/store/entity-store.ts';
+import { withMatches } from '../../../actors/refs/matches.ts';
+import { AT_ONCE, isQueuedDue } from '../../../durable/record/due-times.ts';
+import type { EntityRecord, StoredActor } from '../../../durable/record/entity-record.ts';
+import type { StoredReceipt, WriteRequest } from '../../../durable/store/entity-store.ts';
 import { type Changes, changesOf, type Write } from './changes.ts';
 import { recordOf, stateOf } from './decode.ts';
 import { formatState, formatValue } from './format.ts';
@@ -41,7 +41,8 @@ export class StoredEntities {
     const generations = (before?.generations ?? 0) + Number(isNew);
     if (isNew) this.#generations.set(record.life, generations);
     const receipts = [...(before?.receipts ?? []), ...request.once];
-    const revision = request.columns.revision ?? 0;
+    const skipped = (before?.revision ?? 0) - (write.replaces ?? before?.revision ?? 0);
+    const revision = record === null ? 0 : (request.columns.revision ?? 0) + skipped;
     this.#entities.set(id, { write: request, record, receipts, generations, revision });
     const changes = described.get(write) ?? changesOf(write, before?.write, this.normalize);
     described.set(write, changes);
@@ -123,7 +124,21 @@ export class StoredEntities {
   }
 }
 
-function withoutTimes({ step, children = {}, ...actor }: StoredActor): unknown {
+/** The dates at which a stored entity has work: its delays, its retries and its expiry. */
+export function deadlinesOf({ body, due }: WriteRequest): number[] {
+  const record = body && recordOf(body);
+  const own = record ? [...record.delays.map((delay) => delay.due), ...retriesOf(record.root)] : [];
+  // Smaller values of `due` are no dates, but mark work that is in progress.
+  return due !== null && due > AT_ONCE ? [...own, due] : own;
+}
+
+function retriesOf({ step, children = {} }: StoredActor): number[] {
+  const below = Object.values(children).flatMap(({ snapshot }) => retriesOf(snapshot));
+  return step?.retryAt ? [step.retryAt, ...below] : below;
+}
+
+export function withoutTimes({ step, children = {}, ...actor }: StoredActor): unknown {
   const inner = Object.entries(children).map(([id, { snapshot }]) => [id, withoutTimes(snapshot)]);
-  return [actor, step && [step.status, step.attempt, step.uncounted, step.progress], inner];
+  const { status, attempt, uncounted, hasAdvanced, progress } = step ?? {};
+  return [actor, step && [status, attempt, uncounted, hasAdvanced, progress], inner];
 }

@@ -21,11 +21,16 @@ export interface Searched {
   readonly stage: number;
 }
 
-/** @throws ExploreError `incomplete`, and what the engine throws */
+/**
+ * `fallback` says why the engine is the full simulation, for progress reports and errors.
+ *
+ * @throws ExploreError `incomplete`, and what the engine throws
+ */
 export async function search(
   engine: Engine,
   scope: Scope,
   { maxRuns = engine.maxRuns, prune = true, signal, onProgress }: ExploreOptions,
+  fallback: string | null = null,
 ): Promise<Searched> {
   /**
    * For each state, the fewest choices with which a run has reached it. That run had no more faults
@@ -36,8 +41,9 @@ export async function search(
   let [runs, highest] = [0, 0];
   for (const plan of queue) {
     signal?.throwIfAborted();
-    onProgress?.({ faults: plan.faults, runs, waiting: queue.waitingWith(plan.faults) + 1 });
-    if (runs === maxRuns) throw incomplete(maxRuns, plan.faults);
+    const waiting = queue.waitingWith(plan.faults) + 1;
+    onProgress?.({ faults: plan.faults, runs, waiting, ...(fallback !== null && { fallback }) });
+    if (runs === maxRuns) throw incomplete(maxRuns, plan.faults, fallback);
     runs += 1;
     const stage = scope.stageOf(plan);
     highest = Math.max(highest, stage);
@@ -87,8 +93,9 @@ class PlanQueue {
   }
 }
 
-function incomplete(maxRuns: number, faults: number): ExploreError {
+function incomplete(maxRuns: number, faults: number, fallback: string | null): ExploreError {
+  const why = fallback === null ? '' : ` It needed the full simulation, because ${fallback}.`;
   const done = faults === 0 ? '' : ` It was complete for { faults: ${faults - 1} }.`;
-  const summary = `The search is incomplete: it needs more than \`maxRuns\`, ${maxRuns}.${done}`;
+  const summary = `The search is incomplete: it needs more than \`maxRuns\`, ${maxRuns}.${done}${why}`;
   return new ExploreError('incomplete', summary);
 }

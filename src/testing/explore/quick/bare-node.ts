@@ -1,0 +1,220 @@
+/**
+ * Stands in for the simulated node in the quick search. It has no leases, routing or polls, and
+ * only keeps the time.
+ *
+ * Work takes no time here, so that runs meet the same edges again. The time that the simulated node
+ * would have spent is summed up in `driftMs`. It decides the order of timers that are close to each
+ * other, and lets a short delay fire between two moves, as it does there.
+ */
+import type { EntitiesOf } from '../../../durable/entities.ts';
+import { type AnyKind, definitionOf } from '../../../durable/kind.ts';
+import type { SentRow } from '../../../durable/store/entity-store.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
+import { formatDuration } from '../core/format.ts';
+import { coarse } from '../core/keys.ts';
+import type { NodeHost, RunNode } from '../core/node.ts';
+import { entryOf } from '../core/trace.ts';
+import type { Cell } from './cell.ts';
+import { Dispatcher, type Graphs } from './dispatcher.ts';
+import { drain, type Environment } from './environment.ts';
+import { Handles } from './handles.ts';
+
+export class BareNode implements RunNode {
+  readonly hidesInbox = false;
+  nowMs = 0;
+  driftMs = 0;
+  readonly #host: NodeHost;
+  readonly #kinds: readonly AnyKind[];
+  readonly #environment: Environment;
+  readonly #dispatcher: Dispatcher;
+  #handles: Handles;
+  /** Set from the moment of a crash until the restart. */
+  #crash: { readonly isLong: boolean } | null = null;
+  /** The number of writes at which the current move counts as endless. */
+  #maxWrites: number = EXPLORE.maxWritesPerMove;
+
+  constructor(host: NodeHost, kinds: readonly AnyKind[], environment: Environment, graphs: Graphs) {
+    this.#host = host;
+    this.#kinds = kinds;
+    this.#environment = environment;
+    this.#dispatcher = new Dispatcher(host, environment, graphs, this);
+    this.#handles = this.#newHandles();
+  }
+
+  get isDown(): boolean {
+    return this.#crash !== null;
+  }
+
+  get idleMs(): number {
+    let idleMs = Number.POSITIVE_INFINITY;
+    for (const cell of this.#dispatcher.cells) idleMs = Math.min(idleMs, cell.idleMs(this.nowMs));
+    return idleMs > this.leftMs ? Number.POSITIVE_INFINITY : idleMs;
+  }
+
+  get leftMs(): number {
+    return Math.max(0, this.#host.endMs - this.nowMs);
+  }
+
+  get fingerprint(): string {
+    let text = '';
+    for (const cell of this.#dispatcher.cells) text += `${cell.fingerprint(this.nowMs)} `;
+    return text;
+  }
+
+  get timeprint(): number | null {
+    const matters = this.#environment.traits.dated.size > 0 || Number.isFinite(this.#host.endMs);
+    return matters ? coarse(this.nowMs) : null;
+  }
+
+  of(kind: string): EntitiesOf<AnyKind> {
+    return this.#handles.of(kind);
+  }
+
+  async start(): Promise<void> {
+    for (const kind of this.#kinds) {
+      for (const key of definitionOf(kind).keepAwake) this.#dispatcher.cell(kind.name, key);
+    }
+    await this.#work();
+  }
+
+  async settle(value: unknown): Promise<unknown> {
+    let isSettled = false;
+    const settled = () => {
+      isSettled = true;
+    };
+    Promise.resolve(value).then(settled, settled);
+    await drain();
+    await this.#work(() => isSettled);
+    if (!isSettled) throw this.#environment.traits.fallBack('`start` waits for time to pass');
+    return value;
+  }
+
+  async crash(isLong: boolean): Promise<boolean> {
+    this.#crash = { isLong };
+    return false;
+  }
+
+  stop(): void {}
+
+  async runUntilIdle(): Promise<boolean> {
+    const dispatcher = this.#dispatcher;
+    this.#maxWrites = dispatcher.writes + EXPLORE.maxWritesPerMove;
+    await drain();
+    for (let before = -1; before !== dispatcher.writes || this.#crash; ) {
+      if (dispatcher.writes > this.#maxWrites) return false;
+      before = dispatcher.writes;
+      if (this.#crash) await this.#restart(this.#crash.isLong);
+      await this.#work();
+      this.driftMs += EXPLORE.quietMs;
+      if (this.#dueCell()) await this.#work();
+    }
+    this.#environment.assertUnchanged();
+    return true;
+  }
+
+  async waitForWrite(awakeMs: number, isOver: () => boolean): Promise<boolean> {
+    const before = this.#dispatcher.writes;
+    const isDone = () => this.#dispatcher.writes !== before || isOver();
+    if (awakeMs > 0) await this.#pass(Math.min(awakeMs, this.leftMs), isDone);
+    if (isDone()) return true;
+    if (!Number.isFinite(this.idleMs)) return false;
+    await this.#pass(this.idleMs, isDone);
+    return true;
+  }
+
+  approach(deadlineInMs: number): Promise<void> {
+    return this.#pass(deadlineInMs - EXPLORE.raceMs);
+  }
+
+  async deliver(rows: readonly SentRow[]): Promise<void> {
+    this.#dispatcher.send(rows);
+  }
+
+  async #restart(isLong: boolean): Promise<void> {
+    await this.#dispatcher.crash();
+    const downMs = isLong && Number.isFinite(this.idleMs) ? this.idleMs + 1_000 : 0;
+    this.#handles.hasCrashed = true;
+    this.#handles = this.#newHandles();
+    this.#host.crashed();
+    this.#crash = null;
+    if (downMs > 0) {
+      this.#host.trace.push(entryOf('time', `no process runs for ${formatDuration(downMs)}`));
+      this.nowMs += downMs;
+    }
+    // A new process loads the due entities together, kind by kind, before it polls its inbox.
+    for (const { name } of this.#kinds) {
+      for (const cell of this.#dispatcher.cells) {
+        if (cell.graph.kind.name === name && cell.isDue(this.nowMs)) this.#dispatcher.tick(cell);
+      }
+    }
+    await this.#work();
+    await this.#pass(EXPLORE.restartMs);
+  }
+
+  /** Lets time pass, but not beyond a crash or the timer after which `isOver` holds. */
+  async #pass(ms: number, isOver = () => false): Promise<void> {
+    const endMs = this.nowMs + Math.max(0, ms);
+    while (!this.#isStopped && !isOver()) {
+      const cell = this.#earliest((each) => each.timerAtMs <= endMs);
+      if (cell === undefined) {
+        this.nowMs = Math.max(this.nowMs, endMs);
+        // The next timer is as far away as `nowMs` says, however much work was done before.
+        const next = this.#earliest((each) => Number.isFinite(each.timerAtMs));
+        if (next) this.driftMs = Math.min(this.driftMs, next.driftedTimerAtMs - next.timerAtMs);
+        return;
+      }
+      this.#fire(cell);
+      await this.#work();
+    }
+  }
+
+  /** Processes all inputs, and the timers that are due. */
+  async #work(isOver = () => false): Promise<void> {
+    const isDone = () => this.#isStopped || isOver();
+    for (;;) {
+      await this.#dispatcher.work(isDone);
+      const cell = isDone() ? undefined : this.#dueCell();
+      if (cell === undefined) return;
+      this.#fire(cell);
+    }
+  }
+
+  get #isStopped(): boolean {
+    return this.#crash !== null || this.#dispatcher.writes > this.#maxWrites;
+  }
+
+  #dueCell(): Cell | undefined {
+    const { nowMs, driftMs } = this;
+    return this.#earliest(
+      (cell) => cell.timerAtMs < nowMs || cell.driftedTimerAtMs <= nowMs + driftMs,
+    );
+  }
+
+  #earliest(isCandidate: (cell: Cell) => boolean): Cell | undefined {
+    let first: Cell | undefined;
+    for (const cell of this.#dispatcher.cells) {
+      if (!isCandidate(cell)) continue;
+      if (first === undefined || cell.driftedTimerAtMs < first.driftedTimerAtMs) first = cell;
+    }
+    return first;
+  }
+
+  #fire(cell: Cell): void {
+    const driftedMs = Math.max(this.nowMs + this.driftMs, cell.driftedTimerAtMs);
+    this.nowMs = Math.max(this.nowMs, cell.timerAtMs);
+    this.driftMs = driftedMs - this.nowMs;
+    this.#dispatcher.tick(cell);
+  }
+
+  #newHandles(): Handles {
+    const dispatcher = this.#dispatcher;
+    return new Handles(
+      {
+        call: (kind, key, call) => dispatcher.call(kind, key, call),
+        post: (row) => dispatcher.send([row]),
+        dropped: this.#host.dropped,
+      },
+      this.#environment,
+    );
+  }
+}

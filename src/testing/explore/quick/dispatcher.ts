@@ -1,0 +1,215 @@
+/** Passes inputs to the entities of one run in the order of their arrival, and acts on outputs. */
+import type { StepArgs } from '../../../durable/machine/attempts.ts';
+import type { SentRow } from '../../../durable/store/entity-store.ts';
+import { EXPLORE } from '../../../limits/explore.ts';
+import type { NodeHost } from '../core/node.ts';
+import { Cell, type OpenAttempt } from './cell.ts';
+import type { EntityGraph } from './entity-graph.ts';
+import { drain, type Environment } from './environment.ts';
+import { LimitWatch } from './limit-watch.ts';
+import {
+  type AttemptStart,
+  type Call,
+  freeSlot,
+  type Input,
+  type Output,
+  type Reply,
+} from './signals.ts';
+
+/** Returns the graph of an entity, or undefined if the scenario lacks its kind. */
+export type Graphs = (kind: string, key: string) => EntityGraph | undefined;
+
+type Task = { readonly cell: Cell } & (
+  | { readonly type: 'commit' | 'tick' }
+  | { readonly type: 'rows'; readonly rows: readonly SentRow[] }
+  | { readonly type: 'call'; readonly call: Call; settle(reply: Reply): void }
+  | {
+      readonly type: 'result';
+      readonly attempt: OpenAttempt;
+      readonly input: Input & { slot: number };
+    }
+);
+
+export interface Time {
+  readonly nowMs: number;
+  driftMs: number;
+  /** True from a crash until the restart. */
+  readonly isDown: boolean;
+}
+
+export class Dispatcher {
+  /** Sorted by id. */
+  readonly cells: Cell[] = [];
+  writes = 0;
+  readonly #host: NodeHost;
+  readonly #environment: Environment;
+  readonly #graphs: Graphs;
+  readonly #time: Time;
+  readonly #limits = new LimitWatch((reason) => this.#environment.traits.fallBack(reason));
+  #tasks: Task[] = [];
+  #inputs = 0;
+
+  constructor(host: NodeHost, environment: Environment, graphs: Graphs, time: Time) {
+    this.#host = host;
+    this.#environment = environment;
+    this.#graphs = graphs;
+    this.#time = time;
+  }
+
+  /** Undefined for a kind that the scenario lacks, which the run reports. */
+  cell(kind: string, key: string): Cell | undefined {
+    const id = `${kind}/${key}`;
+    const known = this.cells.find((cell) => cell.id === id);
+    const graph = known ? undefined : this.#graphs(kind, key);
+    if (graph === undefined) return known;
+    const cell = new Cell(id, graph);
+    this.cells.splice(this.cells.findLastIndex((each) => each.id < id) + 1, 0, cell);
+    const ofKind = this.cells.filter((each) => each.graph.kind.name === kind);
+    if (ofKind.length > graph.kind.maxAwake) {
+      this.#environment.traits.fallBack(`${kind} may reach its maxAwake`);
+    }
+    return cell;
+  }
+
+  call(kind: string, key: string, call: Call): Promise<Reply> {
+    const cell = this.cell(kind, key);
+    return new Promise((settle) => cell && this.#tasks.push({ type: 'call', cell, call, settle }));
+  }
+
+  send(rows: readonly SentRow[]): void {
+    for (const row of rows) {
+      const cell = this.cell(row.kind, row.key);
+      if (cell) this.#tasks.push({ type: 'rows', cell, rows: [row] });
+      else if (row.kind.includes('//')) {
+        this.#environment.traits.fallBack('deferred events overflow into the inbox');
+      }
+    }
+  }
+
+  tick(cell: Cell): void {
+    this.#tasks.push({ type: 'tick', cell });
+  }
+
+  /** Works until nothing is left, the process crashes, or `isOver` holds. */
+  async work(isOver: () => boolean): Promise<void> {
+    while (!this.#time.isDown && !isOver()) {
+      // An entity that waits for its write takes nothing else.
+      const task = this.#tasks.find(({ type, cell }) => type === 'commit' || !cell.state.pending);
+      if (task === undefined) return;
+      const inputs = this.#take(task);
+      if (task.type === 'commit') await this.#write(task.cell);
+      if (this.#time.isDown || inputs.length === 0) continue;
+      const found = this.#follow(task.cell, inputs);
+      const outputs = found instanceof Promise ? await found : found;
+      for (const output of outputs) this.#emit(task.cell, output);
+      if (outputs.length > 0) await drain();
+    }
+  }
+
+  /** Drops all that was in memory. Messages that are on their way stay in the inbox. */
+  async crash(): Promise<void> {
+    this.#limits.crashed();
+    for (const cell of this.cells) cell.crash(false);
+    for (const task of this.#tasks.splice(0)) {
+      if (task.type !== 'rows') continue;
+      await this.#follow(task.cell, [{ type: 'rows', rows: task.rows, isDown: true }]);
+    }
+  }
+
+  /** Removes the task, with the rows or calls that a real entity would put into the same write. */
+  #take(first: Task): Input[] {
+    const isBatch = first.type === 'rows' || first.type === 'call';
+    const own = isBatch ? this.#tasks.filter(({ cell }) => cell === first.cell) : [first];
+    const end = own.findIndex(({ type }) => type !== first.type);
+    const batch = end === -1 ? own : own.slice(0, end);
+    this.#tasks = this.#tasks.filter((task) => !batch.includes(task));
+    const inputs: Input[] = [];
+    for (const task of batch) {
+      const input = inputOf(task);
+      if (input) inputs.push(input);
+    }
+    return inputs;
+  }
+
+  #follow(cell: Cell, inputs: readonly Input[]): readonly Output[] | Promise<readonly Output[]> {
+    const { nowMs, driftMs } = this.#time;
+    this.#inputs += 1;
+    if (this.#inputs > EXPLORE.maxQuickInputs) {
+      throw this.#environment.traits.fallBack('a run has very many timers or writes');
+    }
+    const arrive = ({ to, outputs }: Awaited<typeof edge>) => {
+      cell.moveTo(to, nowMs, driftMs);
+      if (to.pending) this.#tasks.push({ type: 'commit', cell });
+      return outputs;
+    };
+    const edge = cell.graph.follow(cell.state, inputs, nowMs - cell.sinceMs);
+    return edge instanceof Promise ? edge.then(arrive) : arrive(edge);
+  }
+
+  async #write(cell: Cell): Promise<void> {
+    const { pending } = cell.state;
+    if (pending === null) return;
+    let isStored = false;
+    this.writes += 1;
+    this.#time.driftMs += 1;
+    await this.#host.write(pending.write, async (sent) => {
+      this.send(sent);
+      isStored = true;
+      return true;
+    });
+    if (this.#time.isDown) cell.crash(isStored);
+  }
+
+  #emit(cell: Cell, output: Output): void {
+    const { slot } = output;
+    if (output.type === 'attempt') this.#startAttempt(cell, output);
+    else if (output.type === 'reply') {
+      cell.callers[slot]?.(output.reply);
+      cell.callers[slot] = undefined;
+    } else {
+      cell.attempts[slot]?.freePermit?.();
+      cell.attempts[slot]?.controller.abort(output.reason);
+      cell.attempts[slot] = undefined;
+    }
+  }
+
+  #startAttempt(cell: Cell, { slot, step, args }: AttemptStart): void {
+    const environment = this.#environment;
+    const controller = new AbortController();
+    const attempt = { controller, freePermit: this.#limits.start(step, this.#time.nowMs) };
+    const queue = (input: Input & { slot: number }) => {
+      this.#tasks.push({ type: 'result', cell, attempt, input });
+    };
+    const pass = (type: 'resolve' | 'report') => (value: unknown) =>
+      queue({ type, slot, value: environment.encode(`a result of ${step.name}`, value) });
+    const data = environment.decode(args) as StepArgs<unknown>;
+    cell.attempts[slot] = attempt;
+    this.#host.calls
+      .call(step, { ...data, signal: controller.signal, report: pass('report') })
+      .then(pass('resolve'), (error) => queue({ type: 'reject', slot, error }));
+  }
+}
+
+/** Null for the result of an attempt that is over. */
+function inputOf(task: Task): Input | null {
+  const { cell } = task;
+  switch (task.type) {
+    case 'rows':
+      return { type: 'rows', rows: task.rows, isDown: false };
+    case 'call': {
+      const slot = freeSlot(cell.callers);
+      cell.callers[slot] = task.settle;
+      return { type: 'call', slot, call: task.call };
+    }
+    case 'result': {
+      const { attempt, input } = task;
+      if (cell.attempts[input.slot] !== attempt) return null;
+      if (input.type === 'report') return input;
+      attempt.freePermit?.();
+      cell.attempts[input.slot] = undefined;
+      return input;
+    }
+    default:
+      return { type: task.type };
+  }
+}

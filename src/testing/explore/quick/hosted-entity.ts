@@ -1,0 +1,214 @@
+/**
+ * One real `Entity` with a clock and a disk of its own. It takes inputs, and works until it is idle
+ * or wants to write. Deduplication, deferral, retries and halts thus remain production code.
+ */
+import type { EventObject } from 'xstate';
+import type { Entity } from '../../../durable/entity/entity.ts';
+import type { EntityKind } from '../../../durable/entity/kind.ts';
+import { failed, type Outcome } from '../../../durable/entity/outcome.ts';
+import type { Request } from '../../../durable/entity/queue.ts';
+import type { StepArgs } from '../../../durable/machine/attempts.ts';
+import { eventHash } from '../../../durable/record/event-hash.ts';
+import type { ReadRequest, WriteRequest } from '../../../durable/store/entity-store.ts';
+import { NO_NODE_ID } from '../../../durable/versions/inert-references.ts';
+import { DURABLE } from '../../../limits/durable.ts';
+import { recordOf } from '../core/decode.ts';
+import type { FakedStep } from '../core/faked-kinds.ts';
+import { hashOf } from '../core/keys.ts';
+import { CALL_PREFIX, type Disk, read, unknownFieldOf, withRows, withWrite } from './disk.ts';
+import { drain, type Environment } from './environment.ts';
+import { loneEntity } from './lone-entity.ts';
+import { PrivateClock } from './private-clock.ts';
+import { type Call, freeSlot, type Input, type Output } from './signals.ts';
+
+/** Matches the ids of calls, which depend on the entity's past and not only on its state. */
+export const CALL_IDS = new RegExp(`"\\d+:${CALL_PREFIX}\\d+~`, 'g');
+const GENERATION_BYTES = 6;
+
+interface Attempt {
+  readonly args: StepArgs<unknown>;
+  reported?: Uint8Array;
+  resolve(value: unknown): void;
+  reject(error: unknown): void;
+}
+
+interface PendingWrite {
+  readonly request: WriteRequest;
+  /** The disk after the write. */
+  readonly disk: Disk;
+  resolve(isStored: boolean): void;
+}
+
+export class HostedEntity {
+  readonly clock: PrivateClock;
+  disk: Disk;
+  pending: PendingWrite | null = null;
+  readonly #kind: EntityKind;
+  readonly #key: string;
+  readonly #environment: Environment;
+  readonly #attempts: (Attempt | undefined)[] = [];
+  readonly #calls: ({ readonly id: string; readonly call: Call } | undefined)[] = [];
+  #entity: Entity | null = null;
+  #outputs: Output[] = [];
+
+  constructor(kind: EntityKind, key: string, environment: Environment, disk: Disk, date: number) {
+    this.#kind = kind;
+    this.#key = key;
+    this.#environment = environment;
+    this.disk = disk;
+    this.clock = new PrivateClock(date);
+  }
+
+  get isLoaded(): boolean {
+    return this.#entity !== null;
+  }
+
+  /** What an idle entity has in memory and not on its disk. */
+  get memory(): unknown {
+    const attempts = this.#attempts.flatMap((each, slot) =>
+      each ? [slot, each.args.key, each.reported] : [],
+    );
+    return [attempts, this.#calls.flatMap((each, slot) => (each ? [slot, each] : []))];
+  }
+
+  /** Lets `elapsedMs` pass, and takes the inputs within one tick. */
+  async take(inputs: readonly Input[], elapsedMs: number): Promise<readonly Output[]> {
+    this.#environment.current = this;
+    this.clock.date += elapsedMs;
+    this.#outputs = [];
+    for (const input of inputs) this.#apply(input);
+    await drain();
+    return this.#outputs;
+  }
+
+  /** Called in place of a step's function. The run makes the call, and returns its result. */
+  attempt(step: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
+    const slot = freeSlot(this.#attempts);
+    const { signal, report: _, ...data } = args;
+    const encoded = this.#environment.encode(`the input of ${step.name}`, data);
+    this.#outputs.push({ type: 'attempt', slot, step, args: encoded });
+    return new Promise((resolve, reject) => {
+      const attempt = { args, resolve, reject };
+      this.#attempts[slot] = attempt;
+      signal.addEventListener('abort', () => {
+        if (this.#attempts[slot] !== attempt) return;
+        this.#attempts[slot] = undefined;
+        this.#outputs.push({ type: 'abort', slot, reason: signal.reason });
+        reject(signal.reason);
+      });
+    });
+  }
+
+  #apply(input: Input): void {
+    switch (input.type) {
+      case 'rows':
+        this.disk = withRows(this.disk, input.rows, this.clock.date);
+        if (!input.isDown) this.#load().wakeForStoredWork(true);
+        return;
+      case 'call':
+        return this.#call(input.slot, input.call);
+      case 'commit':
+        this.disk = this.pending?.disk ?? this.disk;
+        this.pending?.resolve(true);
+        this.pending = null;
+        return;
+      case 'tick':
+        return this.isLoaded ? this.clock.fireNext() : this.#load().wakeForStoredWork(true);
+      default:
+        return this.#answer(input);
+    }
+  }
+
+  #answer(input: Extract<Input, { type: 'resolve' | 'report' | 'reject' }>): void {
+    const attempt = this.#attempts[input.slot];
+    if (attempt === undefined) return;
+    const value = input.type === 'reject' ? input.error : this.#environment.decode(input.value);
+    if (input.type === 'report') {
+      attempt.reported = input.value;
+      attempt.args.report(value);
+    } else {
+      this.#attempts[input.slot] = undefined;
+      attempt[input.type](value);
+    }
+  }
+
+  #call(slot: number, call: Call): void {
+    this.disk = { ...this.disk, serial: this.disk.serial + 1 };
+    const open = { id: `${CALL_PREFIX}${this.disk.serial}~`, call };
+    const [entity, { clock }] = [this.#load(), this];
+    const settle = (outcome: Outcome) => {
+      if (this.#calls[slot] !== open) return;
+      this.#calls[slot] = undefined;
+      clock.clearTimeout(timer);
+      this.#reply(slot, outcome);
+    };
+    const timer = clock.setTimeout(() => {
+      entity.sweep(clock.date);
+      settle(failed('timeout', 'maybe', undefined));
+    }, call.timeoutMs);
+    this.#calls[slot] = open;
+    const givenUpAt = clock.date + call.timeoutMs;
+    const caller = { givenUpAt, isRepeated: false, work: undefined, settle, notify() {} };
+    entity.add(this.#requestOf(open.id, call), caller);
+  }
+
+  #reply(slot: number, outcome: Outcome): void {
+    const environment = this.#environment;
+    if (outcome.type === 'moved') environment.traits.fallBack('a call has to be sent again');
+    else {
+      const isAnswer = outcome.type === 'answer';
+      const reply = isAnswer ? { value: environment.encode('a reply', outcome.value) } : outcome;
+      this.#outputs.push({ type: 'reply', slot, reply });
+    }
+  }
+
+  #requestOf(callId: string, { mode, event: bytes, once, by, timeoutMs }: Call): Request {
+    if (mode === 'retry') return { type: 'retry', id: callId };
+    const event = this.#environment.decode(bytes) as EventObject;
+    const body = this.disk.write?.body;
+    const answered = body ? recordOf(body).asks.filter(({ answer }) => answer !== null) : [];
+    return {
+      type: 'event',
+      event,
+      id: once ?? callId,
+      callId,
+      hash: once === null ? null : eventHash(event, this.#environment.form.outside),
+      isSent: mode !== 'ask',
+      isCreation: mode === 'create',
+      from: NO_NODE_ID,
+      by,
+      timeoutMs,
+      until: this.clock.date + timeoutMs + DURABLE.askMs,
+      acknowledged: answered.map(({ id }) => id),
+    };
+  }
+
+  #load(): Entity {
+    this.#entity ??= loneEntity(this.#kind, this.#key, this.#environment, {
+      clock: this.clock,
+      store: {
+        read: async (request) => read(this.disk, this.#checked(request)),
+        write: (request) =>
+          new Promise((resolve) => {
+            const disk = withWrite(this.disk, this.#checked(request));
+            this.pending = { request, disk, resolve };
+          }),
+      },
+      bytes: (length) => {
+        const seed = length === GENERATION_BYTES ? this.disk.deletions : this.disk.serial;
+        const hash = hashOf(`${this.#kind.name}/${this.#key}/${seed}`);
+        return Buffer.from(hash, 'hex').subarray(0, length);
+      },
+      unloaded: () => {
+        this.#entity = null;
+      },
+    });
+    return this.#entity;
+  }
+
+  #checked<T extends ReadRequest | WriteRequest>(request: T): T {
+    const field = unknownFieldOf(request);
+    if (field) this.#environment.traits.fallBack(`${request.kind} needs the store's ${field}`);
+    return request;
+  }
+}

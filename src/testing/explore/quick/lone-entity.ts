@@ -1,0 +1,85 @@
+/** Creates a real `Entity` that has no node around it. */
+import { CrashIsolation } from '../../../durable/entity/crash-isolation.ts';
+import { Entity } from '../../../durable/entity/entity.ts';
+import type { EntityHost } from '../../../durable/entity/entity-host.ts';
+import { IdleCache } from '../../../durable/entity/idle-cache.ts';
+import type { EntityKind } from '../../../durable/entity/kind.ts';
+import { Refusals } from '../../../durable/entity/refusals.ts';
+import { AttemptGate } from '../../../durable/machine/attempt-gate.ts';
+import { NodePermits } from '../../../durable/machine/node-permits.ts';
+import { RunningAttempts } from '../../../durable/machine/running-attempts.ts';
+import { EnvelopeCodec } from '../../../durable/record/envelope.ts';
+import type { StoreSession } from '../../../durable/store/entity-store.ts';
+import { NO_NODE_ID } from '../../../durable/versions/inert-references.ts';
+import type { Clock } from '../../../ports.ts';
+import type { Environment } from './environment.ts';
+import { START_MS } from './private-clock.ts';
+
+export interface Surroundings {
+  readonly clock: Clock;
+  readonly store: Pick<StoreSession, 'read' | 'write'>;
+  /** Stands in for random bytes: those of generation ids and of compare-and-swap tags. */
+  bytes(length: number): Uint8Array;
+  unloaded(): void;
+}
+
+const envelopes = new EnvelopeCodec();
+const ignore = () => {};
+/** The entity is unloaded whenever it is idle, so the cache has nothing to decide. */
+const NO_CACHE = Object.assign(new IdleCache(1), { add: ignore, delete: ignore });
+const EMPTY_FUNCTION = /^\(\)\s*=>\s*\{\s*\}$/;
+
+export function loneEntity(
+  kind: EntityKind,
+  key: string,
+  { traits, form, references }: Environment,
+  { clock, store, bytes, unloaded }: Surroundings,
+): Entity {
+  const permits = new NodePermits();
+  const unlimited = { limit: undefined, concurrency: Number.POSITIVE_INFINITY };
+  const random = { bytes, float: () => 0 };
+  const host: EntityHost = {
+    node: NO_NODE_ID,
+    store: new Proxy(store as StoreSession, {
+      get: (target, name) => {
+        if (name in target) return Reflect.get(target, name);
+        throw traits.fallBack(`${kind.name} needs the store's ${String(name)}()`);
+      },
+    }),
+    simulation: { clock, random, planned: ignore },
+    observer: {
+      dateRead: () => traits.add('dated', kind.name),
+      actionHeld: (action) => EMPTY_FUNCTION.test(String(action)) || traits.add('live', kind.name),
+    },
+    clock,
+    random,
+    counters: { add: ignore, get: () => 0 },
+    form,
+    envelopes,
+    crashIsolation: new CrashIsolation(),
+    // No step waits for a permit here. `LimitWatch` falls back if one would have to.
+    permitSource: { of: (rules, name) => permits.of({ ...rules, ...unlimited }, name, clock) },
+    attempts: new RunningAttempts(clock),
+    idle: NO_CACHE,
+    refusals: new Refusals(),
+    inventory: null,
+    refTo: references.refTo,
+    posted: ignore,
+    refused: ignore,
+    rewound: ignore,
+    halted: ignore,
+    troubled: ignore,
+    attemptFailed: ignore,
+    dead: ignore,
+  };
+  const gate = new AttemptGate(clock);
+  return new Entity({ kind, key, shard: 0, leaseId: 1, epoch: 1, since: START_MS }, host, {
+    gateOf: () => gate,
+    admit: () => null,
+    // An entity that is unloaded as soon as possible consists of nothing but its disk.
+    rested: () => true,
+    gone: unloaded,
+    claim: () => undefined,
+    changed: ignore,
+  });
+}

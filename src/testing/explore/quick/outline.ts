@@ -1,0 +1,76 @@
+/**
+ * Reduces an idle entity to what decides its future. Entities with equal outlines are treated as
+ * one, so a field is left out only by name, and only if it records the past.
+ */
+import type { EntityKind } from '../../../durable/entity/kind.ts';
+import type { EntityRecord } from '../../../durable/record/entity-record.ts';
+import { envelopeOf, recordOf } from '../core/decode.ts';
+import { keyOf } from '../core/keys.ts';
+import { deadlinesOf, withoutTimes } from '../core/stored-entities.ts';
+import type { Disk } from './disk.ts';
+import { CALL_IDS, type HostedEntity } from './hosted-entity.ts';
+
+/** Below this size, the replies in a record never cause a write when they expire. */
+const SMALL_REPLIES_BYTES = 100;
+
+export interface Outline {
+  /** All but the dates. */
+  readonly shape: string;
+  /** Each date at which the entity, or the way in which it takes an input, changes. */
+  readonly dates: readonly number[];
+  /** The stored deadlines. */
+  readonly deadlines: readonly number[];
+}
+
+/** `loaded` is null for an entity that is not in memory. */
+export function outlineOf(
+  kind: EntityKind,
+  { write, receipts, inbox, deletions }: Disk,
+  loaded: HostedEntity | null,
+  isDated: boolean,
+): Outline {
+  const record = write?.body ? recordOf(write.body) : null;
+  const due = write?.due ?? null;
+  const deadlines = write ? deadlinesOf(write) : [];
+  const timers = loaded?.clock.timers ?? [];
+  const { shape = null, dates = [] } = record ? outlineOfRecord(kind, record) : {};
+  const key = keyOf([
+    [write?.columns.status, write?.columns.attempts, due === null, deletions],
+    [shape, write?.body && envelopeOf(write.body).inputHash, isDated && record?.firedAt],
+    receipts.map(({ id, print, answer }) => [id, print, answer]),
+    inbox.map(({ once, body }) => [once, body]),
+    [loaded?.memory, deadlines.length, timers.length],
+  ]);
+  const expiries = receipts.map(({ until }) => until);
+  return {
+    shape: withNumberedCalls(key),
+    dates: [...deadlines, ...timers, ...dates, ...expiries, ...inbox.map(({ at }) => at)],
+    deadlines,
+  };
+}
+
+function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
+  const { at: _at, firedAt: _fired, spilledUntil: _spilled, ...kept } = record;
+  const { root, delays, deferred, asks, ...others } = kept;
+  const replyBytes = asks.reduce((sum, { answer }) => sum + (answer?.length ?? 0), 0);
+  // A stored reply matters only by its expiry, which may cause a write or postpone a deletion.
+  const keepsReplies = replyBytes > SMALL_REPLIES_BYTES || kind.forgetAfterMs !== null;
+  const open = asks.filter(({ answer }) => answer === null || keepsReplies);
+  const shape = [
+    [others, withoutTimes(root), delays.map(({ due: _, ...delay }) => delay)],
+    open.map(({ until: _, ...ask }) => ask),
+    deferred && {
+      ...deferred,
+      waiting: deferred.waiting.map(({ id: _id, at: _at, message: _message, ...event }) => event),
+      refused: deferred.refused.map(({ id: _, ...event }) => event),
+    },
+  ];
+  const expiries = open.flatMap(({ back, until }) => (back === null ? until : []));
+  return { shape, dates: expiries };
+}
+
+/** Numbers the ids of calls in the order in which they appear. */
+function withNumberedCalls(key: string): string {
+  const ids = [...new Set(key.match(CALL_IDS))];
+  return ids.length === 0 ? key : key.replace(CALL_IDS, (id) => `call ${ids.indexOf(id)}`);
+}

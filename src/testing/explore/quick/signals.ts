@@ -1,0 +1,51 @@
+/**
+ * What goes into an entity and what comes out, in a form that many runs can share. Values are
+ * encoded, so that no run can change them. An open call or attempt is known by its `slot`.
+ */
+import type { SentRow } from '../../../durable/store/entity-store.ts';
+import type { Delivered } from '../../../errors/actors.ts';
+import type { EntityErrorReason } from '../../../errors/durable.ts';
+import type { FakedStep } from '../core/faked-kinds.ts';
+
+export interface Call {
+  readonly mode: 'ask' | 'send' | 'create' | 'retry';
+  readonly event: Uint8Array;
+  /** The request id of the call's idempotency key. */
+  readonly once: string | null;
+  readonly by: string | undefined;
+  readonly timeoutMs: number;
+}
+
+export type Input =
+  /** With `isDown`, the rows only reach the inbox, since no process runs. */
+  | { readonly type: 'rows'; readonly rows: readonly SentRow[]; readonly isDown: boolean }
+  | { readonly type: 'call'; readonly slot: number; readonly call: Call }
+  | { readonly type: 'resolve' | 'report'; readonly slot: number; readonly value: Uint8Array }
+  /** An error is passed as it is, since guards may test its class. */
+  | { readonly type: 'reject'; readonly slot: number; readonly error: unknown }
+  /** The pending write is stored, or the next timer fires. */
+  | { readonly type: 'commit' | 'tick' };
+
+export type Reply =
+  | { readonly value: Uint8Array }
+  | { readonly reason: EntityErrorReason; readonly delivered: Delivered; readonly error: unknown };
+
+export interface AttemptStart {
+  readonly type: 'attempt';
+  readonly slot: number;
+  readonly step: FakedStep;
+  /** The arguments of the step, without `signal` and `report`. */
+  readonly args: Uint8Array;
+}
+
+export type Output =
+  | AttemptStart
+  | { readonly type: 'reply'; readonly slot: number; readonly reply: Reply }
+  | { readonly type: 'abort'; readonly slot: number; readonly reason: unknown };
+
+/** The lowest free slot. The entity and the run each count for themselves, and so agree. */
+export function freeSlot(slots: readonly unknown[]): number {
+  let slot = 0;
+  while (slots[slot] !== undefined) slot += 1;
+  return slot;
+}

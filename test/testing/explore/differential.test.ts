@@ -1,0 +1,41 @@
+/** Nothing confirms a pass of the quick engine, so these tests compare it with the full one. */
+import { describe, expect, test } from 'vitest';
+import type { ExploreOptions, Scenario } from '../../../src/testing/index.ts';
+import { describeState, outcomeOn } from './engines.ts';
+import { generated } from './generated.ts';
+
+/** The full simulation needs about a second for each of these. */
+const IN_GATE = [4, 8, 14, 30];
+/** The full simulation needs only seconds for two faults in these. */
+const SMALL = [3, 5, 7, 15, 16, 22, 29, 32];
+
+async function expectAgreement(seed: number, options: ExploreOptions) {
+  const { scenario, watched } = generated(seed);
+  const full = await outcomeOn('full', scenario, watched, options);
+  expect(full.fallback).toBe('the scenario uses started()');
+  expect(await outcomeOn('quick', scenario, watched, options)).toEqual({ ...full, fallback: null });
+
+  // Any ending that the full simulation reaches must also be found, and confirmed, as a violation.
+  const ending = 'endings' in full.verdict ? full.verdict.endings.at(-1) : undefined;
+  if (ending === undefined) return;
+  const atEnd: Scenario['atEnd'] = {
+    planted: (run) => describeState(scenario.kinds, watched, run) !== ending,
+  };
+  expect(await outcomeOn('quick', { ...scenario, atEnd }, watched, options)).toMatchObject({
+    fallback: null,
+    verdict: { reason: 'violation', invariant: 'planted' },
+  });
+}
+
+describe('both engines give a generated scenario the same verdict and the same endings', () => {
+  for (let seed = 1; seed <= 60; seed += 1) {
+    const tags = IN_GATE.includes(seed) ? 'slow' : 'full';
+    test(`seed ${seed}, with one fault`, { tags }, () => expectAgreement(seed, { faults: 1 }));
+  }
+
+  test.for(SMALL)(
+    'seed %i, with two faults and a choice',
+    { tags: 'full', timeout: 900_000 },
+    (seed) => expectAgreement(seed, { faults: 2, choices: 1 }),
+  );
+});

@@ -1,0 +1,167 @@
+/** Scenarios in which a shortcut of the quick engine would give a wrong pass. */
+import { describe, expect, test } from 'vitest';
+import { type AnyStateMachine, assign, createMachine, fromCallback } from 'xstate';
+import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
+import { limit, now, scheduledAt, step } from '../../../src/machine.ts';
+import {
+  type ExploreOptions,
+  explore,
+  type Play,
+  type Scenario,
+} from '../../../src/testing/index.ts';
+
+const SLOW = { tags: 'slow' };
+const NONE = { faults: 0 };
+const START_MS = Date.UTC(2026, 0, 1);
+const call = step(async () => {}, { retries: 1, minDelayMs: 60_000 });
+const ENDS = { good: {}, bad: {} };
+
+type Parts = Partial<Omit<Scenario, 'steps' | 'start'>> & {
+  steps?: object;
+  start?(entities: ReturnType<Play<unknown>['of']>, play: Play<unknown>): unknown;
+};
+
+/** Searches the entity `k/a`, which must never be in the state `bad`. */
+function search(machine: AnyStateMachine, parts: Parts, options?: ExploreOptions) {
+  const kind = defineKind({ name: 'k', machine });
+  const start = async (play: Play<unknown>) => {
+    await play.of(kind).create('a');
+    await parts.start?.(play.of<AnyKind>(kind), play);
+  };
+  const always: Scenario['always'] = { good: ({ state }) => state(kind, 'a')?.value !== 'bad' };
+  return explore({ kinds: [kind], always, ...parts, start } as Scenario, options);
+}
+
+/** Calls a step, waits a minute, and then lets a guard decide. A retry delays all that follows. */
+function deciding(isBad: () => boolean, entry: unknown[] = [], logic = call) {
+  const config: object = {
+    initial: 'calling',
+    states: {
+      calling: { invoke: { src: 'call', onDone: 'waiting' } },
+      waiting: { entry, after: { 60000: [{ guard: isBad, target: 'bad' }, 'good'] } },
+      ...ENDS,
+    },
+  };
+  return createMachine(config, { actors: { call: logic } });
+}
+const steps = { call: () => {} };
+const never = () => false;
+const VIOLATION = { reason: 'violation', invariant: 'good' };
+
+describe('the search finds a bug that depends on', () => {
+  test.for([now, scheduledAt])('the date', SLOW, async (read) => {
+    const machine = deciding(() => read() - START_MS > 100_000);
+    await expect(search(machine, { steps })).rejects.toMatchObject(VIOLATION);
+  });
+
+  test('an action that runs only after a choice', SLOW, async () => {
+    let world = { mails: 0 };
+    const mail = () => {
+      world.mails += 1;
+    };
+    const machine = createMachine({ on: { go: { actions: 'mail' } } }, { actions: { mail } });
+    const parts: Parts = {
+      world: () => (world = { mails: 0 }),
+      start: (entities, { may }) => {
+        for (const name of ['Ann', 'Bob'])
+          may(name, () => entities.get('a').ask({ type: 'go' } as never));
+      },
+      atEnd: { good: () => world.mails < 2 },
+    };
+    await expect(search(machine, parts, { faults: 0, choices: 2 })).rejects.toMatchObject(
+      VIOLATION,
+    );
+  });
+
+  test('the revision of a state that a run reaches twice', async () => {
+    const states = { on: { on: { flip: 'off' } }, off: { on: { flip: 'on' } } };
+    const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });
+    const revisions: unknown[] = [];
+    const { fallback } = await explore(
+      {
+        kinds: [kind],
+        start: async ({ of, will }) => {
+          await of(kind).create('a');
+          for (const name of 'abcde') will(name, () => of(kind).get('a').post({ type: 'flip' }));
+        },
+        atEnd: { noted: ({ state }) => revisions.push(state(kind, 'a')?.revision) > 0 },
+      },
+      NONE,
+    );
+    expect([fallback, new Set(revisions)]).toEqual([null, new Set([6])]);
+  });
+
+  test('a variable that a guard reads', SLOW, async () => {
+    let world = { isLate: false };
+    const parts: Parts = {
+      world: () => (world = { isLate: false }),
+      steps: {
+        call: ({ attempt }: { attempt: number }) => {
+          world.isLate = attempt > 1;
+        },
+      },
+    };
+    await expect(
+      search(
+        deciding(() => world.isLate),
+        parts,
+      ),
+    ).rejects.toMatchObject(VIOLATION);
+  });
+
+  test('a random value', async () => {
+    const machine = deciding(never, [assign({ id: () => Math.random() })]);
+    await expect(search(machine, { steps })).rejects.toMatchObject({ reason: 'not_deterministic' });
+  });
+});
+
+describe('the search says why it falls back', () => {
+  const machine = deciding(never);
+  const swallowing = (act: (entities: ReturnType<Play<unknown>['of']>) => unknown): Parts => ({
+    steps,
+    start: (entities) =>
+      Promise.resolve()
+        .then(() => act(entities))
+        .catch(() => {}),
+  });
+
+  test.for<[string, Parts]>([
+    ['the scenario uses list()', swallowing((entities) => entities.list())],
+    ['the scenario uses snapshot()', swallowing((entities) => entities.get('a').snapshot())],
+    [
+      'the scenario uses the option wait',
+      swallowing((entities) => entities.create('b', undefined, { wait: false })),
+    ],
+    ['the scenario uses an invalid argument', swallowing((entities) => entities.create(''))],
+    ['a result of call is not plain data', { steps: { call: () => () => {} } }],
+    ["the fake 'call' is actor logic", { steps: { call: fromCallback(() => {}) } }],
+  ])('%s', async ([reason, parts]) => {
+    const { fallback } = await search(machine, parts, NONE);
+    expect(fallback).toContain(reason);
+  });
+
+  test.for([
+    [2, null],
+    [1, 'call may have to wait for a permit'],
+  ] as const)('with two attempts and %i permits: %s', SLOW, async ([concurrency, fallback]) => {
+    const limited = step(async () => {}, { limit: limit('bank', { concurrency }) });
+    const parts: Parts = { steps, start: (entities) => entities.create('b') };
+    expect(await search(deciding(never, [], limited), parts, NONE)).toMatchObject({ fallback });
+  });
+
+  test('in its progress, and if it is incomplete', async () => {
+    const reasons = new Set<unknown>();
+    const onProgress = ({ fallback }: { fallback?: string }) => reasons.add(fallback);
+    await expect(
+      search(machine, { steps }, { prune: false, maxRuns: 1, onProgress }),
+    ).rejects.toThrow('It needed the full simulation, because `prune` is false.');
+    expect([...reasons]).toEqual(['`prune` is false']);
+  });
+});
+
+test('transitions are computed far less often than runs need them', SLOW, async () => {
+  let computed = 0;
+  const machine = deciding(() => ++computed < 0, [() => {}]);
+  const { runs, fallback } = await search(machine, { steps }, { faults: 2 });
+  expect([fallback, computed < runs / 5]).toEqual([null, true]);
+});

@@ -1,0 +1,33 @@
+import { expect, test } from 'vitest';
+import { viewLines } from '../../src/cli/view-lines.ts';
+import type { AwaitedEntity } from '../../src/inventory/awaited.ts';
+import type { InstanceView } from '../../src/inventory/view.ts';
+
+const view: InstanceView = {
+  ...{ key: 'a', node: null, state: 'waiting', since: 0, due: null, halted: null },
+  ...{ status: 'active', isAwake: false, states: {}, context: undefined, hasAllSteps: true },
+  ...{ delays: [], invocations: [], events: [], steps: [] },
+};
+const ASKING = { name: 'hold', status: 'asking', attempt: 1, lastError: null, retryAt: null };
+
+test.each<[string, AwaitedEntity, boolean]>([
+  ['does not exist; the message to it may still be waiting', { status: 'missing' }, false],
+  ['no node serves its kind', { status: 'unserved' }, false],
+  ['is of a kind that this store lacks', { status: 'unserved' }, true],
+  ['see above: these entities wait for each other', { status: 'cycle' }, false],
+  ['not read: the search has reached its limit', { status: 'skipped' }, false],
+  ['cannot be read: no answer', { status: 'unknown', error: 'no answer' }, false],
+  [
+    'over for 2 s; finished',
+    { status: 'done', state: 'over', since: 0, error: null, work: [] },
+    false,
+  ],
+])('`show` says of an awaited entity: %s', (text, awaited, isFromStore) => {
+  const work = [{ ...ASKING, entity: 'shows/gig', awaited }];
+  const shown = { id: 'orders/a', view, work, names: {}, hasHistory: false, isFromStore };
+  expect(viewLines({ ...shown, now: 2_000 })).toEqual([
+    'orders/a  waiting for 2 s',
+    'hold: waits for the answer of shows/gig',
+    `  shows/gig  ${text}`,
+  ]);
+});

@@ -8,8 +8,8 @@ import { sourceOf } from './load-source.ts';
 /** These need their framework's packages, so test/package compiles them in real projects. */
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md'];
 
-/** These show parts of modules. */
-const FRAGMENTS = /^docs\/(?:testing|tls)\.md$/;
+/** This page shows parts of modules. */
+const FRAGMENTS = /^docs\/testing\.md$/;
 
 const WRONG_PAGE = [
   ...['```ts', '// price.ts', 'export const price = 1;', '```'],

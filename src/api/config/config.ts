@@ -35,8 +35,8 @@ export interface ClusterConfig {
    */
   readonly nodeName: string;
   /**
-   * The address to bind to. Default '0.0.0.0'. It is '::' (every interface, also IPv6) on a host
-   * that has no external IPv4 address, and for a node with a `store` on a private IPv6 network.
+   * The address to bind to. Default '0.0.0.0'. The default is '::' on a host that has no external
+   * IPv4 address, and for a node with a `store` on a private IPv6 network.
    */
   readonly host?: string | undefined;
   /** The port to bind to, from 1 to 65,535. Default 4369. */

@@ -1,0 +1,56 @@
+/** The site of the manual builds without a dead link, and works in a browser. */
+import { expect, onTestFinished, test } from 'vitest';
+import { deadLinks } from '../../scripts/site/dead-links.mjs';
+import { omittedPages } from '../../scripts/site/sidebar.mjs';
+import { folderWith } from '../docs/load-source.ts';
+import { describeBrowser, openBrowser } from '../support/browser.ts';
+import { Program } from '../support/program.ts';
+import { ROOT } from './packed.ts';
+
+/** The build takes half a minute of CPU time, and far longer on a busy machine. */
+const LIMIT_MS = 900_000;
+
+test('the map of the manual has every page', () => {
+  expect(omittedPages(), 'list the page in docs/README.md').toEqual([]);
+});
+
+test('a link to a missing page, anchor or image is dead', () => {
+  const links = ['b/', 'b/#here', 'b/#gone', 'c.html', 'https://example.com/c.html'];
+  const folder = folderWith({
+    'a.html': `${links.map((link) => `<a href="${link}">`).join('')}<img src="/d.png">`,
+    'b/index.html': '<h2 id="here"><a class="up" href="../a.html">',
+  });
+  expect(deadLinks(folder)).toEqual(['/a.html: b/#gone', '/a.html: c.html', '/a.html: /d.png']);
+});
+
+describeBrowser('the site', () => {
+  test('has its sidebar, search and diagrams, and asks no other host', {
+    timeout: LIMIT_MS,
+  }, async () => {
+    // Vite would take the mode of its build from Vitest's NODE_ENV.
+    const env = { ...process.env, NODE_ENV: 'production' };
+    const site = new Program(['scripts/site.mjs', '--serve'], { cwd: ROOT, env });
+    onTestFinished(() => site.dispose());
+    const [, url = ''] = await site.until(/The site is at (\S+)\n/, LIMIT_MS);
+    const browser = await openBrowser();
+    onTestFinished(() => browser.close());
+    const page = await browser.newPage();
+    page.setDefaultTimeout(120_000);
+    const problems: string[] = [];
+    page.on('pageerror', ({ message }) => problems.push(message));
+    page.on('request', (request) => {
+      if (!request.url().startsWith(url)) problems.push(request.url());
+    });
+
+    await page.goto(`${url}internals/state-charts.html`);
+    await expect.poll(() => page.locator('.diagram > svg').count()).toBe(3);
+    const sections = await page.locator('.VPSidebar h2').allTextContents();
+    expect(sections.slice(0, 4)).toEqual(['Start', 'Entities', 'Cluster', 'Production']);
+
+    await page.getByRole('button', { name: 'Search' }).click();
+    await page.getByRole('searchbox').fill('fromKysely');
+    await page.locator('a.result[href$="/reference/stores.html#fromkysely"]').click();
+    await expect.poll(() => page.title()).toBe('Stores | chartmesh');
+    expect(problems).toEqual([]);
+  });
+});

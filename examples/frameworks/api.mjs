@@ -11,7 +11,7 @@ const machine = createMachine({
 
 const { CLUSTER_PORT } = process.env;
 await Cluster.start({ store: memoryStore(), ...(CLUSTER_PORT && { port: Number(CLUSTER_PORT) }) });
-const counters = entities(Cluster, defineKind({ name: 'counters', machine }));
+const counters = entities(Cluster, defineKind({ name: 'counters', machine, requireNames: true }));
 
 export const api = web({
   // In place of a login, this believes the header `x-user`. Never do so outside an example.

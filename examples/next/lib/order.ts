@@ -36,4 +36,4 @@ const machine = setup({
   output: ({ context }) => context,
 });
 
-export const orderKind = defineKind({ name: 'orders', machine });
+export const orderKind = defineKind({ name: 'orders', machine, requireNames: true });

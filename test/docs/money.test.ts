@@ -213,7 +213,7 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
     total(await machineIn(blockOf('docs/recipes/webhook.md', 'const machine')), 'paid', options),
   'the README': (options) => paidOnce('README.md', '// shop.mjs', options, 'shipped'),
   'the recipe for own tables': (options) =>
-    paidOnce('docs/recipes/own-tables.md', 'const sold', options),
+    paidOnce('docs/recipes/own-tables.md', 'const machine', options),
   'the invoices of feeds.md': (options) =>
     paidOnce('docs/entities/feeds.md', '// order.ts', options),
   'examples/keyed-requests/tenants.ts': async (options) => {
@@ -280,14 +280,16 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
       if (!world.has(what)) world.set(what, !maybe(`no ${what} is free`));
       if (!world.get(what)) throw refusal();
     };
-    const cancel = ({ input }: Args, { world }: Play<Bookings>) =>
-      void world.set(input.what, false);
+    const undo = ({ input }: Args, { world }: Play<Bookings>) => void world.set(input.what, false);
     return explore(
       {
         kinds: [kind],
         world: (): Bookings => new Map(),
-        steps: { book, cancel },
-        start: ({ of }) => of(kind).create('e', { trip: 't' }),
+        steps: { book, undo },
+        start: async ({ of, may }) => {
+          await of(kind).create('e', { trip: 't' });
+          may('Ann cancels', () => of(kind).deliver('e', { type: 'cancel' }));
+        },
         atEnd: {
           'both or nothing': ({ world, state }) =>
             taken(world) === (state(kind, 'e')?.value === 'booked' ? 2 : 0),
@@ -300,11 +302,11 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
     const kind = kindOf(await machineIn(blockOf('docs/recipes/agent.md', 'const machine')));
     const think = ({ input }: StepArgs<{ role: string }[]>) => ({
       role: 'assistant',
-      call: input.at(-1)?.role === 'user' ? { euros: 20 } : null,
+      call: input.at(-1)?.role === 'user' ? { euros: 20 } : undefined,
     });
     const refund = ({ key }: StepArgs<unknown>, { world }: Play<Set<string>>) => {
       world.add(key);
-      return { role: 'tool' };
+      return 'refunded';
     };
     return explore(
       {

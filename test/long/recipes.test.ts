@@ -1,67 +1,84 @@
 /** Each recipe runs as it is written, and prints what its page shows. */
 import { expect, onTestFinished, test } from 'vitest';
-import { everyBlockOf } from '../readme/blocks.ts';
-import { runProgram } from '../readme/run-program.ts';
+import { everyBlockOf, fencesOf, PAGES } from '../readme/blocks.ts';
+import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 
 const RECIPES = {
   agent: [
-    everyBlockOf('docs/recipes/agent.md', 'js'),
+    everyBlockOf('docs/recipes/agent.md', 'ts'),
     everyBlockOf('docs/recipes/agent.md', 'text'),
   ],
   approval: [
-    everyBlockOf('docs/recipes/approval.md', 'js'),
+    everyBlockOf('docs/recipes/approval.md', 'ts'),
     everyBlockOf('docs/recipes/approval.md', 'text'),
   ],
   'child-workflows': [
-    everyBlockOf('docs/recipes/child-workflows.md', 'js'),
+    everyBlockOf('docs/recipes/child-workflows.md', 'ts'),
     everyBlockOf('docs/recipes/child-workflows.md', 'text'),
   ],
   debounce: [
-    everyBlockOf('docs/recipes/debounce.md', 'js'),
+    everyBlockOf('docs/recipes/debounce.md', 'ts'),
     everyBlockOf('docs/recipes/debounce.md', 'text'),
   ],
   erasure: [
-    everyBlockOf('docs/recipes/erasure.md', 'js'),
+    everyBlockOf('docs/recipes/erasure.md', 'ts'),
     everyBlockOf('docs/recipes/erasure.md', 'text'),
   ],
   'fan-out': [
-    everyBlockOf('docs/recipes/fan-out.md', 'js'),
+    everyBlockOf('docs/recipes/fan-out.md', 'ts'),
     everyBlockOf('docs/recipes/fan-out.md', 'text'),
   ],
   pause: [
-    everyBlockOf('docs/recipes/pause.md', 'js'),
+    everyBlockOf('docs/recipes/pause.md', 'ts'),
     everyBlockOf('docs/recipes/pause.md', 'text'),
   ],
   retry: [
-    everyBlockOf('docs/recipes/retry.md', 'js'),
+    everyBlockOf('docs/recipes/retry.md', 'ts'),
     everyBlockOf('docs/recipes/retry.md', 'text'),
   ],
-  saga: [everyBlockOf('docs/recipes/saga.md', 'js'), everyBlockOf('docs/recipes/saga.md', 'text')],
+  saga: [everyBlockOf('docs/recipes/saga.md', 'ts'), everyBlockOf('docs/recipes/saga.md', 'text')],
   schedule: [
-    everyBlockOf('docs/recipes/schedule.md', 'js'),
+    everyBlockOf('docs/recipes/schedule.md', 'ts'),
     everyBlockOf('docs/recipes/schedule.md', 'text'),
   ],
   upgrading: [
-    everyBlockOf('docs/recipes/upgrading.md', 'js'),
+    everyBlockOf('docs/recipes/upgrading.md', 'ts'),
     everyBlockOf('docs/recipes/upgrading.md', 'text'),
   ],
   webhook: [
-    everyBlockOf('docs/recipes/webhook.md', 'js'),
+    everyBlockOf('docs/recipes/webhook.md', 'ts'),
     everyBlockOf('docs/recipes/webhook.md', 'text'),
   ],
 };
 
+const run = (source = '', env = process.env) => runFiles({ 'main.ts': source }, 'main.ts', { env });
+
 async function expectPrints([programs, outputs]: (readonly string[])[], variables = {}) {
-  const program = runProgram(programs?.[0] ?? '', { env: { ...process.env, ...variables } });
+  const program = run(programs?.[0], { ...process.env, ...variables });
   expect(await program.exit(), program.log).toBe(0);
   // Some recipes show steps that fail, which the default log reports.
-  expect(program.stderr.replace(/^chartmesh \[(LAST_)?ATTEMPT_FAILED].*\n/gm, '')).toBe('');
+  const reports = program.stderr.replace(/^chartmesh \[(LAST_)?ATTEMPT_FAILED].*\n/gm, '');
+  // The retry recipe also halts one payment.
+  expect(reports.replace(/^chartmesh \[\w*HALTED].*with-slow.*\n(\s.*\n)*/m, '')).toBe('');
   expect([program.stdout]).toEqual(outputs);
 }
 
 test.each(Object.entries(RECIPES))('%s', (_, blocks) => expectPrints(blocks));
+
+test('each recipe requires names, and has no cast beside the `types` of XState', () => {
+  const blocks = PAGES.filter((page) => page.startsWith('docs/recipes/')).flatMap(fencesOf);
+  const programs = blocks.filter(({ language }) => language !== 'text');
+  expect(programs).toHaveLength(14);
+  for (const { code } of programs) {
+    expect(code.match(/requireNames: true/g)?.length, code).toBe(
+      code.match(/defineKind\(/g)?.length,
+    );
+    const statements = code.replace(/^import .*|\/\/ .*|\{\} as /gm, '');
+    expect(statements).not.toMatch(/ as |\bany\b|[\w)\]]!(?!=)/);
+  }
+});
 
 describePostgres('on PostgreSQL', () => {
   async function startServer() {
@@ -74,17 +91,17 @@ describePostgres('on PostgreSQL', () => {
 
   test('own tables', async () => {
     const { PG_URL } = await startServer();
-    const program = everyBlockOf('docs/recipes/own-tables.md', 'js');
+    const program = everyBlockOf('docs/recipes/own-tables.md', 'ts');
     await expectPrints([program, everyBlockOf('docs/recipes/own-tables.md', 'text')], { PG_URL });
   });
 
   test('two nodes for production become ready, and stop at SIGTERM', async () => {
     const { PG_URL } = await startServer();
-    const [source = ''] = everyBlockOf('docs/recipes/postgres.md', 'js');
+    const [source = ''] = everyBlockOf('docs/recipes/postgres.md', 'ts');
     const shared = { ...process.env, PG_URL, HOST: '127.0.0.1', CLUSTER_SECRET: 'x'.repeat(32) };
     const nodes = [];
     for (const port of [await freePort(), await freePort()]) {
-      const node = runProgram(source, { env: { ...shared, HEALTH_PORT: `${port}` } });
+      const node = run(source, { ...shared, HEALTH_PORT: `${port}` });
       await node.until(/^serving$/m);
       expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(200);
       nodes.push(node);

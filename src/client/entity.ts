@@ -15,9 +15,8 @@ import { type EntitySnapshot, type Parts, reusing, snapshotOf } from './snapshot
 
 export interface AskOptions {
   /**
-   * An idempotency key: this caller's events with the same key run only once. Default: random.
-   *
-   * It has at most 128 characters.
+   * An idempotency key: this caller's events with the same key run only once. It has at most 128
+   * characters. Default: random.
    */
   readonly once?: string;
   /**

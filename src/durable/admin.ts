@@ -47,9 +47,8 @@ export interface RetryOptions<TEvent = AnyEventObject> extends AskOptions {
 export interface ForgetOptions extends AskOptions {
   /**
    * If true, `forget` also deletes the messages that wait in the entity's inbox, and does not keep
-   * them as dead letters. Default: false, which leaves them to a new entity with the same key.
-   *
-   * A purge that is interrupted can leave its key halted. Repeat it.
+   * them as dead letters. A purge that is interrupted can leave its key halted. Repeat it. Default:
+   * false, which leaves them to a new entity with the same key.
    */
   readonly purge?: boolean | undefined;
 }

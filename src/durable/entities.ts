@@ -300,9 +300,8 @@ export interface Filter<TKind extends AnyKind> {
    */
   readonly status?: 'active' | 'done' | 'halted';
   /**
-   * Only entities that have been in their current state for at least this long.
-   *
-   * A change of the context does not restart that time.
+   * Only entities that have been in their current state for at least this long. A change of the
+   * context does not restart that time.
    */
   readonly olderThanMs?: number;
 }
@@ -333,9 +332,7 @@ export interface SortedPage<TSort extends string> {
   /** Only entities whose sort value is lower than this. */
   readonly below?: number | undefined;
   /**
-   * The `cursor` of the last item of the previous page.
-   *
-   * It stays valid if that entity is gone.
+   * The `cursor` of the last item of the previous page. It stays valid if that entity is gone.
    */
   readonly after?: string | undefined;
   /** The maximum number of items on the page. Default: 100. At most 1,000. */

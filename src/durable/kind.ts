@@ -39,9 +39,8 @@ export interface KindOptions<
   TFeed extends string = string,
 > extends Tuning {
   /**
-   * The name of the kind, the same on all nodes. Entities are stored under it.
-   *
-   * It has at most 255 bytes, and no slash.
+   * The name of the kind, the same on all nodes. Entities are stored under it. It has at most 255
+   * bytes, and no slash.
    */
   readonly name: TName;
   /**
@@ -216,9 +215,7 @@ export interface KindOptions<
   } & { readonly [TKey in TIndexName]?: unknown };
   /**
    * The sort orders that `list` offers, by name. Each entity's sort values are stored with its
-   * state.
-   *
-   * A kind has at most 8 sorts. In other respects a sort behaves like an index.
+   * state. A kind has at most 8 sorts. In other respects a sort behaves like an index.
    */
   readonly sort?: {
     readonly [TKey in TSort]: {

@@ -33,10 +33,9 @@ export interface Tuning {
    */
   readonly idleMs?: number | undefined;
   /**
-   * An entity that has reached a final state is deleted after this time. Default: never.
-   *
-   * Its history is deleted with it. A repeated `create` then makes a new entity, which does its
-   * work again.
+   * An entity that has reached a final state is deleted after this time. Its history is deleted
+   * with it. A repeated `create` then makes a new entity, which does its work again. Default:
+   * never.
    */
   readonly forgetAfterMs?: number | undefined;
   /** How long an idempotency key (`once`) is remembered, to deduplicate retries. Default: a day. */

@@ -30,9 +30,8 @@ export interface FeedOptions {
 export interface Feed {
   /**
    * Stops consuming the feed on this node, and resolves when the running handlers have ended.
-   * Further entries stay in the store, where the handlers of other nodes can take them.
-   *
-   * Never await it inside the handler, since it waits for that handler.
+   * Further entries stay in the store, where the handlers of other nodes can take them. Never await
+   * it inside the handler, since it waits for that handler.
    */
   stop(): Promise<void>;
 }

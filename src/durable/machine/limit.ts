@@ -21,10 +21,8 @@ export interface LimitOptions {
   readonly perGroup?: number | undefined;
   /**
    * How long the permits of a node stay reserved after it has crashed or lost its connection to the
-   * store. Other nodes may use them afterwards. Default: 6 seconds.
-   *
-   * It is at least 3,000. Under faults, `concurrency` holds only for calls that are shorter than
-   * this.
+   * store. Other nodes may use them afterwards. It is at least 3,000. Under faults, `concurrency`
+   * holds only for calls that are shorter than this. Default: 6 seconds.
    */
   readonly graceMs?: number | undefined;
 }

@@ -35,15 +35,13 @@ export interface StepOptions<TInput = unknown> {
    */
   readonly key?: ((args: { readonly input: TInput }) => string) | undefined;
   /**
-   * The number of retries. An error with `retryable: false` is not retried. Default: 10.
-   *
-   * `Infinity` never gives up.
+   * The number of retries. An error with `retryable: false` is not retried. `Infinity` never gives
+   * up. Default: 10.
    */
   readonly retries?: number | undefined;
   /**
-   * The backoff before the first retry. It doubles each time, with jitter. Default: a second.
-   *
-   * The jitter shortens each backoff after the first by up to a quarter.
+   * The backoff before the first retry. It doubles each time, with jitter. The jitter shortens each
+   * backoff after the first by up to a quarter. Default: a second.
    */
   readonly minDelayMs?: number | undefined;
   /**
@@ -68,10 +66,8 @@ export interface StepOptions<TInput = unknown> {
   readonly limit?: Limit | undefined;
   /**
    * Computes the step's group from its input, such as a tenant. Groups that wait for permits are
-   * served in turn.
-   *
-   * It requires `limit` or `concurrency`, and a limit with `perGroup` requires it. The name of a
-   * group has at most 200 characters.
+   * served in turn. It requires `limit` or `concurrency`, and a limit with `perGroup` requires it.
+   * The name of a group has at most 200 characters.
    */
   readonly group?: ((args: { readonly input: TInput }) => string) | undefined;
 }
@@ -103,7 +99,9 @@ const RULES = Symbol.for('chartmesh.step');
  * the reason `interrupted`. An attempt that crashes its process every time halts its entity with a
  * `PoisonError`.
  *
- * In plain XState, a step retries in memory, on the actor's clock and without jitter.
+ * In plain XState, a step retries in memory, without jitter. It uses the actor's clock, which a
+ * test can replace with XState's `SimulatedClock`.
+ *
  * `xstate/graph` traverses a machine without running its steps. `provide` replaces a step together
  * with its options, while the fakes of `testEntities` and `explore` keep them.
  *

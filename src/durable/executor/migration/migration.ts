@@ -58,16 +58,13 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
 export interface Migration<TMachine = AnyStateMachine> {
   /**
    * Maps old state paths to new ones. A state's children, history, delays and invocations move with
-   * it.
-   *
-   * When a state loses its own `id`, name it as `'#id'`.
+   * it. When a state loses its own `id`, name it as `'#id'`.
    */
   readonly states?: Readonly<Record<string, StatePath<TMachine>>>;
   /**
    * Maps the old names of actors in `setup` to new names, as in `{ charge: 'chargeCard' }`. A
-   * renamed actor that is running keeps its idempotency key. Null drops the actor.
-   *
-   * Null also drops the delayed events for those children.
+   * renamed actor that is running keeps its idempotency key. Null drops the actor. Null also drops
+   * the delayed events for those children.
    */
   readonly actors?: Readonly<Record<string, ActorName<TMachine> | null>>;
   /**

@@ -30,7 +30,11 @@ export interface MemoryStoreOptions {
   readonly createTables?: (() => MemoryTables) | undefined;
 }
 
-/** Keeps entities in this process's memory, for tests. Nodes and clusters may share one store. */
+/**
+ * Keeps entities in this process's memory, for tests. Nodes and clusters may share one store.
+ *
+ * The store keeps its entities when a cluster stops, so a test can try a restart or a deploy.
+ */
 export function memoryStore(options: MemoryStoreOptions = {}): MemoryStore {
   return new MemoryStore(options);
 }

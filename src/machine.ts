@@ -7,7 +7,7 @@ export type { StepArgs } from './durable/machine/attempts.ts';
 export { cron } from './durable/machine/cron.ts';
 export { withDeferred } from './durable/machine/defer.ts';
 export { isDefiniteFailure } from './durable/machine/definite-failure.ts';
-export { type Limit, type LimitOptions, limit } from './durable/machine/limit.ts';
+export { type Limit, type LimitOptions, limit, type Rate } from './durable/machine/limit.ts';
 export { now, scheduledAt } from './durable/machine/now.ts';
 export {
   type AskEntityOptions,

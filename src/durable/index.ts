@@ -61,8 +61,10 @@ export type {
 export type { OpenQuestion, OpenStep } from './executor/shown-work.ts';
 export type { Feed, FeedOptions } from './feed/feeds.ts';
 export { type AnyKind, defineKind, type Kind, type KindOptions } from './kind.ts';
+export { type Limits, limits, type PauseOptions } from './limits.ts';
 export type * from './machine/action-key.ts';
 export type { EntityOptions, ServeOptions } from './options.ts';
+export type { LimitStatus } from './permits/limit-queries.ts';
 export type { EntityDeadLetter } from './query/dead-letter-queries.ts';
 export type { HistoryNote } from './record/notes.ts';
 export type { HistoryEntry } from './record/transition-entry.ts';

@@ -65,6 +65,14 @@ export const PERMITS = {
   transitShare: 0.05,
   /** The starts of a window are stored in this many steps, so that a daily quota stays small. */
   windowSteps: 250,
+  /** The most windows in the option `rate`. Each adds its own steps to the ledger. */
+  maxWindows: 5,
+  /** The longest window of `groupRate`, and the most groups whose starts the ledger records. */
+  maxGroupWindowMs: 10_000,
+  maxRatedGroups: 256,
+  maxPriority: 9,
+  /** How often `pause` or `resume` may lose the compare-and-swap before the call is retried. */
+  maxPauseConflicts: 20,
   /** The most permits of a node whose attempts have yet to start. Each loads an entity. */
   maxUnstarted: 256,
   /** A node reports this many of its waiting groups, which bounds the size of the ledger. */

@@ -18,7 +18,7 @@ export function idOfOnce(once: string): string {
 }
 
 /** Validates the option `by`, and returns it. @throws InvalidEntityOptionError */
-export function checkBy(by: string | undefined): string | undefined {
+export function checkBy(by: unknown): string | undefined {
   return by === undefined ? undefined : checked('by', by);
 }
 

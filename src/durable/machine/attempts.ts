@@ -6,7 +6,7 @@ import { type AbortCause, abortError, StepError } from '../../errors/steps.ts';
 import { fieldsOf } from '../../fields.ts';
 import { STEPS } from '../../limits/steps.ts';
 import { FIXED } from '../../limits.ts';
-import type { Limit } from './limit.ts';
+import type { AnyLimit } from './limit.ts';
 
 export interface StepArgs<TInput, TProgress = unknown> {
   readonly input: TInput;
@@ -58,8 +58,9 @@ export interface StepRules {
   readonly timeoutMs: number;
   readonly reportMs: number;
   readonly concurrency: number;
-  readonly limit?: Limit | undefined;
+  readonly limit?: AnyLimit | undefined;
   readonly group?: ((args: { readonly input: unknown }) => string) | undefined;
+  readonly priority?: number | ((args: { readonly input: unknown }) => number) | undefined;
 }
 
 /** Whether the step has a `limit` or a `concurrency`, so that its attempts may have to queue. */
@@ -84,15 +85,18 @@ export interface AttemptOwner {
    * late report cannot replace that of a newer attempt.
    */
   reported(progress: unknown): void;
-  /** Called when the step's function has settled, which may be long after the timeout or abort. */
-  settled(): void;
+  /**
+   * Called when the step's function has settled, which may be long after the timeout or abort.
+   * `pauseMs` is how long its error pauses the step's limit (`pauseOnRetryAfter`), or else 0.
+   */
+  settled(pauseMs: number): void;
 }
 
 export type AttemptArgs = Omit<StepArgs<unknown>, 'signal' | 'report'>;
 
 /** Runs one attempt within its timeout. Returns a function that aborts it. */
 export function runAttempt<TTimer>(
-  { run, timeoutMs }: StepRules,
+  { run, timeoutMs, limit }: StepRules,
   { input, key, attempt, progress }: AttemptArgs,
   timers: Timers<TTimer>,
   owner: AttemptOwner,
@@ -115,8 +119,8 @@ export function runAttempt<TTimer>(
     owner.failed(error);
   };
   const timer = timers.setTimeout(() => end(timeOut), timeoutMs);
-  const settle = (finish: () => void) => {
-    owner.settled();
+  const settle = (finish: () => void, pauseMs = 0) => {
+    owner.settled(pauseMs);
     end(finish);
   };
   const report = (value: unknown) => {
@@ -124,7 +128,8 @@ export function runAttempt<TTimer>(
   };
   new Promise((resolve) => resolve(run({ input, key, attempt, signal, progress, report }))).then(
     (output) => settle(() => owner.succeeded(output)),
-    (error) => settle(() => owner.failed(error)),
+    (error) =>
+      settle(() => owner.failed(error), limit?.pauseOnRetryAfter ? retryAfterMsOf(error) : 0),
   );
   return (cause) => end(() => controller.abort(abortError(cause)));
 }
@@ -151,7 +156,11 @@ export function retryDelayMs(
 ): number {
   const wholeMs = minDelayMs === 0 ? 0 : Math.min(maxDelayMs, minDelayMs * 2 ** (counted - 1));
   const backoffMs = Math.max(minDelayMs, wholeMs * (1 - STEPS.jitterShare * jitter));
+  return Math.max(backoffMs, retryAfterMsOf(error));
+}
+
+function retryAfterMsOf(error: unknown): number {
   const { retryAfterMs } = fieldsOf(error);
-  const isLonger = typeof retryAfterMs === 'number' && retryAfterMs > backoffMs;
-  return isLonger ? Math.min(Math.ceil(retryAfterMs), FIXED.maxTimerMs) : backoffMs;
+  const isValid = typeof retryAfterMs === 'number' && retryAfterMs > 0;
+  return isValid ? Math.min(Math.ceil(retryAfterMs), FIXED.maxTimerMs) : 0;
 }

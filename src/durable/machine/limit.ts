@@ -6,19 +6,36 @@ import { fieldsOf } from '../../fields.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import { FIXED } from '../../limits.ts';
 
-export interface LimitOptions {
+/** At most `count` attempts start within any window of `perMs` milliseconds. */
+export interface Rate {
+  readonly count: number;
+  readonly perMs: number;
+}
+
+export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
   /** The most attempts that run at once. Default: no limit. */
   readonly concurrency?: number | undefined;
   /**
-   * At most `count` attempts start within any window of `perMs`. Default: no limit.
+   * At most `count` attempts start within any window of `perMs`. Of a list with up to five windows,
+   * such as one for a second and one for a day, all apply. Default: no limit.
    *
    * The rate is measured by the clock of the store. It holds through crashes and outages, because
    * no attempt starts without the store. It allows up to 50 ms for a request to reach the provider.
    * A backlog drains a few percent slower than the rate, and more so on a busy machine.
    */
-  readonly rate?: { readonly count: number; readonly perMs: number } | undefined;
+  readonly rate?: TRate | undefined;
   /** The most attempts of one `group` that run at once. Default: no limit. */
   readonly perGroup?: number | undefined;
+  /**
+   * A rate for each `group`, with a window of at most 10 seconds. At most 256 groups start attempts
+   * within one window, and the others wait. Default: no limit.
+   */
+  readonly groupRate?: Rate | undefined;
+  /**
+   * If true, an attempt that fails with a `retryAfterMs` pauses the whole limit for that long, on
+   * all nodes. Running attempts finish. `limits(cluster).resume` ends the pause. Default: false.
+   */
+  readonly pauseOnRetryAfter?: boolean | undefined;
   /**
    * How long the permits of a node stay reserved after it has crashed or lost its connection to the
    * store. Other nodes may use them afterwards. It is at least 3,000. Under faults, `concurrency`
@@ -34,11 +51,14 @@ export interface LimitOptions {
 const IS_LIMIT = Symbol.for('chartmesh.limit');
 
 /** The result of `limit()`, for the option `limit` of a step. */
-export interface Limit extends LimitOptions {
+export interface Limit<TRate extends Rate | readonly Rate[] = Rate> extends LimitOptions<TRate> {
   readonly name: string;
   readonly graceMs: number;
 }
 
+export type AnyLimit = Limit<Rate | readonly Rate[]>;
+
+const OPTIONS = ['concurrency', 'rate', 'perGroup', 'groupRate', 'pauseOnRetryAfter', 'graceMs'];
 const NAME = /^[\w.:/-]{1,100}$/;
 
 /**
@@ -78,29 +98,66 @@ const NAME = /^[\w.:/-]{1,100}$/;
  *
  * @throws InvalidArgumentError
  */
-export function limit(name: string, options: LimitOptions): Limit {
+export function limit<TRate extends Rate | readonly Rate[] = Rate>(
+  name: string,
+  options: LimitOptions<TRate>,
+): Limit<TRate>;
+export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]>): AnyLimit {
   if (typeof name !== 'string' || !NAME.test(name)) {
     const rule = 'has 1 to 100 ASCII letters, digits and _.:/-';
     throw new InvalidArgumentError(`the name of a limit ${rule}, got ${preview(name)}`, 'name');
   }
-  checkNames('the options of limit', options, ['concurrency', 'rate', 'perGroup', 'graceMs']);
-  const { concurrency, rate, perGroup, graceMs = PERMITS.graceMs } = options;
-  if (concurrency === undefined && rate === undefined && perGroup === undefined) {
-    throw new InvalidArgumentError(`the limit '${name}' needs concurrency, rate or perGroup`);
+  checkNames('the options of limit', options, OPTIONS);
+  const { concurrency, rate, perGroup, groupRate, pauseOnRetryAfter } = options;
+  const { graceMs = PERMITS.graceMs } = options;
+  if ([concurrency, rate, perGroup, groupRate].every((each) => each === undefined)) {
+    throw new InvalidArgumentError(
+      `the limit '${name}' needs concurrency, rate, perGroup or groupRate`,
+    );
+  }
+  if (pauseOnRetryAfter !== undefined && typeof pauseOnRetryAfter !== 'boolean') {
+    const reason = `pauseOnRetryAfter must be true or false, got ${preview(pauseOnRetryAfter)}`;
+    throw new InvalidArgumentError(reason, 'pauseOnRetryAfter');
   }
   if (concurrency !== undefined) checkWhole('concurrency', concurrency, 1);
   if (perGroup !== undefined) checkWhole('perGroup', perGroup, 1);
   checkWhole('graceMs', graceMs, PERMITS.minGraceMs, FIXED.maxTimerMs);
-  if (rate !== undefined) {
-    checkNames('the settings of rate', rate, ['count', 'perMs']);
-    checkWhole('rate.count', rate.count, 1);
-    checkWhole('rate.perMs', rate.perMs, 1, FIXED.maxTimerMs);
-  }
-  const rules = { name, concurrency, rate: rate && Object.freeze({ ...rate }), perGroup, graceMs };
+  const rules = {
+    name,
+    concurrency,
+    rate: rate === undefined ? undefined : checkedRates(rate),
+    perGroup,
+    graceMs,
+    ...(groupRate !== undefined && {
+      groupRate: checkedRate('groupRate', groupRate, PERMITS.maxGroupWindowMs),
+    }),
+    ...(pauseOnRetryAfter && { pauseOnRetryAfter }),
+  };
   return Object.freeze(Object.defineProperty(rules, IS_LIMIT, { value: true }));
 }
 
-export function isLimit(value: unknown): value is Limit {
+/** The windows of the option `rate`, as a list. */
+export function ratesOf({ rate }: Pick<AnyLimit, 'rate'>): readonly Rate[] {
+  return [rate ?? []].flat();
+}
+
+function checkedRates(rate: Rate | readonly Rate[]): Rate | readonly Rate[] {
+  if (!Array.isArray(rate)) return checkedRate('rate', rate as Rate, FIXED.maxTimerMs);
+  if (rate.length === 0 || rate.length > PERMITS.maxWindows) {
+    const reason = `rate must have 1 to ${PERMITS.maxWindows} windows, got ${rate.length}`;
+    throw new InvalidArgumentError(reason, 'rate');
+  }
+  return Object.freeze([...rate].map((each) => checkedRate('rate', each, FIXED.maxTimerMs)));
+}
+
+function checkedRate(name: string, rate: Rate, maxWindowMs: number): Rate {
+  checkNames(`the settings of ${name}`, rate, ['count', 'perMs']);
+  checkWhole(`${name}.count`, rate.count, 1);
+  checkWhole(`${name}.perMs`, rate.perMs, 1, maxWindowMs);
+  return Object.freeze({ ...rate });
+}
+
+export function isLimit(value: unknown): value is AnyLimit {
   return Reflect.get(fieldsOf(value), IS_LIMIT) === true;
 }
 

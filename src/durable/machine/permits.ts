@@ -1,7 +1,7 @@
 /** A semaphore for the attempts of steps: an attempt needs a permit to run, or queues for one. */
 import { STEPS } from '../../limits/steps.ts';
 import type { Timers } from './attempts.ts';
-import { type Queued, TicketQueue } from './ticket-queue.ts';
+import { type Position, type Queued, TicketQueue } from './ticket-queue.ts';
 
 export interface TicketHolder {
   /**
@@ -23,14 +23,16 @@ export interface TicketHolder {
 export class Ticket implements Queued {
   readonly permits: Permits;
   readonly group: string;
+  readonly priority: number;
   readonly queuedAt: number;
   holder: TicketHolder;
   arrival = 0;
   index = -1;
 
-  constructor(permits: Permits, group: string, queuedAt: number, holder: TicketHolder) {
+  constructor(permits: Permits, { group, priority, queuedAt }: Position, holder: TicketHolder) {
     this.permits = permits;
     this.group = group;
+    this.priority = priority;
     this.queuedAt = queuedAt;
     this.holder = holder;
   }
@@ -39,8 +41,12 @@ export class Ticket implements Queued {
     return this.index >= 0;
   }
 
-  /** Releases the permit, or cancels the wait for it. A second call has no effect. */
-  release(): void {
+  /**
+   * Releases the permit, or cancels the wait for it. A second call has no effect. `pauseMs` first
+   * pauses the limit, so that the freed permit starts no other attempt.
+   */
+  release(pauseMs = 0): void {
+    if (pauseMs > 0) this.permits.pause(pauseMs);
     this.permits.leave(this);
   }
 }
@@ -72,6 +78,9 @@ export abstract class Permits {
   abstract start(ticket: Ticket): boolean;
 
   abstract leave(ticket: Ticket): void;
+
+  /** Starts no attempt for at least this long. */
+  abstract pause(pauseMs: number): void;
 
   /** The tickets of the attempts that hold a permit. */
   protected abstract get running(): Iterable<Ticket>;

@@ -1,8 +1,9 @@
-/** Computes the idempotency key and the group of a step from its input, and validates them. */
+/** Computes a step's idempotency key and its place in a queue from its input, and validates them. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { PERMITS, STEPS } from '../../limits/steps.ts';
 import type { StepRules } from './attempts.ts';
+import type { Position } from './ticket-queue.ts';
 
 /**
  * Calls the step's option `key` with its input, and returns that idempotency key. Returns undefined
@@ -20,6 +21,21 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
   throw new InvalidArgumentError(`the key of a step must be ${rule}, got ${preview(key)}`, 'key');
 }
 
+/** @throws InvalidArgumentError, and what the options `group` and `priority` throw */
+export function positionOf(rules: StepRules, input: unknown, queuedAt: number): Position {
+  const { priority = 0 } = rules;
+  const computed = typeof priority === 'function' ? priority({ input }) : priority;
+  return { group: groupOf(rules, input), priority: checkedPriority(computed), queuedAt };
+}
+
+export function checkedPriority(priority: unknown): number {
+  const isWhole = typeof priority === 'number' && Number.isInteger(priority);
+  if (isWhole && priority >= 0 && priority <= PERMITS.maxPriority) return priority;
+  const rule = `a whole number from 0 to ${PERMITS.maxPriority}`;
+  const reason = `the priority of a step must be ${rule}, got ${preview(priority)}`;
+  throw new InvalidArgumentError(reason, 'priority');
+}
+
 /**
  * Calls the step's option `group` with its input, and returns the step's group, such as a tenant.
  * Groups that wait for permits are served in turn. Returns the empty string if the step lacks the
@@ -27,7 +43,7 @@ export function ownKeyOf({ key: keyOf }: StepRules, input: unknown): string | un
  *
  * @throws InvalidArgumentError, and what the option throws
  */
-export function groupOf({ group: compute }: StepRules, input: unknown): string {
+function groupOf({ group: compute }: StepRules, input: unknown): string {
   const group: unknown = compute ? compute({ input }) : '';
   if (typeof group === 'string' && group.length <= PERMITS.maxGroupLength) return group;
   const rule = `a string of at most ${PERMITS.maxGroupLength} characters`;

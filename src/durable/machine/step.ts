@@ -20,10 +20,10 @@ import {
   type StepRules,
   type Timers,
 } from './attempts.ts';
-import { isLimit, type Limit } from './limit.ts';
+import { type AnyLimit, isLimit } from './limit.ts';
 import { LocalPermits } from './local-permits.ts';
 import { type Permits, Ticket } from './permits.ts';
-import { groupOf, ownKeyOf } from './step-key.ts';
+import { checkedPriority, ownKeyOf, positionOf } from './step-key.ts';
 
 export interface StepOptions<TInput = unknown> {
   /**
@@ -63,13 +63,19 @@ export interface StepOptions<TInput = unknown> {
   /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
   /** A `limit()` for the whole cluster, in place of `concurrency`. Several steps may share it. */
-  readonly limit?: Limit | undefined;
+  readonly limit?: AnyLimit | undefined;
   /**
    * Computes the step's group from its input, such as a tenant. Groups that wait for permits are
    * served in turn. It requires `limit` or `concurrency`, and a limit with `perGroup` requires it.
    * The name of a group has at most 200 characters.
    */
   readonly group?: ((args: { readonly input: TInput }) => string) | undefined;
+  /**
+   * From 0 to 9, or a function that computes it from the input. Of the steps that wait for a
+   * permit, the highest priority goes first, across groups and nodes. Low priorities can starve.
+   * To finish begun workflows first, give their later steps a higher priority. Default: 0.
+   */
+  readonly priority?: number | ((args: { readonly input: TInput }) => number) | undefined;
 }
 
 /**
@@ -154,14 +160,17 @@ export function rulesOf(logic: AnyActorLogic): StepRules | undefined {
  * The semaphores that limit steps outside an entity, as in an actor from XState's `createActor`.
  *
  * The outer map is keyed by the step's `limit()`, or by the step's rules if it has no limit. If the
- * limit has a `rate`, the inner map holds one semaphore per XState clock, so that tests with
+ * limit depends on time, the inner map holds one semaphore per XState clock, so that tests with
  * separate clocks do not use up each other's rate. Otherwise it holds a single semaphore.
  */
 const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 
+const isTimed = ({ rate, groupRate, pauseOnRetryAfter }: AnyLimit) =>
+  Boolean(rate ?? groupRate ?? pauseOnRetryAfter);
+
 function plainPermitsOf(rules: StepRules, clock: ActorClock): Permits {
   const owner = rules.limit ?? rules;
-  const scope = rules.limit?.rate ? clock : owner;
+  const scope = rules.limit && isTimed(rules.limit) ? clock : owner;
   const byScope = plainPermits.get(owner) ?? new WeakMap<object, Permits>();
   const permitClock = {
     now: () => clock.now?.() ?? plainDate(),
@@ -181,7 +190,8 @@ function runWithRetries(
   { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
 ): Promise<unknown> {
   return new Promise((succeeded, reject) => {
-    const group = groupOf(rules, input);
+    // Give every attempt the same `queuedAt`, 0, so that permits are granted in arrival order.
+    const position = positionOf(rules, input, 0);
     let cancel: () => void;
     let progress: unknown;
     const reported = (value: unknown) => {
@@ -196,9 +206,8 @@ function runWithRetries(
         );
         cancel = () => timers.clearTimeout(timer);
       };
-      const leave = () => ticket.release();
-      // Give every attempt the same `queuedAt`, 0, so that permits are granted in arrival order.
-      const ticket = new Ticket(permits, group, 0, {
+      const leave = (pauseMs?: number) => ticket.release(pauseMs);
+      const ticket = new Ticket(permits, position, {
         granted: () => {
           const owner = { succeeded, failed, reported, settled: leave };
           cancel = () => {};
@@ -225,7 +234,7 @@ const DELAY_RULE = [
 ] as const;
 
 const NUMBERS: Record<
-  Exclude<keyof StepOptions, 'key' | 'group' | 'limit'>,
+  Exclude<keyof StepOptions, 'key' | 'group' | 'limit' | 'priority'>,
   readonly [(value: number) => boolean, string]
 > = {
   retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
@@ -240,7 +249,7 @@ function checked(options: StepOptions): StepOptions {
   if (typeof options !== 'object' || options === null) {
     throw new InvalidArgumentError(`the options of step are an object, got ${preview(options)}`);
   }
-  const names = ['key', ...Object.keys(NUMBERS), 'limit', 'group'];
+  const names = ['key', ...Object.keys(NUMBERS), 'limit', 'group', 'priority'];
   const unknown = unknownName(Object.keys(options), names);
   if (unknown !== null) throw new InvalidArgumentError(`step has an ${unknown}`);
   for (const name of ['key', 'group'] as const) {
@@ -257,7 +266,7 @@ function checked(options: StepOptions): StepOptions {
   return options;
 }
 
-function checkQueueing({ concurrency, limit, group }: StepOptions): void {
+function checkQueueing({ concurrency, limit, group, priority }: StepOptions): void {
   if (limit !== undefined && !isLimit(limit)) {
     const reason = `limit must come from limit(name, options), got ${preview(limit)}`;
     throw new InvalidArgumentError(reason, 'limit');
@@ -266,11 +275,14 @@ function checkQueueing({ concurrency, limit, group }: StepOptions): void {
     const reason = 'a step has either limit or concurrency: move concurrency into its limit()';
     throw new InvalidArgumentError(reason, 'concurrency');
   }
-  if (group !== undefined && limit === undefined && concurrency === undefined) {
-    throw new InvalidArgumentError('group needs limit or concurrency, or no step waits', 'group');
+  for (const [name, value] of Object.entries({ group, priority })) {
+    if (value === undefined || limit !== undefined || concurrency !== undefined) continue;
+    throw new InvalidArgumentError(`${name} needs limit or concurrency, or no step waits`, name);
   }
-  if (limit?.perGroup !== undefined && group === undefined) {
-    const reason = `the limit '${limit.name}' has perGroup, so the step needs a group`;
+  if (priority !== undefined && typeof priority !== 'function') checkedPriority(priority);
+  for (const name of ['perGroup', 'groupRate'] as const) {
+    if (limit?.[name] === undefined || group !== undefined) continue;
+    const reason = `the limit '${limit.name}' has ${name}, so the step needs a group`;
     throw new InvalidArgumentError(reason, 'group');
   }
 }
@@ -284,6 +296,7 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
     key,
     limit,
     group,
+    priority,
     retries = STEPS.retries,
     minDelayMs = Math.min(STEPS.minDelayMs, options.maxDelayMs ?? STEPS.minDelayMs),
     maxDelayMs = Math.max(STEPS.maxDelayMs, minDelayMs),
@@ -292,7 +305,8 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
     concurrency = Number.POSITIVE_INFINITY,
   } = options;
   if (maxDelayMs >= minDelayMs) {
-    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, concurrency, limit, group };
+    const queueing = { concurrency, limit, group, priority };
+    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, ...queueing };
   }
   const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
   throw new InvalidArgumentError(reason, 'maxDelayMs');

@@ -1,13 +1,20 @@
 /**
- * The queue of step attempts that wait for a permit on one node. Each attempt belongs to a group,
- * such as a tenant, which the step's option `group` computes. The groups take turns, and within a
- * group the attempt that has waited longest gets the next permit.
+ * The queue of step attempts that wait for a permit on one node. The highest priority goes first.
+ * Within a priority, the groups (such as tenants) take turns, and within a group the attempt that
+ * has waited longest gets the next permit.
  */
 
-export interface Queued {
+export interface Position {
   readonly group: string;
+  readonly priority: number;
   /** When the step began to wait, in milliseconds since 1970. */
   readonly queuedAt: number;
+}
+
+/** The attempts that wait with one group and one priority. */
+export type Lane = readonly [group: string, priority: number, count: number];
+
+export interface Queued extends Position {
   /**
    * The item's position in the order of arrival, which `TicketQueue` sets. It orders items with the
    * same `queuedAt`.
@@ -22,10 +29,10 @@ export interface Queued {
 
 export class TicketQueue<T extends Queued> {
   /**
-   * The waiting items of each group, as a binary min-heap with the oldest on top. Groups are served
-   * round-robin, in the order of this map.
+   * For each priority, the waiting items of each group, as a binary min-heap with the oldest on
+   * top. Groups are served round-robin, in the order of their map.
    */
-  readonly #groups = new Map<string, T[]>();
+  readonly #byPriority: (Map<string, T[]> | undefined)[] = [];
   #size = 0;
   #arrivals = 0;
 
@@ -33,17 +40,19 @@ export class TicketQueue<T extends Queued> {
     return this.#size;
   }
 
-  /**
-   * Yields each group with its number of waiting items, in the order in which the groups will be
-   * served.
-   */
-  *groups(): Iterable<readonly [group: string, waiters: number]> {
-    for (const [group, heap] of this.#groups) yield [group, heap.length];
+  /** Yields the lanes in the order in which they will be served. */
+  *lanes(): Iterable<Lane> {
+    for (let priority = this.#byPriority.length - 1; priority >= 0; priority -= 1) {
+      for (const [group, heap] of this.#byPriority[priority] ?? []) {
+        yield [group, priority, heap.length];
+      }
+    }
   }
 
   add(item: T): void {
-    const heap = this.#groups.get(item.group) ?? [];
-    this.#groups.set(item.group, heap);
+    const groups = this.#byPriority[item.priority] ?? new Map<string, T[]>();
+    const heap = groups.get(item.group) ?? [];
+    this.#byPriority[item.priority] = groups.set(item.group, heap);
     this.#arrivals += 1;
     this.#size += 1;
     item.arrival = this.#arrivals;
@@ -52,27 +61,29 @@ export class TicketQueue<T extends Queued> {
 
   /** Removes an item. Returns false if it is not in the queue. */
   remove(item: T): boolean {
-    const heap = this.#groups.get(item.group);
+    const groups = this.#byPriority[item.priority];
+    const heap = groups?.get(item.group);
     const { index } = item;
     if (index < 0 || heap?.[index] !== item) return false;
     const last = heap.pop() ?? item;
     if (last !== item) siftUp(heap, last, sinkGap(heap, index));
-    if (heap.length === 0) this.#groups.delete(item.group);
+    if (heap.length === 0) groups?.delete(item.group);
     item.index = -1;
     this.#size -= 1;
     return true;
   }
 
   /**
-   * Removes and returns the oldest item of the group. The group then moves to the end of the
-   * round-robin order.
+   * Removes and returns the group's oldest item of its highest priority. The group then moves to
+   * the end of the round-robin order.
    */
   take(group: string): T | undefined {
-    const heap = this.#groups.get(group);
+    const groups = this.#byPriority.findLast((each) => each?.has(group));
+    const heap = groups?.get(group);
     const first = heap?.[0];
     if (heap === undefined || first === undefined) return undefined;
     this.remove(first);
-    if (this.#groups.delete(group)) this.#groups.set(group, heap);
+    if (groups?.delete(group)) groups.set(group, heap);
     return first;
   }
 }

@@ -1,80 +1,29 @@
 /**
- * The shared state of one `limit()`, and the pure function by which a node updates it. Nodes
- * replace the ledger in the store by compare-and-swap, so it has no owner that could fail.
+ * The pure function by which a node updates the shared state of one `limit()`. Nodes replace the
+ * ledger in the store by compare-and-swap, so it has no owner that could fail.
  *
  * A node always writes the totals of what it holds and wants, and never an increment. It also gets
  * permits only through its own writes. So a lost or repeated write cannot leak a permit.
  */
+
 import { PERMITS } from '../../limits/steps.ts';
-import type { LimitOptions } from '../machine/limit.ts';
-
-export type GroupCounts = readonly (readonly [group: string, count: number])[];
-
-export interface Rules extends LimitOptions {
-  readonly graceMs: number;
-}
-
-/**
- * One node's entry in the ledger of a limit: the permits that it holds, and those that it wants.
- */
-export interface Report {
-  /** Identifies the node in the ledger. It is random, and new for each run of the node. */
-  readonly id: number;
-  readonly node: string;
-  /**
-   * The options with which the node's steps have defined this limit. Normally there is one set, but
-   * several calls of `limit()` may use the same name. If the options differ, within a node or
-   * between nodes as during a deploy, all of them are enforced.
-   */
-  readonly rules: readonly Rules[];
-  /**
-   * How many permits the node holds for each group. A group is the string that a step's option
-   * `group` returns, such as a tenant. The permits count against `concurrency` and `perGroup`.
-   */
-  readonly held: GroupCounts;
-  /**
-   * The number of this node's step attempts that are about to start or have only just started. They
-   * are added to `starts` only later, so this field makes them count against the rate limit until
-   * then.
-   */
-  readonly reserved: number;
-  /** The number of attempts that have started on the node so far. */
-  readonly starts: number;
-  readonly wants: GroupCounts;
-}
-
-interface Member extends Report {
-  /**
-   * The time in milliseconds since the node of this entry last wrote the ledger. Outages of the
-   * store are not counted.
-   */
-  readonly silentMs: number;
-}
-
-export interface Ledger {
-  /** The time of the last write, by the store's clock. */
-  readonly at: number;
-  /**
-   * The nodes that hold or want permits, in round-robin order: a node that gets a permit moves to
-   * the end.
-   */
-  readonly members: readonly Member[];
-  /** The groups (such as tenants) that wait for permits, in the order in which they get them. */
-  readonly groups: readonly string[];
-  /**
-   * The rate limit's log of recently started step attempts, as pairs of a time (rounded up) and a
-   * count, oldest first. It reaches back as far as the longest window (`rate.perMs`) in use.
-   */
-  readonly starts: readonly (readonly [at: number, count: number])[];
-}
-
-export const EMPTY_LEDGER: Ledger = { at: 0, members: [], groups: [], starts: [] };
-
-/** An estimate of the store's clock: its current time lies between these bounds. */
-export interface StoreTime {
-  readonly earliest: number;
-  readonly latest: number;
-}
+import type { Lane } from '../machine/ticket-queue.ts';
+import { allocate } from './allocation.ts';
+import { GroupRates } from './group-rates.ts';
+import {
+  graceMsOf,
+  isActive,
+  type Ledger,
+  limitsConcurrency,
+  limitsRate,
+  type Member,
+  merged,
+  type Report,
+  rotate,
+  type StoreTime,
+  sum,
+} from './ledger-state.ts';
+import { logStarts, rateRoom } from './rate-log.ts';
 
 export interface Update {
   readonly ledger: Ledger;
@@ -86,23 +35,25 @@ export interface Update {
   /** The ids of the other nodes that could take free permits now, and so should be notified. */
   readonly entitled: readonly string[];
   /**
-   * The time in milliseconds until the rate limit may allow another start. It is infinite if there
-   * is no rate limit.
+   * The time in milliseconds until a rate or the end of a pause may allow another start. It is
+   * infinite without either.
    */
   readonly rateWaitMs: number;
 }
 
-const NO_LIMIT = Number.POSITIVE_INFINITY;
-
-export function updateLedger(old: Ledger, report: Report, time: StoreTime): Update {
+/** `pauseMs` makes the limit pause for at least that long from now. */
+export function updateLedger(old: Ledger, report: Report, time: StoreTime, pauseMs = 0): Update {
   const { members: all, unlogged } = withReport(old, report, time);
-  const rules = all.flatMap((member) => member.rules);
-  const starts = logStarts(old.starts, unlogged, rules, time);
+  const rates = all.flatMap(({ rules }) => rules.flatMap(({ rate }) => rate ?? []));
+  const starts = logStarts(old.starts, unlogged, rates, time);
+  const groupRates = GroupRates.after(old, all, time);
+  const pause = pauseOf(old, pauseMs, time);
   const wanted = new Set(all.flatMap(({ wants }) => wants.map(([group]) => group)));
   const groups = new Set([...old.groups.filter((group) => wanted.has(group)), ...wanted]);
-  const rate = rateRoom(starts, rules, time.earliest);
+  const rate = rateRoom(starts, rates, time.earliest);
   const reserved = sum(all.map((member) => member.reserved));
-  const allocations = allocate(all, groups, Math.min(rate.room - reserved, PERMITS.maxUnstarted));
+  const room = pause ? 0 : Math.min(rate.room - reserved, PERMITS.maxUnstarted);
+  const allocations = allocate(all, groups, room, groupRates);
 
   // Grant only the permits of the reporting node. The permits that were allocated to other nodes
   // stay free, and those nodes take them with their own writes.
@@ -118,37 +69,21 @@ export function updateLedger(old: Ledger, report: Report, time: StoreTime): Upda
   // its lower bound, but no less than the previous write's timestamp (`old.at`). If even the upper
   // bound is before `old.at`, the store's clock was set back, so the timestamp goes back too.
   const at = old.at > time.latest ? time.earliest : Math.max(old.at, time.earliest);
+  const ledger = { at, members: members.filter(isActive), groups: [...groups], starts };
+  const groupWaitMs = groupRates.waitMs(report.wants.map(([group]) => group));
   return {
-    ledger: { at, members: members.filter(isActive), groups: [...groups], starts },
+    ledger: { ...ledger, ...groupRates.stored, ...pause },
     granted,
     entitled: [...new Set(entitled.map(({ member }) => member.node))],
-    rateWaitMs: rate.waitMs,
+    rateWaitMs: pause ? pause.pausedUntil - time.earliest : Math.min(rate.waitMs, groupWaitMs),
   };
 }
 
-/**
- * Whether the node holds or wants any permits. A node that does neither is removed from the ledger,
- * and stops writing it.
- */
-export function isActive({ held, reserved, wants }: Report): boolean {
-  return held.length + reserved + wants.length > 0;
-}
-
-export function graceMsOf({ rules }: Pick<Report, 'rules'>): number {
-  return Math.max(...rules.map(({ graceMs }) => graceMs));
-}
-
-export function limitsConcurrency(rules: readonly Rules[]): boolean {
-  return rules.some(({ concurrency, perGroup }) => (concurrency ?? perGroup) !== undefined);
-}
-
-/** The number of permits that each group holds, summed over all nodes. */
-export function heldByGroup(members: readonly Report[]): Map<string, number> {
-  return merged(members.flatMap(({ held }) => held));
-}
-
-export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'): number {
-  return Math.min(...rules.map((each) => each[name] ?? NO_LIMIT));
+/** The ledger's fields for a pause, extended by `pauseMs`. Null if no pause is in effect. */
+function pauseOf({ pausedUntil = 0, pausedBy }: Ledger, pauseMs: number, time: StoreTime) {
+  const until = pauseMs > 0 ? time.latest + Math.ceil(pauseMs) : 0;
+  if (until > pausedUntil) return { pausedUntil: until };
+  return pausedUntil > time.earliest ? { pausedUntil, ...(pausedBy && { pausedBy }) } : null;
 }
 
 /**
@@ -177,94 +112,27 @@ function withReport(old: Ledger, report: Report, time: StoreTime) {
   return { members: members.includes(own) ? members : [...members, own], unlogged };
 }
 
-function logStarts(
-  old: Ledger['starts'],
-  count: number,
-  rules: readonly Rules[],
-  { earliest, latest }: StoreTime,
-): Ledger['starts'] {
-  const windowMs = Math.max(0, ...rules.map(({ rate }) => rate?.perMs ?? 0));
-  if (windowMs === 0) return [];
-  const stepMs = Math.ceil(windowMs / PERMITS.windowSteps);
-  const now = Math.ceil(latest / stepMs) * stepMs;
-  const kept = old.filter(([at]) => at + windowMs > earliest);
-  // Clamp the times to now, in case the store's clock was set back.
-  const log = merged([...kept, [now, count] as const].map(([at, n]) => [Math.min(at, now), n]));
-  return [...log];
-}
-
-/**
- * Applies the rate limits to the log of recently started attempts. Returns:
- * - `room`: how many more attempts may start now.
- * - `waitMs`: the time until the oldest start leaves a limit's window, which may make more room.
- */
-function rateRoom(starts: Ledger['starts'], rules: readonly Rules[], now: number) {
-  let [room, waitMs] = [NO_LIMIT, NO_LIMIT];
-  for (const { rate } of rules) {
-    if (rate === undefined) continue;
-    const within = starts.filter(([at]) => at + rate.perMs > now);
-    room = Math.min(room, rate.count - sum(within.map(([, count]) => count)));
-    waitMs = Math.min(waitMs, (within[0]?.[0] ?? now) + rate.perMs - now);
-  }
-  return { room, waitMs };
-}
-
-/**
- * Distributes the free permits, but no more than `most`. The waiting groups (such as tenants) take
- * turns, round-robin. Within a group, the nodes that want permits take turns too.
- */
-function allocate(members: readonly Member[], rotation: ReadonlySet<string>, most: number) {
-  const rules = members.flatMap((member) => member.rules);
-  const held = heldByGroup(members);
-  const perGroup = lowest(rules, 'perGroup');
-  const free = Math.min(most, lowest(rules, 'concurrency') - sum([...held.values()]));
-  // An active node rewrites the ledger regularly. Skip the nodes that have not done so lately,
-  // since they may be dead. They would never take the permits allocated to them, and the other
-  // nodes would wait in vain.
-  const responsive = members.filter(({ silentMs }) => silentMs < PERMITS.unresponsiveMs);
-  const takers = new Set(responsive.map((member) => ({ member, wants: new Map(member.wants) })));
-  const groups = new Set(rotation);
-  const allocations: { readonly member: Member; readonly group: string }[] = [];
-  // `rotate` moves a group that got a permit to the end of the set. A loop over a `Set` also visits
-  // entries that are added while it runs, so the group comes up again after the others.
-  for (const group of groups) {
-    if (allocations.length >= free) break;
-    const count = held.get(group) ?? 0;
-    const taker = [...takers].find(({ wants }) => (wants.get(group) ?? 0) > 0);
-    if (taker === undefined || count >= perGroup) continue;
-    taker.wants.set(group, (taker.wants.get(group) ?? 0) - 1);
-    held.set(group, count + 1);
-    allocations.push({ member: taker.member, group });
-    rotate(takers, taker);
-    rotate(groups, group);
-  }
-  return allocations;
-}
-
 function withGrants(report: Report, granted: readonly string[]): Report {
-  const { rules, held, reserved, wants } = report;
+  const { rules, held, reserved, reservedBy = [], wants, urgent } = report;
   const change = (by: number) => granted.map((group) => [group, by] as const);
   return {
     ...report,
     held: limitsConcurrency(rules) ? [...merged([...held, ...change(1)])] : held,
-    reserved: rules.some(({ rate }) => rate) ? reserved + granted.length : reserved,
+    reserved: limitsRate(rules) ? reserved + granted.length : reserved,
     wants: [...merged([...wants, ...change(-1)])],
+    ...(rules.some(({ groupRate }) => groupRate) && {
+      reservedBy: [...merged([...reservedBy, ...change(1)])],
+    }),
+    ...(urgent && { urgent: withoutGranted(urgent, granted) }),
   };
 }
 
-/** Adds up the counts of equal keys, and leaves out the sums that are zero or negative. */
-export function merged<Key>(counts: readonly (readonly [Key, number])[]): Map<Key, number> {
-  const sums = new Map<Key, number>();
-  for (const [key, count] of counts) sums.set(key, (sums.get(key) ?? 0) + count);
-  for (const [key, count] of sums) if (count <= 0) sums.delete(key);
-  return sums;
-}
-
-function rotate<T>(set: Set<T>, served: T): void {
-  set.delete(served);
-  set.add(served);
-}
-
-function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, each) => total + each, 0);
+/** Takes each permit from the highest priority of its group, as the node's queue will. */
+function withoutGranted(urgent: readonly Lane[], granted: readonly string[]): readonly Lane[] {
+  const left = merged(granted.map((group) => [group, 1]));
+  return urgent.flatMap(([group, priority, count]) => {
+    const taken = Math.min(count, left.get(group) ?? 0);
+    left.set(group, (left.get(group) ?? 0) - taken);
+    return taken < count ? [[group, priority, count - taken] as const] : [];
+  });
 }

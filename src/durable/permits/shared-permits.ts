@@ -6,23 +6,25 @@
 import { StoreError } from '../../errors/stores.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import type { Timer } from '../../ports.ts';
-import type { Limit } from '../machine/limit.ts';
+import { type AnyLimit, ratesOf } from '../machine/limit.ts';
 import { Permits, type Ticket } from '../machine/permits.ts';
+import type { Lane } from '../machine/ticket-queue.ts';
 import { randomId } from '../store/entity-store.ts';
 import { Alarm, backoffMs, pause } from '../support/timers.ts';
+import { GroupRates } from './group-rates.ts';
+import { updateLedger } from './ledger.ts';
 import {
-  type GroupCounts,
   graceMsOf,
   heldByGroup,
   isActive,
   type Ledger,
   limitsConcurrency,
+  limitsRate,
   lowest,
   merged,
   type Report,
   type Rules,
-  updateLedger,
-} from './ledger.ts';
+} from './ledger-state.ts';
 import { type LedgerHost, StoredLedger } from './stored-ledger.ts';
 
 export interface LimitHost extends LedgerHost {
@@ -43,7 +45,8 @@ export interface LimitHost extends LedgerHost {
 /**
  * The state of a step's attempt that holds a permit.
  * - `granted`: it is about to start.
- * - `revoked`: it may not start, because the other nodes have taken this node for dead.
+ * - `revoked`: it may not start, because the limit is paused or the other nodes have taken this
+ *   node for dead.
  * - `starting`: it has just started, and its start time is not yet logged for the rate limit. An
  *   external service counts a request when it arrives, so logging is delayed by the estimated
  *   network latency.
@@ -82,7 +85,9 @@ export class SharedPermits extends Permits {
    * node.
    */
   #conflicts = 0;
-  #pausedUntil = 0;
+  #writesPausedUntil = 0;
+  /** The end of a pause that this node has yet to write to the ledger, on the monotonic clock. */
+  #newPause: number | null = null;
   #hasChanged = false;
   #mustRead = false;
   #syncing: Promise<void> | null = null;
@@ -106,9 +111,12 @@ export class SharedPermits extends Permits {
    * `enter`. If several `limit()` calls use this name with different options, the strictest values
    * apply.
    */
-  use({ name: _, ...rules }: Limit): void {
+  use({ name: _, ...options }: AnyLimit): void {
     if (this.queue.size + this.#held.size === 0 && this.#stored === null) this.#rules.clear();
-    this.#rules.set(JSON.stringify(rules), rules);
+    for (const rate of options.rate ? ratesOf(options) : [undefined]) {
+      const rules = { ...options, rate };
+      this.#rules.set(JSON.stringify(rules), rules);
+    }
   }
 
   enter(ticket: Ticket): boolean {
@@ -124,7 +132,8 @@ export class SharedPermits extends Permits {
     // the wall clock too, because the monotonic clock stops while the computer is suspended.
     const { now, wallNow } = this.#validUntil;
     if (permit?.phase !== 'granted' || clock.now() > now || clock.wallNow() > wallNow) return false;
-    const windowMs = Math.min(...this.#allRules.map(({ rate }) => rate?.perMs ?? Number.MAX_VALUE));
+    const rates = this.#allRules.flatMap(({ rate, groupRate }) => [rate, groupRate]);
+    const windowMs = Math.min(...rates.map((rate) => rate?.perMs ?? Number.MAX_VALUE));
     permit.phase = windowMs === Number.MAX_VALUE ? 'running' : 'starting';
     if (permit.phase === 'running') return true;
     const transitMs = Math.min(PERMITS.transitMs, windowMs * PERMITS.transitShare);
@@ -145,6 +154,12 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
+  pause(pauseMs: number): void {
+    this.#newPause = Math.max(this.#newPause ?? 0, this.#host.clock.now() + pauseMs);
+    this.#revokeUnstarted();
+    this.#changed();
+  }
+
   /** Reads the ledger again, because permits may have become free. */
   refresh(): void {
     this.#mustRead = true;
@@ -157,7 +172,7 @@ export class SharedPermits extends Permits {
    */
   pauseWrites(pauseMs: number): void {
     const until = this.#host.clock.now() + Math.min(pauseMs, PERMITS.maxPauseMs);
-    if (until > this.#pausedUntil) this.#pausedUntil = until;
+    if (until > this.#writesPausedUntil) this.#writesPausedUntil = until;
   }
 
   /**
@@ -187,7 +202,7 @@ export class SharedPermits extends Permits {
       // Pause if another node has asked for it, because its writes to the ledger keep losing the
       // compare-and-swap. Ignore the request while this node's writes are losing too, or both nodes
       // would pause for each other.
-      const pauseMs = this.#conflicts === 0 ? this.#pausedUntil - clock.now() : 0;
+      const pauseMs = this.#conflicts === 0 ? this.#writesPausedUntil - clock.now() : 0;
       if (pauseMs > 0) await pause(clock, Math.ceil(pauseMs));
       // Wait for the end of this event-loop tick, so that all changes made in it share one write.
       await new Promise<void>((resolve) => clock.endOfTurn(resolve));
@@ -217,14 +232,17 @@ export class SharedPermits extends Permits {
     const mustRead = this.#mustRead;
     this.#mustRead = false;
     this.#hasChanged = false;
-    if (this.#stored === null && this.queue.size === 0 && !this.#holdsAny) return;
+    const isIdle = this.#stored === null && this.queue.size === 0 && !this.#holdsAny;
+    if (isIdle && this.#newPause === null) return;
     const { ledger: old, time } = await this.#ledger.get(mustRead);
     const [now, wallNow] = [clock.now(), clock.wallNow()];
     const isMember = old.members.some(({ id }) => id === this.#id);
-    if (!isMember) this.#revokeUnstarted();
-    const report = this.#report(old);
-    const { ledger, granted, entitled, rateWaitMs } = updateLedger(old, report, time);
-    const isSame = isMember && summaryOf(report) === this.#stored;
+    if (!isMember || (old.pausedUntil ?? 0) > time.earliest) this.#revokeUnstarted();
+    const report = this.#report(old, time.earliest);
+    const newPause = this.#newPause;
+    const pauseMs = newPause === null ? 0 : newPause - now;
+    const { ledger, granted, entitled, rateWaitMs } = updateLedger(old, report, time, pauseMs);
+    const isSame = isMember && summaryOf(report) === this.#stored && newPause === null;
     if (!isSame || granted.length > 0 || now >= this.#heartbeatAt) {
       this.#stored = '';
       if (!(await this.#ledger.swap(ledger))) return this.#lost(old, clock.now() - now);
@@ -234,8 +252,12 @@ export class SharedPermits extends Permits {
       this.#heartbeatAt = now + PERMITS.heartbeatMs;
       const validMs = graceMsOf(report) * PERMITS.validShare - (time.latest - time.earliest);
       this.#validUntil = { now: now + validMs, wallNow: wallNow + validMs };
-      for (const node of entitled) notify(node, this.#name);
-      this.#grant(granted);
+      if (this.#newPause === newPause) this.#newPause = null;
+      // A new pause concerns all nodes, which may hold permits that they have not used yet.
+      const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
+      for (const node of newPause === null ? entitled : others) notify(node, this.#name);
+      // Leave the permits unused if an attempt has paused the limit during this write.
+      this.#grant(this.#newPause === null ? granted : []);
     }
     if (this.#stored === null || this.#isStopped) return this.#alarm.stop();
     const rateAt = report.wants.length > 0 ? now + rateWaitMs : Number.POSITIVE_INFINITY;
@@ -278,44 +300,60 @@ export class SharedPermits extends Permits {
     if (groups.length > 0) this.#changed();
   }
 
-  #report(ledger: Ledger | null): Report {
+  #report(ledger: Ledger | null, now = 0): Report {
     const rules = this.#allRules;
     const permits = [...this.#held].filter(([, { phase }]) => phase !== 'revoked');
-    const count = (wanted: Phase) => permits.filter(([, { phase }]) => phase === wanted).length;
-    const unstarted = count('granted');
+    const unstarted = permits.filter(([, { phase }]) => phase === 'granted').length;
     const held = limitsConcurrency(rules) ? merged(permits.map(([{ group }]) => [group, 1])) : [];
     // Limit the number of permits that are granted but not used yet. Each permit may load a waiting
     // entity into memory, and this node must not load entities faster than it can start their
     // steps.
     const room = this.#isStopped ? 0 : PERMITS.maxUnstarted - unstarted;
-    return {
+    const reserved = limitsRate(rules)
+      ? permits.filter(([, { phase }]) => phase !== 'running')
+      : [];
+    const report = {
       id: this.#id,
       node: this.#host.node,
       rules,
       held: [...held],
-      reserved: rules.some(({ rate }) => rate) ? unstarted + count('starting') : 0,
+      reserved: reserved.length,
+      ...(rules.some(({ groupRate }) => groupRate) && {
+        reservedBy: [...merged(reserved.map(([{ group }]) => [group, 1]))],
+      }),
       starts: this.#starts,
-      wants: ledger && room > 0 ? this.#wants(ledger, room) : [],
+      wants: [],
+      queued: this.queue.size,
     };
+    if (ledger === null || room <= 0) return report;
+    const lanes = this.#wantedLanes(ledger, report, room, now);
+    const urgent = lanes.filter(([, priority]) => priority > 0);
+    const wants = [...merged(lanes.map(([group, , count]) => [group, count]))];
+    return { ...report, wants, ...(urgent.length > 0 && { urgent }) };
   }
 
   /**
-   * The number of permits to request for each group (such as a tenant) that has waiting attempts,
-   * up to `most` per group. To keep the ledger small, the list ends after `maxWantedGroups` groups.
-   * Groups that are at their `perGroup` limit do not count towards that maximum, so that they
-   * cannot crowd out the groups that can get a permit.
+   * The permits to request for the waiting attempts, up to `most` for each group and priority. To
+   * keep the ledger small, the list ends after `maxWantedGroups` entries. Groups that are at their
+   * `perGroup` or `groupRate` do not count towards that maximum, so that they cannot crowd out the
+   * groups that can get a permit.
    */
-  #wants({ members }: Ledger, most: number): GroupCounts {
+  #wantedLanes(ledger: Ledger, own: Report, most: number, now: number): readonly Lane[] {
+    const { members } = ledger;
     const held = heldByGroup(members);
-    const perGroup = lowest([...this.#allRules, ...members.flatMap((m) => m.rules)], 'perGroup');
-    const wants: (readonly [string, number])[] = [];
-    let groupsLeft: number = PERMITS.maxWantedGroups;
-    for (const [group, waiters] of this.queue.groups()) {
-      wants.push([group, Math.min(waiters, most)]);
-      if ((held.get(group) ?? 0) < perGroup) groupsLeft -= 1;
-      if (groupsLeft === 0) break;
+    const perGroup = lowest(
+      [own, ...members].flatMap(({ rules }) => rules),
+      'perGroup',
+    );
+    const rates = new GroupRates(ledger, [...members, { ...own, reservedBy: [] }], now);
+    const lanes: Lane[] = [];
+    let left: number = PERMITS.maxWantedGroups;
+    for (const [group, priority, waiters] of this.queue.lanes()) {
+      lanes.push([group, priority, Math.min(waiters, most)]);
+      if ((held.get(group) ?? 0) < perGroup && !rates.isFull(group)) left -= 1;
+      if (left === 0) break;
     }
-    return wants;
+    return lanes;
   }
 }
 
@@ -324,7 +362,8 @@ export class SharedPermits extends Permits {
  * needed. The summary says which groups, such as tenants, want permits, but not how many they want.
  * So a growing queue causes no writes.
  */
-function summaryOf({ rules, held, reserved, starts, wants }: Report): string {
+function summaryOf({ rules, held, reserved, starts, wants, urgent = [] }: Report): string {
   const groups = wants.map(([group]) => group);
-  return JSON.stringify([rules, held.toSorted(), reserved, starts, groups.sort()]);
+  const lanes = urgent.map(([group, priority]) => `${priority}${group}`);
+  return JSON.stringify([rules, held.toSorted(), reserved, starts, groups.sort(), lanes.sort()]);
 }

@@ -8,13 +8,17 @@ import { PERMITS } from '../../limits/steps.ts';
 import type { Clock, Random } from '../../ports.ts';
 import { randomId } from '../store/entity-store.ts';
 import type { LimitRow, LimitSession } from '../store/limit-session.ts';
-import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger.ts';
+import { EMPTY_LEDGER, type Ledger, type StoreTime } from './ledger-state.ts';
 
 /**
- * The format number of a stored ledger. A limit's row in the store holds the JSON of
- * `[format, ledger]`.
+ * A limit's row in the store holds the JSON of `[format, ledger]`. Release 0.2.0 knows only format
+ * 1, and would drop a pause and the starts of groups. So a ledger has format 2 while it has either.
  */
-const LEDGER_FORMAT = 1;
+function formatOf({ pausedUntil, groupStarts, members }: Ledger): 1 | 2 {
+  const hasGroupStarts =
+    groupStarts !== undefined || members.some((each) => each.reservedBy?.length);
+  return pausedUntil !== undefined || hasGroupStarts ? 2 : 1;
+}
 
 export interface LedgerHost {
   readonly store: LimitSession;
@@ -63,7 +67,7 @@ export class StoredLedger {
   /** Replaces the ledger that `get` returned. False if another node has replaced it first. */
   async swap(ledger: Ledger): Promise<boolean> {
     const { store, random } = this.#host;
-    const body = Buffer.from(JSON.stringify([LEDGER_FORMAT, ledger]));
+    const body = Buffer.from(JSON.stringify([formatOf(ledger), ledger]));
     const swap = { name: this.#name, was: this.#copy?.tag ?? null, tag: randomId(random), body };
     return (await this.#run(() => store.swapLimit(swap))).tag === swap.tag;
   }
@@ -81,6 +85,6 @@ export class StoredLedger {
 
 function decode(body: Uint8Array): Ledger {
   const [format, ledger] = JSON.parse(Buffer.from(body).toString());
-  if (format === LEDGER_FORMAT) return ledger;
-  throw new UnreadableRecordError(`it has format ${preview(format)}, not ${LEDGER_FORMAT}`);
+  if (format === 1 || format === 2) return ledger;
+  throw new UnreadableRecordError(`it has format ${preview(format)}, not 1 or 2`);
 }

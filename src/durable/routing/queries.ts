@@ -2,6 +2,7 @@
  * Calls about a whole kind, which need its store but no entity. Any node that serves the kind can
  * answer them. Guests and nodes that do not serve the kind send their calls to such a node.
  */
+
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
 import type { Clock, Random } from '../../ports.ts';
@@ -9,6 +10,8 @@ import type { EntityKind } from '../entity/kind.ts';
 import { failed, type Outcome } from '../entity/outcome.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { dropPortion } from '../feed/drop-feed.ts';
+import { listLimits, pauseLimit, resumeLimit } from '../permits/limit-queries.ts';
+import type { LimitHost } from '../permits/shared-permits.ts';
 import { listDeadLetters, takeDeadLetters } from '../query/dead-letter-queries.ts';
 import { answerForwarded } from '../query/forwarded.ts';
 import { historyRows } from '../query/history.ts';
@@ -29,6 +32,7 @@ export interface ServedKind {
    * `addressOf`.
    */
   readonly address: StoreAddress | null;
+  readonly limits: LimitHost;
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly clock: Clock;
@@ -68,6 +72,9 @@ const QUERIES = {
   resend: { run: (served, args) => takeDeadLetters(served, args, true), effect: 'manages' },
   discard: { run: (served, args) => takeDeadLetters(served, args, false), effect: 'manages' },
   history: { run: historyRows, effect: 'reads' },
+  limits: { run: listLimits, effect: 'reads' },
+  pause: { run: pauseLimit, effect: 'manages' },
+  resume: { run: resumeLimit, effect: 'manages' },
   dropFeed: { run: dropPortion, effect: 'manages' },
 } satisfies Readonly<Record<string, Query>>;
 

@@ -1,8 +1,9 @@
 /**
  * A `step()` with a concurrency limit waits for a permit in an in-memory queue. That queue is lost
  * when the entity's shard moves, for example. This scan finds the entities of one kind that are
- * stored as waiting for a permit, but are missing from this node's queues. It wakes them, oldest
- * first. Each then queues its steps and is unloaded again.
+ * stored as waiting for a permit, but are missing from this node's queues. It queues their
+ * steps again, oldest first, from their records. If a record does not suffice, it wakes the entity,
+ * which queues its steps and is unloaded again.
  *
  * The regular poll for due entities skips all entities that wait for a permit. Otherwise a long
  * backlog of them would make the delays of other entities fire late.
@@ -15,6 +16,8 @@ import type { Waking } from './waking.ts';
 
 /** The maximum number of entities that one statement of a scan returns. */
 const PAGE = 5_000;
+/** The number of records that a scan reads at once. */
+const READ_TOGETHER = 200;
 /**
  * A scan wakes entities in rounds of growing size, oldest first, and pauses this long after each
  * round. A free concurrency permit goes to whichever entity loads first, so without the pause,
@@ -31,6 +34,11 @@ export interface ScanHost {
    * True if the entity is not loaded, and none of its steps is in this node's queues for permits.
    */
   isUnknown(entity: DueEntity): boolean;
+  /**
+   * Reads the entity's record. Resolves to a function that queues its steps without loading it, and
+   * that returns false if this is not possible.
+   */
+  read(entity: DueEntity): Promise<() => boolean>;
 }
 
 export class BacklogScan implements Pick<StoreSession, 'due'> {
@@ -86,14 +94,12 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
   }
 
   async #scan(shards: readonly ShardName[]): Promise<void> {
-    const { waking, clock, isUnknown } = this.#host;
+    const { waking, clock } = this.#host;
     let [woken, roundEnd] = [0, 1];
     let last: DueEntity | undefined;
     do {
       const page = await this.#page(shards, last);
-      for (const entity of page) {
-        const isTried = entity.isUnreadable && this.#scanned.has(entity.shard);
-        if (isTried || !isUnknown(entity)) continue;
+      for await (const entity of this.#leftToWake(page)) {
         await waking.room();
         if (this.#isStopped) return;
         waking.add(entity.key, false);
@@ -105,6 +111,22 @@ export class BacklogScan implements Pick<StoreSession, 'due'> {
       last = page[PAGE - 1];
     } while (last !== undefined);
     for (const { shard } of shards) this.#scanned.add(shard);
+  }
+
+  /** Queues the steps of the unknown entities in order, and yields those that must be loaded. */
+  async *#leftToWake(page: readonly DueEntity[]): AsyncIterable<DueEntity> {
+    const { isUnknown, read } = this.#host;
+    const isTried = ({ isUnreadable, shard }: DueEntity) =>
+      isUnreadable && this.#scanned.has(shard);
+    for (let from = 0; from < page.length && !this.#isStopped; from += READ_TOGETHER) {
+      const part = page
+        .slice(from, from + READ_TOGETHER)
+        .filter((each) => !isTried(each) && isUnknown(each));
+      const queuers = await Promise.all(part.map(read));
+      for (const [at, entity] of part.entries()) {
+        if (isUnknown(entity) && !queuers[at]?.()) yield entity;
+      }
+    }
   }
 
   /**

@@ -31,6 +31,7 @@ import { DuePoll } from './due-poll.ts';
 import { InboxPoll } from './inbox-poll.ts';
 import { ShardGates } from './shard-gates.ts';
 import { Sleepers } from './sleepers.ts';
+import { storedQueueOf } from './stored-queue.ts';
 import { Waking } from './waking.ts';
 import { Watchers } from './watchers.ts';
 
@@ -94,6 +95,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#gates = new ShardGates(clock);
     this.#sleepers = new Sleepers({
       clock,
+      permitSource: host.permitSource,
       wake: (kind, key) => {
         if (!this.#wake(kind, key, false)) this.#sleepers.remove(kind, shardOf(key), key);
       },
@@ -131,6 +133,7 @@ export class EntityTable implements ShardHost, EntityOwner {
         waking,
         isUnknown: ({ shard, key }) =>
           !this.#sleepers.get(name, shard, key) && !this.#entities.get(name, shard, key),
+        read: ({ key }) => this.#readQueue(name, key),
       });
       this.#wakers.set(name, { waking, backlog, alarms: new Alarms(backlog, clock, waking) });
     }
@@ -322,6 +325,25 @@ export class EntityTable implements ShardHost, EntityOwner {
     const owned = this.#owned.get(idOf(name, shard));
     if (leaseId === null || owned === undefined || this.#isStopped) return null;
     return { kind, key, shard, leaseId, epoch: owned.epoch, since: owned.since };
+  }
+
+  /** See `ScanHost.read`. */
+  async #readQueue(name: string, key: string): Promise<() => boolean> {
+    const assignment = this.#assignmentOf(name, key);
+    if (assignment === null) return () => false;
+    const { kind, shard, epoch } = assignment;
+    const record = new StoredEntity(assignment, this.#host, () => {});
+    // After a failed read the entity is loaded, which retries and reports the failure.
+    await record.read().catch(() => {});
+    return () => {
+      const present = this.#assignmentOf(name, key);
+      if (present?.kind !== kind || present.epoch !== epoch) return false;
+      const queue = storedQueueOf(record, kind, this.#host.form);
+      const gate = this.#gates.of(name, shard);
+      if (!queue?.steps.every(({ rules }) => gate.admits(rules.timeoutMs))) return false;
+      this.#sleepers.addStored(name, shard, key, queue);
+      return true;
+    };
   }
 
   #wake(kind: string, key: string, hasRows: boolean): Entity | null {

@@ -8,11 +8,14 @@
 import { FIXED } from '../../limits.ts';
 import type { Clock, Timer } from '../../ports.ts';
 import type { QueuedSteps } from '../executor/queued-work.ts';
-import type { Ticket, TicketHolder } from '../machine/permits.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
+import { Ticket, type TicketHolder } from '../machine/permits.ts';
 import { ByShard } from './by-shard.ts';
+import type { StoredQueue } from './stored-queue.ts';
 
 export interface SleeperHost {
   readonly clock: Clock;
+  readonly permitSource: PermitSource;
   /** Wakes the entity at once, because one of its steps has got a permit. */
   wake(kind: string, key: string): void;
   /**
@@ -94,6 +97,20 @@ export class Sleepers {
   add(kind: string, shard: number, key: string, steps: QueuedSteps): void {
     this.remove(kind, shard, key);
     this.#sleepers.set(kind, shard, key, new Sleeper(this.#host, kind, key, steps));
+  }
+
+  /** Queues the steps of an entity that has not been loaded on this node. */
+  addStored(kind: string, shard: number, key: string, { steps, nextDelay }: StoredQueue): void {
+    const { permitSource, clock, wake } = this.#host;
+    const holder = { granted: () => wake(kind, key) };
+    let isGranted = false;
+    const tickets = steps.map(({ path, name, rules, position }) => {
+      const ticket = new Ticket(permitSource.of(rules, name, clock), position, holder);
+      isGranted = ticket.permits.enter(ticket) || isGranted;
+      return { path, ticket };
+    });
+    this.add(kind, shard, key, { tickets, nextDelay });
+    if (isGranted) holder.granted();
   }
 
   /**

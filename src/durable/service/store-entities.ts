@@ -36,6 +36,7 @@ import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { missingLinkWarning } from '../ownership/missing-links.ts';
 import { Ownership } from '../ownership/ownership.ts';
 import { GRACE_PERIOD_SHARE, timingFor } from '../ownership/timing.ts';
+import type { LimitHost } from '../permits/shared-permits.ts';
 import { StorePermits } from '../permits/store-permits.ts';
 import { statePathsOf } from '../query/stored-states.ts';
 import { EnvelopeCodec } from '../record/envelope.ts';
@@ -165,7 +166,7 @@ export class StoreEntities {
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
     this.#postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
     const ledgers = Reflect.has(opened, 'swapLimit') ? store : missingLimitSession(name);
-    this.permits = new StorePermits(host.nodePermits, {
+    const limitHost: LimitHost = {
       node: nodeId,
       store: ledgers,
       clock,
@@ -173,7 +174,8 @@ export class StoreEntities {
       notify: (to, limit) => mesh.offerPermits(to, limit),
       requestPause: (to, limit, pauseMs) => mesh.requestPause(to, limit, pauseMs),
       troubled,
-    });
+    };
+    this.permits = new StorePermits(host.nodePermits, limitHost);
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -237,6 +239,7 @@ export class StoreEntities {
       envelopes,
       clock,
       random,
+      limits: limitHost,
       address: home.addressOf?.(nodeRun.clusterName) ?? null,
       maxBytes: limits.maxMessageBytes,
       isSecret,

@@ -8,12 +8,20 @@ import { tick } from '../executor/world.ts';
 test.each<[string, unknown, string]>([
   ['', { concurrency: 1 }, 'the name of a limit has 1 to 100'],
   ['a', undefined, 'the options of limit are an object'],
-  ['a', {}, "the limit 'a' needs concurrency, rate or perGroup"],
+  ['a', {}, "the limit 'a' needs concurrency, rate, perGroup or groupRate"],
   ['a', { concurency: 1 }, 'concurrency'],
   ['a', { concurrency: 0 }, 'concurrency must be a number from 1'],
   ['a', { perGroup: 1.5 }, 'perGroup must be a number from 1, without a fraction'],
   ['a', { rate: 5 }, 'the settings of rate are an object'],
   ['a', { rate: { count: 5 } }, 'rate.perMs must be a number from 1'],
+  ['a', { rate: [] }, 'rate must have 1 to 5 windows'],
+  ['a', { rate: [{ count: 0, perMs: 1 }] }, 'rate.count must be a number from 1'],
+  [
+    'a',
+    { groupRate: { count: 1, perMs: 10_001 } },
+    'groupRate.perMs must be a number from 1 to 10000',
+  ],
+  ['a', { concurrency: 1, pauseOnRetryAfter: 1 }, 'pauseOnRetryAfter must be true or false'],
   ['a', { concurrency: 1, graceMs: 100 }, 'graceMs must be a number from 3000'],
 ])('limit(%j, %j) is refused', (name, options, message) => {
   expect(() => limit(name, options as LimitOptions)).toThrow(message);
@@ -23,6 +31,12 @@ test.each<[unknown, string]>([
   [{ limit: { name: 'a', concurrency: 1 } }, 'limit must come from limit(name, options)'],
   [{ limit: limit('a', { concurrency: 1 }), concurrency: 1 }, 'either limit or concurrency'],
   [{ limit: limit('a', { perGroup: 1 }) }, 'so the step needs a group'],
+  [
+    { limit: limit('a', { groupRate: { count: 1, perMs: 1 } }) },
+    'has groupRate, so the step needs',
+  ],
+  [{ priority: 1 }, 'priority needs limit or concurrency'],
+  [{ concurrency: 1, priority: 10 }, 'must be a whole number from 0 to 9, got 10'],
   [{ group: () => 'a' }, 'group needs limit or concurrency'],
   [{ concurrency: 1, group: 'a' }, 'group must be a function'],
 ])('a step with %j is refused', (options, message) => {
@@ -42,6 +56,59 @@ test('two steps share a rate, by the clock of their actors', async () => {
   expect(starts).toEqual([0, 0, 1_000, 1_000, 2_000, 2_000]);
 });
 
+/** Runs one step for each input for ten seconds, and returns `input@time` for each attempt. */
+async function startsOf(options: StepOptions<string>, inputs: readonly string[], failure?: object) {
+  const clock = new SimulatedClock();
+  const starts: string[] = [];
+  const logic = step<void, string>(async ({ input }) => {
+    starts.push(`${input}@${clock.now()}`);
+    if (failure && starts.length === 1) throw failure;
+  }, options);
+  for (const input of inputs) createActor(logic, { clock, input }).start();
+  for (let round = 0; round < 20; round += 1) {
+    await tick();
+    clock.increment(500);
+  }
+  return starts;
+}
+
+test('the highest priority goes first', async () => {
+  const options = { concurrency: 1, priority: ({ input }: { input: string }) => Number(input) };
+  expect(await startsOf(options, ['0', '1', '9', '5'])).toEqual(['0@0', '9@0', '5@0', '1@0']);
+});
+
+test('all windows of a rate apply', async () => {
+  const rate = [
+    { count: 1, perMs: 1_000 },
+    { count: 2, perMs: 5_000 },
+  ];
+  expect(await startsOf({ limit: limit('a', { rate }) }, [...'abcd'])).toEqual([
+    'a@0',
+    'b@1000',
+    'c@5000',
+    'd@6000',
+  ]);
+});
+
+test('each group has its own rate', async () => {
+  const own = limit('a', { groupRate: { count: 1, perMs: 2_000 } });
+  expect(await startsOf({ limit: own, group: ({ input }) => input }, [...'aaba'])).toEqual([
+    'a@0',
+    'b@0',
+    'a@2000',
+    'a@4000',
+  ]);
+});
+
+test('a retryAfterMs pauses the limit only on request', async () => {
+  const run = (pauseOnRetryAfter: boolean) =>
+    startsOf({ limit: limit('a', { concurrency: 1, pauseOnRetryAfter }) }, [...'ab'], {
+      retryAfterMs: 3_000,
+    });
+  expect(await run(false)).toEqual(['a@0', 'b@0', 'a@3000']);
+  expect(await run(true)).toEqual(['a@0', 'b@3000', 'a@3000']);
+});
+
 test('a group at `perGroup` lets the others pass', async () => {
   const begun: string[] = [];
   const logic = step<unknown, string>(async ({ input }) => begun.push(input), {
@@ -56,7 +123,7 @@ test('a group at `perGroup` lets the others pass', async () => {
 
 test('the queue returns the oldest first, whatever was removed from it', () => {
   const items = Array.from({ length: 101 }, (_, n) => {
-    return { group: '', queuedAt: (n * 37) % 101, arrival: 0, index: -1 };
+    return { group: '', priority: 0, queuedAt: (n * 37) % 101, arrival: 0, index: -1 };
   });
   const queue = new TicketQueue<(typeof items)[number]>();
   for (const item of items) queue.add(item);

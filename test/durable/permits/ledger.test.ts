@@ -1,11 +1,14 @@
 /** The rules of a limit's ledger, without nodes. */
+
 import { expect, test } from 'vitest';
+import { updateLedger } from '../../../src/durable/permits/ledger.ts';
 import {
   EMPTY_LEDGER,
   type Report,
   type Rules,
-  updateLedger,
-} from '../../../src/durable/permits/ledger.ts';
+  type Starts,
+} from '../../../src/durable/permits/ledger-state.ts';
+import { logStarts, rateRoom } from '../../../src/durable/permits/rate-log.ts';
 
 /** Returns a function by which a node reports at a time, and gets the number of its new permits. */
 function ledgerWith(rules: Rules) {
@@ -47,4 +50,34 @@ test('a clock that is set back blocks the rate for one window only', () => {
   const write = ledgerWith({ rate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
   expect(write(1, 900_000)).toBe(2);
   expect([900_000, 0, 1_000].map((at) => write(1, at, { starts: 2 }))).toEqual([0, 0, 2]);
+});
+
+test('the log of two windows stays small, and never counts fewer starts than there were', () => {
+  const [second, hour] = [
+    { count: 1e6, perMs: 1_000 },
+    { count: 1e6, perMs: 3_600_000 },
+  ];
+  let log: Starts = [];
+  let longest = 0;
+  const times: number[] = [];
+  for (let now = 0; now < 4_000_000; now += 1 + ((now * 7) % 1_999)) {
+    times.push(now);
+    log = logStarts(log, 1, [second, hour], { earliest: now, latest: now });
+    longest = Math.max(longest, log.length);
+    if (times.length % 50 !== 0) continue;
+    for (const rate of [second, hour]) {
+      const counted = rate.count - rateRoom(log, [rate], now).room;
+      const within = (ms: number) => times.filter((at) => at + ms > now).length;
+      expect(counted).toBeGreaterThanOrEqual(within(rate.perMs));
+      expect(counted).toBeLessThanOrEqual(within(rate.perMs * 1.004));
+    }
+  }
+  expect(longest).toBeLessThan(500);
+});
+
+test('a permit of a group counts as a start once its node no longer reports it', () => {
+  const write = ledgerWith({ groupRate: { count: 2, perMs: 1_000 }, graceMs: 3_000 });
+  expect(write(1, 0)).toBe(2);
+  // The reply of that write was lost, so the node knows nothing of its permits.
+  expect([500, 1_499, 1_500].map((at) => write(1, at))).toEqual([0, 0, 2]);
 });

@@ -23,6 +23,8 @@ interface Setting {
   readonly callMs?: number;
   readonly timeoutMs?: number;
   readonly kind?: Partial<EntityOptions>;
+  /** The error with which the provider answers a call, if any. */
+  readonly errorOf?: (call: Call) => object | undefined;
 }
 
 export function insideOf({ sim }: Site, node = 'n1') {
@@ -34,15 +36,19 @@ export function insideOf({ sim }: Site, node = 'n1') {
 /** `optionsOf` gives the options of the step on each node. */
 export async function startProvider(
   optionsOf: (node: string) => StepOptions<string>,
-  { nodes = 1, callMs = 100, timeoutMs = 86_400_000, kind = {} }: Setting = {},
+  { nodes = 1, callMs = 100, timeoutMs = 86_400_000, kind = {}, errorOf }: Setting = {},
 ) {
   const calls: Call[] = [];
   const machineOn = (node: string) => {
     const call = step<void, string>(({ input: key }) => {
       const at = site.sim.clock.now();
-      calls.push({ key, node, at, endsAt: at + callMs });
+      const made = { key, node, at, endsAt: at + callMs };
+      calls.push(made);
+      const error = errorOf?.(made);
       const { clock } = site.sim.node(node);
-      return new Promise((resolve) => clock.setTimeout(resolve, callMs));
+      return new Promise((resolve, reject) =>
+        clock.setTimeout(() => (error ? reject(error) : resolve()), callMs),
+      );
     }, optionsOf(node));
     return setup({ types: { input: { key: '' } }, actors: { call } }).createMachine({
       id: 'job',

@@ -3,12 +3,14 @@
  * To start, it needs a permit if the step has the option `limit` or `concurrency`. It must also
  * pass its shard's `AttemptGate`, which holds attempts back while the shard moves to another node.
  */
+
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import type { Timer } from '../../../ports.ts';
 import { type AttemptArgs, isLimited, runAttempt, type StepRules } from '../../machine/attempts.ts';
 import { Ticket, type TicketHolder } from '../../machine/permits.ts';
+import type { Position } from '../../machine/ticket-queue.ts';
 import type { EffectHost } from './effects.ts';
 import { sendToSelf } from './invoked-state.ts';
 
@@ -57,7 +59,7 @@ export class StepAttempt implements TicketHolder {
    * permit after a long wait, or a call of `report`. Null if neither has happened.
    */
   advancedAt: number | null = null;
-  readonly #position: Pick<Ticket, 'group' | 'queuedAt'>;
+  readonly #position: Position;
   #ticket: Ticket | null = null;
   readonly #rules: StepRules;
   readonly #scope: AnyActorScope;
@@ -71,12 +73,7 @@ export class StepAttempt implements TicketHolder {
   #reportTimer: Timer = null;
   #isReportedAsUnsettled = false;
 
-  constructor(
-    rules: StepRules,
-    scope: AnyActorScope,
-    host: EffectHost,
-    position: Pick<Ticket, 'group' | 'queuedAt'>,
-  ) {
+  constructor(rules: StepRules, scope: AnyActorScope, host: EffectHost, position: Position) {
     this.#position = position;
     this.#rules = rules;
     this.#scope = scope;
@@ -95,15 +92,17 @@ export class StepAttempt implements TicketHolder {
       return false;
     }
     const permits = permitSource.of(this.#rules, stepName(this.#scope.self), clock);
-    const { group, queuedAt } = this.#position;
+    const { group, priority, queuedAt } = this.#position;
     const kept = isLimited(this.#rules) ? permitSource.claim?.(this.path) : undefined;
-    if (kept?.permits === permits && kept.group === group && kept.queuedAt === queuedAt) {
+    const isSame =
+      kept?.group === group && kept.priority === priority && kept.queuedAt === queuedAt;
+    if (isSame && kept.permits === permits) {
       kept.holder = this;
       this.#ticket = kept;
       return !kept.isWaiting;
     }
     kept?.release();
-    this.#ticket = new Ticket(permits, group, queuedAt, this);
+    this.#ticket = new Ticket(permits, this.#position, this);
     return permits.enter(this.#ticket);
   }
 
@@ -182,9 +181,9 @@ export class StepAttempt implements TicketHolder {
           this.#finish(STEP_EVENT.failed, error);
         },
         reported: (value) => this.#keepReport(value),
-        settled: () => {
+        settled: (pauseMs) => {
           attempts.end(name);
-          this.#releasePermit();
+          this.takeTicket()?.release(pauseMs);
         },
       });
     const abort = attempts.begin(name, span ? () => span.run(run) : run);

@@ -19,7 +19,7 @@ import { StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
 import { isLastError, isLimited, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
-import { groupOf, ownKeyOf } from '../../machine/step-key.ts';
+import { ownKeyOf, positionOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
 import {
@@ -38,13 +38,13 @@ const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, r
 
 export function wrapStep(rules: StepRules): AnyActorLogic {
   /**
-   * Creates the step's next attempt. If the attempt has to wait for a permit to run, it queues in
-   * the group that the step's option `group` computes from the input.
+   * Creates the step's next attempt. If the attempt has to wait for a permit to run, it queues
+   * with the group and the priority that the step's options compute from the input.
    *
-   * @throws what the option `group` throws
+   * @throws what the options `group` and `priority` throw
    */
   const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
-    const position = { group: groupOf(rules, input), queuedAt };
+    const position = positionOf(rules, input, queuedAt);
     const attempt = new StepAttempt(rules, scope, hostOf(scope), position);
     attempts.set(scope.self, attempt);
     return attempt;

@@ -1,0 +1,92 @@
+/**
+ * Enforces the option `groupRate` in a ledger. A permit is reserved for its group until the node
+ * stops reporting it, or is removed as dead. It then counts as a start, even if it went unused. So
+ * a node needs no counter for each group, and a lost or repeated write cannot raise a rate.
+ */
+import { PERMITS } from '../../limits/steps.ts';
+import type { Rate } from '../machine/limit.ts';
+import { type Ledger, merged, type Report, type Starts, type StoreTime } from './ledger-state.ts';
+import { logStarts, rateRoom } from './rate-log.ts';
+
+const NO_LIMIT = Number.POSITIVE_INFINITY;
+
+export class GroupRates {
+  readonly #rates: readonly Rate[];
+  readonly #logs: Map<string, Starts>;
+  readonly #reserved: Map<string, number>;
+  /** The groups that have starts or reserved permits. Their number bounds the ledger's size. */
+  readonly #rated: Set<string>;
+  readonly #now: number;
+
+  /** `members` are the entries of the ledger, which may be newer than its logs. */
+  constructor(
+    { groupStarts = [] }: Pick<Ledger, 'groupStarts'>,
+    members: readonly Report[],
+    now: number,
+  ) {
+    this.#rates = ratesOf(members);
+    this.#logs = new Map(groupStarts);
+    this.#reserved = merged(members.flatMap(({ reservedBy = [] }) => reservedBy));
+    this.#rated = new Set([...this.#logs.keys(), ...this.#reserved.keys()]);
+    this.#now = now;
+  }
+
+  /** The state once `members` have replaced the entries of the ledger `old`. */
+  static after(old: Ledger, members: readonly Report[], time: StoreTime): GroupRates {
+    const started = merged(
+      old.members.flatMap(({ id, reservedBy = [] }) => {
+        const left = new Map(members.find((member) => member.id === id)?.reservedBy);
+        return reservedBy.flatMap(([group, count]) => [
+          [group, Math.max(0, count - (left.get(group) ?? 0))] as const,
+        ]);
+      }),
+    );
+    const logs = new Map(old.groupStarts);
+    const rates = ratesOf(members);
+    const groupStarts = [...new Set([...logs.keys(), ...started.keys()])]
+      .map(
+        (group) =>
+          [group, logStarts(logs.get(group) ?? [], started.get(group) ?? 0, rates, time)] as const,
+      )
+      .filter(([, starts]) => starts.length > 0);
+    return new GroupRates({ groupStarts }, members, time.earliest);
+  }
+
+  get stored(): Pick<Ledger, 'groupStarts'> {
+    return this.#logs.size === 0 ? {} : { groupStarts: [...this.#logs] };
+  }
+
+  /** Whether the group has used up its own rate. */
+  isFull(group: string): boolean {
+    return this.#roomOf(group).room <= (this.#reserved.get(group) ?? 0);
+  }
+
+  /** Reserves a start for the group. Returns false if it has to wait. */
+  take(group: string): boolean {
+    if (this.#rates.length === 0) return true;
+    if (this.isFull(group) || this.#isCrowdedOut(group)) return false;
+    this.#reserved.set(group, (this.#reserved.get(group) ?? 0) + 1);
+    this.#rated.add(group);
+    return true;
+  }
+
+  /** The time until one of these groups that has to wait may get room; infinite if none has to. */
+  waitMs(groups: readonly string[]): number {
+    if (this.#rates.length === 0) return NO_LIMIT;
+    const full = groups.filter((group) => this.isFull(group));
+    const watched = groups.some((group) => this.#isCrowdedOut(group)) ? [...this.#rated] : full;
+    return Math.min(...watched.map((group) => this.#roomOf(group).waitMs));
+  }
+
+  #isCrowdedOut(group: string): boolean {
+    return this.#rated.size >= PERMITS.maxRatedGroups && !this.#rated.has(group);
+  }
+
+  #roomOf(group: string) {
+    return rateRoom(this.#logs.get(group) ?? [], this.#rates, this.#now);
+  }
+}
+
+function ratesOf(members: readonly Report[]): readonly Rate[] {
+  return members.flatMap(({ rules }) => rules.flatMap(({ groupRate }) => groupRate ?? []));
+}

@@ -1,0 +1,131 @@
+/** The shared state of one `limit()`, which the store keeps as one row: its ledger. */
+import type { LimitOptions } from '../machine/limit.ts';
+import type { Lane } from '../machine/ticket-queue.ts';
+
+/** Recently started attempts, as pairs of a time (rounded up) and a count, oldest first. */
+export type Starts = readonly (readonly [at: number, count: number])[];
+
+export type GroupCounts = readonly (readonly [group: string, count: number])[];
+
+/** The options of a limit. One with several windows has a set of rules for each. */
+export interface Rules extends LimitOptions {
+  readonly graceMs: number;
+}
+
+/**
+ * One node's entry in the ledger of a limit: the permits that it holds, and those that it wants.
+ */
+export interface Report {
+  /** Identifies the node in the ledger. It is random, and new for each run of the node. */
+  readonly id: number;
+  readonly node: string;
+  /**
+   * The options with which the node's steps have defined this limit. Normally there is one set, but
+   * several calls of `limit()` may use the same name. If the options differ, within a node or
+   * between nodes as during a deploy, all of them are enforced.
+   */
+  readonly rules: readonly Rules[];
+  /**
+   * How many permits the node holds for each group. A group is the string that a step's option
+   * `group` returns, such as a tenant. The permits count against `concurrency` and `perGroup`.
+   */
+  readonly held: GroupCounts;
+  /**
+   * The number of this node's step attempts that are about to start or have only just started. They
+   * are added to `starts` only later, so this field makes them count against the rate limit until
+   * then.
+   */
+  readonly reserved: number;
+  /** `reserved` for each group, if the limit has a `groupRate`. */
+  readonly reservedBy?: GroupCounts;
+  /** The number of attempts that have started on the node so far. */
+  readonly starts: number;
+  readonly wants: GroupCounts;
+  /** The part of `wants` with a priority above 0, highest first. Release 0.2.0 ignores it. */
+  readonly urgent?: readonly Lane[];
+  /** The length of the node's queue, for operators. Release 0.2.0 does not write it. */
+  readonly queued?: number;
+}
+
+export interface Member extends Report {
+  /**
+   * The time in milliseconds since the node of this entry last wrote the ledger. Outages of the
+   * store are not counted.
+   */
+  readonly silentMs: number;
+}
+
+export interface Ledger {
+  /** The time of the last write, by the store's clock. */
+  readonly at: number;
+  /**
+   * The nodes that hold or want permits, in round-robin order: a node that gets a permit moves to
+   * the end.
+   */
+  readonly members: readonly Member[];
+  /** The groups (such as tenants) that wait for permits, in the order in which they get them. */
+  readonly groups: readonly string[];
+  /** The log of `rate`. It reaches back as far as the longest window in use. */
+  readonly starts: Starts;
+  /** The logs of `groupRate`. Absent if they are empty. */
+  readonly groupStarts?: readonly (readonly [group: string, starts: Starts])[];
+  /** No attempt starts before this time, by the store's clock. */
+  readonly pausedUntil?: number;
+  /** The operator who has paused the limit. */
+  readonly pausedBy?: string;
+}
+
+export const EMPTY_LEDGER: Ledger = { at: 0, members: [], groups: [], starts: [] };
+
+/** An estimate of the store's clock: its current time lies between these bounds. */
+export interface StoreTime {
+  readonly earliest: number;
+  readonly latest: number;
+}
+
+/**
+ * Whether the node holds or wants any permits. A node that does neither is removed from the ledger,
+ * and stops writing it.
+ */
+export function isActive({ held, reserved, wants }: Report): boolean {
+  return held.length + reserved + wants.length > 0;
+}
+
+export function graceMsOf({ rules }: Pick<Report, 'rules'>): number {
+  return Math.max(...rules.map(({ graceMs }) => graceMs));
+}
+
+export function limitsConcurrency(rules: readonly Rules[]): boolean {
+  return rules.some(({ concurrency, perGroup }) => (concurrency ?? perGroup) !== undefined);
+}
+
+export function limitsRate(rules: readonly Rules[]): boolean {
+  return rules.some(({ rate, groupRate }) => rate ?? groupRate);
+}
+
+/** The number of permits that each group holds, summed over all nodes. */
+export function heldByGroup(members: readonly Report[]): Map<string, number> {
+  return merged(members.flatMap(({ held }) => held));
+}
+
+export function lowest(rules: readonly Rules[], name: 'concurrency' | 'perGroup'): number {
+  return Math.min(...rules.map((each) => each[name] ?? Number.POSITIVE_INFINITY));
+}
+
+/** Adds up the counts of equal keys, and leaves out the sums that are zero or negative. */
+export function merged<Key>(counts: readonly (readonly [Key, number])[]): Map<Key, number> {
+  const sums = new Map<Key, number>();
+  for (const [key, count] of counts) sums.set(key, (sums.get(key) ?? 0) + count);
+  for (const [key, count] of sums) if (count <= 0) sums.delete(key);
+  return sums;
+}
+
+/** Moves an entry to the end of a round-robin order. */
+export function rotate<T>(set: Set<T>, served: T): void {
+  set.delete(served);
+  set.add(served);
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, each) => total + each, 0);
+}

@@ -1,0 +1,136 @@
+/** The owner's side of `limits(cluster)`: reads and pauses the limits that a kind's steps use. */
+import type { AnyActorLogic } from 'xstate';
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { PERMITS } from '../../limits/steps.ts';
+import { FIXED } from '../../limits.ts';
+import { isMachine } from '../../xstate/machines.ts';
+import { checkBy } from '../entity/checked-strings.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import { childrenOf } from '../executor/logic/action-names.ts';
+import { type AnyLimit, type Rate, ratesOf } from '../machine/limit.ts';
+import { rulesOf } from '../machine/step.ts';
+import { graceMsOf, type Ledger, sum } from './ledger-state.ts';
+import type { LimitHost } from './shared-permits.ts';
+import { StoredLedger } from './stored-ledger.ts';
+
+/** A `limit()` as operators see it. The counts are about a second old. */
+export interface LimitStatus {
+  readonly name: string;
+  /** The kinds whose steps use it. Kinds in different databases have separate limits. */
+  readonly kinds: readonly string[];
+  readonly concurrency: number | null;
+  readonly perGroup: number | null;
+  /** The windows of `rate`, each with the number of attempts that have started within it. */
+  readonly rates: readonly (Rate & { readonly used: number })[];
+  readonly groupRate: Rate | null;
+  /** The attempts that hold a permit. Null if the limit has only rates, and does not count them. */
+  readonly running: number | null;
+  /** The attempts that wait for a permit. */
+  readonly queued: number;
+  /**
+   * Null unless the limit is paused. `until` is null for a pause that only `resume` ends. `by` is
+   * null after a `retryAfterMs`, and for a call of `pause` without that option.
+   */
+  readonly paused: { readonly until: Date | null; readonly by: string | null } | null;
+}
+
+interface Served {
+  readonly kind: EntityKind;
+  readonly store: { readonly id: string };
+  readonly limits: LimitHost;
+}
+
+/** The value of `pausedUntil` for a pause without an end. JSON has no infinity. */
+const FOREVER = Number.MAX_SAFE_INTEGER;
+
+export async function listLimits({ kind, store, limits }: Served) {
+  const statuses = [...limitsIn(kind.machine.source).values()].map(async (limit) => {
+    const { ledger, time } = await new StoredLedger(limit.name, limits).get(true);
+    return { ...statusOf(limit, ledger, time.earliest), kinds: [kind.name] };
+  });
+  return { storeId: store.id, limits: (await Promise.all(statuses)) as readonly LimitStatus[] };
+}
+
+function limitsIn(root: AnyActorLogic): ReadonlyMap<string, AnyLimit> {
+  const found = new Map<string, AnyLimit>();
+  const all = new Set([root]);
+  for (const logic of all) {
+    const limit = rulesOf(logic)?.limit;
+    if (limit) found.set(limit.name, limit);
+    // Skip getters, which may return a new machine on every read, so that this loop ends.
+    for (const { isGetter, read } of isMachine(logic) ? childrenOf(logic) : []) {
+      if (!isGetter) all.add(read());
+    }
+  }
+  return found;
+}
+
+function statusOf(limit: AnyLimit, ledger: Ledger, now: number): Omit<LimitStatus, 'kinds'> {
+  const { name, concurrency = null, perGroup = null, groupRate = null } = limit;
+  const { at, starts, pausedUntil = 0, pausedBy = null } = ledger;
+  const members = ledger.members.filter((each) => each.silentMs + now - at < graceMsOf(each));
+  const total = (counts: readonly (readonly [unknown, number])[]) => sum(counts.map(([, n]) => n));
+  const until = pausedUntil === FOREVER ? null : new Date(pausedUntil);
+  return {
+    name,
+    concurrency,
+    perGroup,
+    rates: ratesOf(limit).map((rate) => ({
+      ...rate,
+      used: total(starts.filter(([time]) => time + rate.perMs > now)),
+    })),
+    groupRate,
+    running: (concurrency ?? perGroup) !== null ? total(members.flatMap(({ held }) => held)) : null,
+    queued: sum(members.map(({ queued, wants }) => queued ?? total(wants))),
+    paused: pausedUntil > now ? { until, by: pausedBy } : null,
+  };
+}
+
+/** @throws InvalidEntityOptionError */
+export function checkPauseMs(ms: unknown): number | undefined {
+  if (ms === undefined || (typeof ms === 'number' && ms > 0 && ms <= FIXED.maxTimerMs)) return ms;
+  const rule = `a number of milliseconds above 0, up to ${FIXED.maxTimerMs}`;
+  throw new InvalidEntityOptionError(`pause(): ms must be ${rule}, got ${preview(ms)}`);
+}
+
+export function pauseLimit(served: Served, args: unknown): Promise<void> {
+  const { name, ms, by } = fieldsOf(args);
+  const [pauseMs, pausedBy] = [checkPauseMs(ms), checkBy(by)];
+  return setPause(served, name, (now) => ({
+    pausedUntil: pauseMs === undefined ? FOREVER : now + Math.ceil(pauseMs),
+    ...(pausedBy !== undefined && { pausedBy }),
+  }));
+}
+
+export function resumeLimit(served: Served, args: unknown): Promise<void> {
+  return setPause(served, fieldsOf(args).name, () => ({}));
+}
+
+/** Replaces the pause in a ledger, and leaves the rest as it is. */
+async function setPause(
+  { kind, limits }: Served,
+  name: unknown,
+  pauseAt: (now: number) => Pick<Ledger, 'pausedUntil' | 'pausedBy'>,
+): Promise<void> {
+  if (typeof name !== 'string' || !limitsIn(kind.machine.source).has(name)) {
+    throw new InvalidEntityOptionError(`the kind '${kind.name}' has no limit ${preview(name)}`);
+  }
+  const stored = new StoredLedger(name, limits);
+  for (let conflicts = 0; conflicts < PERMITS.maxPauseConflicts; conflicts += 1) {
+    const { ledger, time } = await stored.get(false);
+    const { pausedUntil: _until, pausedBy: _by, groupStarts, ...rest } = ledger;
+    // Drop expired logs of groups too, so that `resume` restores format 1 for a rollback.
+    const isRecent = ledger.at + 2 * PERMITS.maxGroupWindowMs > time.earliest;
+    const logs = groupStarts && isRecent && { groupStarts };
+    const isSwapped = await stored.swap({ ...rest, ...logs, ...pauseAt(time.latest) });
+    for (const { node } of ledger.members) {
+      if (isSwapped) limits.notify(node, name);
+      else limits.requestPause(node, name, PERMITS.maxPauseMs / 5);
+    }
+    if (isSwapped) return;
+  }
+  throw new StoreError(`the limit '${name}'`, 'overloaded', 'undone');
+}

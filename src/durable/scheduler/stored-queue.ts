@@ -1,0 +1,75 @@
+/**
+ * Reads from a record which steps wait for permits, without restoring the machine. The result is a
+ * hint: a ticket that turns out wrong only wakes its entity, which then queues by itself.
+ */
+import type { AnyActorLogic } from 'xstate';
+import { PERMITS } from '../../limits/steps.ts';
+import { coreOf, isMachine, logicIn } from '../../xstate/machines.ts';
+import type { EntityKind } from '../entity/kind.ts';
+import type { StoredEntity } from '../entity/stored-entity.ts';
+import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
+import type { RecordForm } from '../executor/record-form.ts';
+import { isLimited, type StepRules } from '../machine/attempts.ts';
+import { rulesOf } from '../machine/step.ts';
+import { positionOf } from '../machine/step-key.ts';
+import type { Position } from '../machine/ticket-queue.ts';
+import { isQueuedDue } from '../record/due-times.ts';
+import type { StoredActor } from '../record/entity-record.ts';
+
+interface StoredTicket {
+  /** The step's actor ids from the root, as in `StepAttempt.path`. */
+  readonly path: string;
+  readonly name: string;
+  readonly rules: StepRules;
+  readonly position: Position;
+}
+
+export interface StoredQueue {
+  readonly steps: readonly StoredTicket[];
+  readonly nextDelay: number | null;
+}
+
+/** Null if the entity has to be loaded, as when it has other work or needs a migration. */
+export function storedQueueOf(
+  stored: StoredEntity,
+  kind: EntityKind,
+  form: RecordForm,
+): StoredQueue | null {
+  if (!isQueuedDue(stored.row?.due) || stored.isStopped || stored.attempts !== 0) return null;
+  try {
+    const { envelope } = stored;
+    if (envelope?.version !== kind.version) return null;
+    const record = form.read(envelope.record);
+    if (!hasOnlyQueuedSteps(record, 0)) return null;
+    const steps = ticketsIn(record.root, kind.machine.source, []);
+    if (steps.length === 0 || steps.length > PERMITS.maxSleepingSteps) return null;
+    const deadlines = record.delays.map(({ due }) => due);
+    const nextDelay = deadlines.length === 0 ? null : deadlines.reduce((a, b) => Math.min(a, b));
+    return steps.includes(null)
+      ? null
+      : { steps: steps.filter((each) => each !== null), nextDelay };
+  } catch {
+    // Loading the entity meets the same error, and reports it.
+    return null;
+  }
+}
+
+/** Null stands for a step that the machine does not have under its stored name, or with a limit. */
+function ticketsIn(
+  { children = {} }: StoredActor,
+  machine: AnyActorLogic | undefined,
+  parents: readonly string[],
+): readonly (StoredTicket | null)[] {
+  return Object.entries(children).flatMap(([id, { src, snapshot }]) => {
+    if (snapshot.status !== 'active') return [];
+    const entry = machine && isMachine(machine) && coreOf(machine).implementations.actors[src];
+    const logic = entry ? logicIn(entry) : undefined;
+    if (snapshot.key === undefined) return ticketsIn(snapshot, logic, [...parents, id]);
+    if (snapshot.step?.status !== 'queued') return [];
+    const rules = logic && rulesOf(logic);
+    const { queuedAt } = snapshot.step;
+    if (rules === undefined || !isLimited(rules) || queuedAt === undefined) return [null];
+    const position = positionOf(rules, snapshot.input, queuedAt);
+    return [{ path: JSON.stringify([...parents, id]), name: src, rules, position }];
+  });
+}

@@ -9,7 +9,11 @@ const provider = limit('provider', { concurrency: 10, rate: { count: 50, perMs: 
 
 const callProvider = step(
   async ({ input: { url }, signal }) => (await fetch(url, { method: 'POST', signal })).text(),
-  { limit: provider, group: ({ input }) => input.tenant },
+  {
+    limit: provider,
+    group: ({ input }) => input.tenant,
+    priority: ({ input }) => input.priority ?? 0,
+  },
 );
 
 const machine = setup({ actors: { callProvider } }).createMachine({

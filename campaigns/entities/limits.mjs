@@ -1,8 +1,9 @@
 // Three nodes on PostgreSQL call a provider for three tenants, under a limit of 10 calls at once and
-// 50 a second. A part of the calls runs without faults, and the rest through repeated kills:
+// 50 a second. A part of the calls runs without faults, and the rest through repeated kills. Last,
+// jobs of two priorities wait under a pause while all nodes are killed:
 //   node campaigns/entities/limits.mjs [--calls 5000] [--kills 5] [--record]
 import pg from 'pg';
-import { entities, postgresStore } from '../../dist/durable/index.js';
+import { entities, limits, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
 import { timeNow, withProcesses } from '../support/fleet.mjs';
 import { freePort } from '../support/free-port.mjs';
@@ -16,10 +17,13 @@ const NODE = new URL('limits-node.mjs', import.meta.url);
 const PROVIDER = new URL('limits-provider.mjs', import.meta.url);
 const CONCURRENCY = 10;
 const RATE = 50;
+const GRACE_MS = 6_000;
 /** The share of the calls of each tenant. The small ones come last, behind the backlog. */
 const TENANTS = { large: 0.8, medium: 0.15, small: 0.05 };
 /** The share of the calls whose rate is measured, after the creations and before the first kill. */
 const CALM_SHARE = 0.2;
+/** The number of jobs of each priority that wait under the pause. */
+const PAUSED_JOBS = 100;
 const CREATIONS_AT_ONCE = 100;
 /** The campaign gives up when the provider has had no call for this long. */
 const PATIENCE_MS = 60_000;
@@ -58,15 +62,17 @@ async function run(boot) {
   await jobs.started;
   await createJobs(jobs, url);
 
+  const kill = async (victims) => {
+    await Promise.all(victims.map((index) => nodes[index].end()));
+    await Promise.all(victims.map(async (index) => nodes.splice(index, 1, await start())));
+  };
   const count = () => provider.ask('count');
   const calmFrom = await count();
   const calmTo = Math.min(options.calls, calmFrom + Math.round(CALM_SHARE * options.calls));
   for (let round = 0; round < options.kills; round += 1) {
     await until(count, calmTo + (round * (options.calls - calmTo)) / options.kills);
     // Every third round kills all nodes.
-    const victims = round % 3 === 2 ? [0, 1, 2] : [round % 3];
-    await Promise.all(victims.map((index) => nodes[index].end()));
-    await Promise.all(victims.map(async (index) => nodes.splice(index, 1, await start())));
+    await kill(round % 3 === 2 ? [0, 1, 2] : [round % 3]);
   }
   const countDone = () => jobs.count({ status: 'done' }, { timeoutMs: PATIENCE_MS });
   await until(count, options.calls);
@@ -78,23 +84,60 @@ async function run(boot) {
   const calmRate = ((calm.length - 1) / (calm.at(-1).at - calm[0].at)) * 1_000;
   const small = calls.filter(({ path }) => path.startsWith('/small/'));
   const whileSmall = calls.indexOf(small.at(-1)) - Math.max(calmFrom, calls.indexOf(small[0]));
+  const done = await countDone();
+  const paused = await pauseThroughKills({ jobs, url, provider, kill });
   report({
     name: 'entities-limits',
     title: 'Calls for three tenants keep a limit for the whole cluster through kills',
     seeds: null,
     rows: [
       exactly('jobs that called the provider', options.calls, distinct),
-      exactly('finished entities', options.calls, await countDone()),
+      exactly('finished entities', options.calls, done),
       atMost('calls at once', CONCURRENCY, Math.max(...new Set(calls.map(({ open }) => open)))),
       atMost('calls in any second', RATE, mostInASecond(calls)),
       atLeast('rate without faults', 90, (100 * calmRate) / RATE, '%'),
       atMost('calls for each one of the smallest tenant', 4, whileSmall / small.length),
+      exactly('calls during a pause, through the kill of all nodes', 0, paused.early),
+      exactly('paused jobs that called afterwards', 2 * PAUSED_JOBS, paused.called),
+      // Calls that have their permits at the same time may arrive in any order.
+      atMost('calls that passed one of a higher priority', CONCURRENCY, paused.overtaking),
       exactly('permits left in the ledger', 0, await permitsLeft()),
       unjudged('repeated calls', calls.length - distinct),
       unjudged('killed processes', booted - nodes.length),
     ],
     notes: [],
   });
+}
+
+/** The jobs of the high priority are created last, so that their age cannot put them first. */
+async function pauseThroughKills({ jobs, url, provider, kill }) {
+  const patience = { timeoutMs: PATIENCE_MS };
+  const before = await provider.ask('count');
+  const count = async () => (await provider.ask('count')) - before;
+  await limits(cluster).pause('provider', patience);
+  for (const [tenant, priority] of Object.entries({ news: 0, resets: 9 })) {
+    const create = (_, number) =>
+      jobs.create(
+        `${tenant}${number}`,
+        { tenant, priority, url: `${url}/${tenant}/${number}` },
+        patience,
+      );
+    await Promise.all(Array.from({ length: PAUSED_JOBS }, create));
+  }
+  await kill([0, 1, 2]);
+  // The killed nodes count as waiting until their grace period has passed.
+  await pause(GRACE_MS);
+  await until(async () => (await limits(cluster).list(patience))[0]?.queued ?? 0, 2 * PAUSED_JOBS);
+  const early = await count();
+  await limits(cluster).resume('provider', patience);
+  await until(count, 2 * PAUSED_JOBS);
+  const paths = (await provider.ask('calls')).slice(before).map(({ path }) => path);
+  const untilLastReset = paths.slice(
+    0,
+    paths.findLastIndex((path) => path.startsWith('/resets/')),
+  );
+  const overtaking = untilLastReset.filter((path) => path.startsWith('/news/')).length;
+  return { early, called: new Set(paths).size, overtaking };
 }
 
 async function createJobs(jobs, url) {

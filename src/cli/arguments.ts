@@ -33,6 +33,7 @@ const OPTIONS = {
   event: TEXT,
   output: TEXT,
   error: TEXT,
+  for: TEXT,
   purge: SWITCH,
   'reset-attempts': SWITCH,
   input: { type: 'string', multiple: true },
@@ -61,6 +62,7 @@ const OWN_OPTIONS = {
   event: { names: ['event'], commands: 'retry' },
   outcome: { names: ['output', 'error'], commands: 'resolve' },
   restart: { names: ['restart'], commands: 'retry' },
+  duration: { names: ['for'], commands: 'pause' },
   purge: { names: ['purge'], commands: 'forget' },
   reset: { names: ['reset-attempts'], commands: 'retry' },
   input: { names: ['input', 'new-key'], commands: 'repair' },
@@ -104,7 +106,7 @@ function refuseUnknownOption(args: readonly string[]): void {
 /** Only the last value of these options counts, so a repetition would not do what was meant. */
 export function repeatedFilter({ tokens }: ReturnType<typeof readArguments>): UsageError | null {
   const names = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []));
-  const name = ['state', 'older', 'cause', 'event', 'output', 'error'].find(
+  const name = ['state', 'older', 'cause', 'event', 'output', 'error', 'for'].find(
     (each) => names.filter((one) => one === each).length > 1,
   );
   if (name === undefined) return null;

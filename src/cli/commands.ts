@@ -12,6 +12,7 @@ import { durationText } from './durations.ts';
 import { NotFoundError } from './failures.ts';
 import { history } from './history.ts';
 import { discard, resend } from './letters.ts';
+import { pause, resume } from './limits.ts';
 import { ls } from './ls.ts';
 import { forget, retry } from './manage.ts';
 import { askNode, storeLinksIn } from './nodes.ts';
@@ -88,6 +89,8 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     resend,
     discard,
     'drop-feed': dropFeed,
+    pause,
+    resume,
     drain,
     doctor,
     check,

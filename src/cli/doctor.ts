@@ -4,6 +4,8 @@ import type { AskOptions } from '../actors/association/association.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import { parseConfig } from '../api/config/config.ts';
 import { unservedIn } from '../durable/admin/unserved.ts';
+import { limits } from '../durable/limits.ts';
+import type { LimitStatus } from '../durable/permits/limit-queries.ts';
 import type { EntityStore } from '../durable/store/entity-store.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
@@ -26,6 +28,7 @@ import {
 import { InventoryReader } from './inventory/reader.ts';
 import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
+import { pauseLines } from './limits.ts';
 import { askNode, storeLinksIn } from './nodes.ts';
 import { warnOfGaps } from './selection.ts';
 import { causeLines, isFault, type KindTrouble, remedyLines, troublesIn } from './troubles.ts';
@@ -64,10 +67,15 @@ export const doctor: Examination = {
     let nodes: readonly Examined[] = [];
     let lost: readonly string[] = [];
     let troubles: readonly KindTrouble[] = [];
+    let paused: readonly LimitStatus[] = [];
     if (guest) {
       try {
         nodes = await examineAll(guest, options, found);
         const counting = new InventoryReader(guest).counts(options);
+        // A failure here is a silent store, which the counts report, or a release without pauses.
+        const limiting = limits(guest)
+          .list(options)
+          .catch(() => []);
         lost = await lostIn(guest, options);
         const { machines, nodes: counted } = await counting;
         // A mistake says more about a silent store than this warning.
@@ -77,6 +85,7 @@ export const doctor: Examination = {
         const isSure = entityStore && silentIn(counted).length === 0;
         const stored = isSure ? await unserved(entityStore, clusterName, machines) : [];
         troubles = troublesIn(machines, systemClock.wallNow(), stored);
+        paused = (await limiting).filter((limit) => limit.paused);
       } finally {
         await guest.stop();
       }
@@ -90,9 +99,11 @@ export const doctor: Examination = {
       const details = [...causeLines(each), ...remedyLines(each)];
       printer.say([each.says, ...details.map((line) => `  ${line}`)], each);
     }
+    for (const limit of paused) printer.say(pauseLines(limit), { limit });
     if (found.length === 0) {
       const ids = nodes.map(({ id }) => id);
-      const verdict = troubles.length > 0 ? 'no problem in the nodes' : 'no problem found';
+      const verdict =
+        troubles.length + paused.length > 0 ? 'no problem in the nodes' : 'no problem found';
       printer.say([`${verdict}; nodes that answer: ${ids.join(', ')}`], { nodes: ids });
     }
     for (const { id, storeLinks = [] } of nodes) {

@@ -39,7 +39,18 @@ and exits with 0, or with 1 under --strict. A command whose output pipe is close
   },
   {
     title: 'Permission',
-    commands: ['retry', 'resolve', 'repair', 'forget', 'resend', 'discard', 'drop-feed', 'drain'],
+    commands: [
+      'retry',
+      'resolve',
+      'repair',
+      'forget',
+      'resend',
+      'discard',
+      'drop-feed',
+      'pause',
+      'resume',
+      'drain',
+    ],
     text: `
 Commands that manage entities or nodes work only on nodes with \`guestsMayManage: true\`.
 `,

@@ -11,6 +11,7 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh ls letters           the same as ls dead-letters
   chartmesh ls shards [KIND]     how many of the 256 shards of a kind each node serves
   chartmesh ls names             the actors with a name
+  chartmesh ls limits [KIND]     the limits of steps: what runs, what waits, and what is paused
   chartmesh show KEY|NODE        all about one of them: what it waits for, its last transitions
   chartmesh history ENTITY       its stored transitions: each event, its sender, the next state
   chartmesh snapshot TARGET      the state of an actor or an entity
@@ -25,6 +26,8 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
   chartmesh discard KIND [ID]    removes them
   chartmesh drop-feed KIND FEED  ends a feed that the kind no longer declares
+  chartmesh pause LIMIT          starts no more steps under a limit; with --for, only for a time
+  chartmesh resume LIMIT         ends a pause, also one after a provider's Retry-After
   chartmesh drain NODE           makes a node hand over all that it serves, and leave
   chartmesh doctor               checks for common problems, and suggests fixes
   chartmesh check MODULE         before a deploy: checks stored entities against their machines
@@ -59,6 +62,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output
   --error TEXT           \`resolve\` ends the step with an error that has this message
+  --for TIME             \`pause\` ends by itself after this time, such as 10m
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call
   --reveal               \`watch\`, \`history\`, plans and errors show the secrets that they hide

@@ -9,13 +9,22 @@ import { InventoryReader } from './inventory/reader.ts';
 import type { MachineTotal } from './inventory/totals.ts';
 import { kindOfMachine } from './kind-names.ts';
 import { letters } from './letters.ts';
+import { listLimits } from './limits.ts';
 import { isAtLeast } from './page/findings.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';
 import { isFault, TroubleError, troublesIn } from './troubles.ts';
 import { readerFor } from './where.ts';
 
 const LISTS: ReadonlyMap<string, (call: Call) => Promise<void>> = new Map(
-  Object.entries({ actors, entities, 'dead-letters': letters, letters, shards, names }),
+  Object.entries({
+    actors,
+    entities,
+    'dead-letters': letters,
+    letters,
+    shards,
+    names,
+    limits: listLimits,
+  }),
 );
 
 export const ls: Command = {

@@ -44,6 +44,18 @@ describe.each<[string, StepOptions<string>]>([
     expect((await jobs.sim.settle(session.read(name))).columns?.revision).toBe(3);
   });
 
+  test('they queue again after a crash without being loaded', { tags: 'slow' }, async () => {
+    const jobs = await startProvider(() => options, { callMs: 60_000, kind: { idleMs: 600_000 } });
+    await jobs.send('go', keysOf('a', 20));
+    await jobs.site.crash('n1', 15_000);
+    const [queue] = [...insideOf(jobs.site).actors.serving].flatMap(({ queues }) => queues ?? []);
+    expect(queue?.[1]).toBe(19);
+    // The interrupted job is loaded, and so is the one that may have got the permit before it.
+    expect(jobs.loaded()).toBeLessThanOrEqual(2);
+    await jobs.send('cancel', keysOf('a', 20));
+    await jobs.sim.advance(60_000);
+  });
+
   test('their delays fire in their sleep, also after a crash', async () => {
     const jobs = await startProvider(() => options, { callMs: 22_000, timeoutMs: 20_000 });
     await jobs.enqueue(keysOf('a', 3));

@@ -1,0 +1,63 @@
+/** `ls limits`, `pause` and `resume`. */
+import { limits } from '../durable/limits.ts';
+import type { Rate } from '../durable/machine/limit.ts';
+import type { LimitStatus } from '../durable/permits/limit-queries.ts';
+import { systemClock } from '../system/clock.ts';
+import type { Call, Command } from './call.ts';
+import { durationText, readDuration } from './durations.ts';
+import { operatorOf } from './targets.ts';
+
+export async function listLimits({ guest, kind, options, printer }: Call): Promise<void> {
+  const all = await limits(guest).list(options);
+  const rateText = ({ count, perMs }: Rate) => `${count} per ${perMs / 1_000} s`;
+  printer.list(
+    all.filter(({ kinds }) => kind === '' || kinds.includes(kind)),
+    {
+      limit: ({ name }) => name,
+      running: ({ running, concurrency }) =>
+        concurrency === null ? (running ?? '') : `${running} of ${concurrency}`,
+      queued: ({ queued }) => queued,
+      rate: ({ rates }) => rates.map((each) => `${each.used} of ${rateText(each)}`).join(', '),
+      paused: ({ paused }) => (paused ? pauseText(paused) : ''),
+      kinds: ({ kinds }) => kinds.join(', '),
+    },
+    ['limit'],
+  );
+}
+
+function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {
+  const end = until
+    ? `for ${durationText(until.getTime() - systemClock.wallNow())}`
+    : 'until resumed';
+  return by === null ? end : `${end}, by ${by}`;
+}
+
+/** The lines with which `doctor` reports a limit; none unless it is paused. */
+export function pauseLines({ name, queued, paused }: LimitStatus): readonly string[] {
+  if (paused === null) return [];
+  return [
+    `the limit ${name} is paused ${pauseText(paused)}; waiting steps: ${queued}`,
+    `  To end the pause, run: chartmesh resume ${name}`,
+  ];
+}
+
+export const pause: Command = {
+  takes: ['LIMIT'],
+  own: ['duration'],
+  read: async ({ flags }) => (flags.for === undefined ? undefined : readDuration('for', flags.for)),
+  run: async (call) => {
+    const { guest, target: name, options, printer } = call;
+    const ms = call.event as number | undefined;
+    await limits(guest).pause(name, { ...options, ms, by: operatorOf(call) });
+    const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
+    printer.say([`the limit ${name} is paused ${end}`], { limit: name, ms: ms ?? null });
+  },
+};
+
+export const resume: Command = {
+  takes: ['LIMIT'],
+  run: async ({ guest, target: name, options, printer }) => {
+    await limits(guest).resume(name, options);
+    printer.say([`the limit ${name} is not paused`], { limit: name });
+  },
+};

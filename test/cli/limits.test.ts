@@ -1,0 +1,65 @@
+/** `ls limits`, `pause` and `resume`. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import { limit, step } from '../../src/machine.ts';
+import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+async function mailer(guestsMayManage = true) {
+  const sent: unknown[] = [];
+  const mail = limit('mail', { concurrency: 2, rate: { count: 50, perMs: 60_000 } });
+  const send = step(async () => sent.push('mail'), { limit: mail });
+  const machine = setup({ actors: { send } }).createMachine({ invoke: { src: 'send' } });
+  const node = await LocalNode.start({ guestsMayManage, store: memoryStore() });
+  const serve = (name: string) => entities(node.cluster, defineKind({ name, machine }));
+  const [news, receipts] = [serve('news'), serve('receipts')];
+  await Promise.all([news.started, receipts.started]);
+  const cli = (...args: readonly string[]) =>
+    callProgram(args, { CHARTMESH_SEEDS: node.id, USER: 'ada' });
+  return { news, sent, cli };
+}
+
+test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes', async () => {
+  const { news, sent, cli } = await mailer();
+  expect(await cli('pause', 'mail')).toMatchObject({
+    code: 0,
+    stdout: 'the limit mail is paused until resumed\n',
+  });
+  await news.create('a');
+  const cells = async () => (await cli('ls', 'limits')).stdout.split('\n')[1]?.split(/ {2,}/);
+  await expect
+    .poll(cells, { timeout: 20_000 })
+    .toEqual([
+      'mail',
+      '0 of 2',
+      '1',
+      '0 of 50 per 60 s',
+      'until resumed, by chartmesh:ada',
+      'news, receipts',
+    ]);
+  expect((await cli('doctor')).stdout).toContain(
+    'the limit mail is paused until resumed, by chartmesh:ada; waiting steps: 1\n  To end the pause, run: chartmesh resume mail',
+  );
+  expect(sent).toEqual([]);
+  expect(await cli('resume', 'mail')).toMatchObject({ code: 0 });
+  await expect.poll(() => sent).toEqual(['mail']);
+});
+
+test('`pause --for` takes a time', async () => {
+  const { cli } = await mailer();
+  expect((await cli('pause', 'mail', '--for', '90m')).stdout).toBe(
+    'the limit mail is paused for 90 min\n',
+  );
+  expect((await cli('ls', 'limits', 'news')).stdout).toContain('for 89 min, by chartmesh:ada');
+  expect(await cli('pause', 'mail', '--for', 'long')).toMatchObject({ code: 2 });
+});
+
+test('`pause` names the limits after a typo, and needs guestsMayManage', async () => {
+  const { cli } = await mailer(false);
+  expect((await cli('pause', 'mial')).stderr).toContain(
+    'no served kind uses the limit "mial"; there are "mail"',
+  );
+  expect((await cli('pause', 'mail')).stderr).toContain('guestsMayManage');
+});

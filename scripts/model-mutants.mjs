@@ -1,5 +1,6 @@
-// Checks that the model campaign finds faults of steps, histories, feeds, indexes and posts. It
-// plants known mistakes into copies of the program, one at a time, and plays seeds until one fails.
+// Checks that the model campaign finds faults of steps, histories, feeds, indexes, posts and
+// composed workflows. It plants known mistakes into copies of the program, one at a time, and plays
+// seeds until one fails.
 // A mistake that is out of reach for the seeds names a test, which has to fail instead.
 //
 //   npm run campaign -- model-mutants                  all mistakes, up to 300 seeds each
@@ -9,13 +10,15 @@ import { run } from '../campaigns/support/child-process.mjs';
 import { flag, readOptions, text, whole } from '../campaigns/support/options.mjs';
 import { report } from '../campaigns/support/report.mjs';
 import { bundle } from './sim/bundle.mjs';
+import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>
-    KIND_MUTANTS.some(({ name }) => name.includes(part)),
+    MUTANTS.some(({ name }) => name.includes(part)),
   ),
   count: whole(300),
   record: flag,
@@ -25,7 +28,7 @@ const FILE = `.tmp/mutants/model-${process.pid}.mjs`;
 const HANG_MS = 1_800_000;
 
 const rows = [];
-for (const mutant of KIND_MUTANTS.filter(({ name }) => name.includes(only))) {
+for (const mutant of MUTANTS.filter(({ name }) => name.includes(only))) {
   const { goal, finder } = await (mutant.test ? tryTest(mutant) : trySeeds(mutant));
   const measured = finder ?? 'not found';
   console.log(`${mutant.name}: ${measured}`);

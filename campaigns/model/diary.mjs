@@ -3,6 +3,30 @@
 /** An event is computed again after each failed write, and after each neighbour that throws. */
 const MAX_TRIES = 200;
 
+/** The observations of the act in composition.mjs. */
+class Composed {
+  /** The planned calls that were made, with `effect`, and the `reason` of a failure. */
+  calls = [];
+  /** The dead letters at the end, each with its `kind`. */
+  letters = [];
+  /** `{ key, name, parent, child }` with the last snapshots, for each child of a parent. */
+  children = [];
+  /** `{ key, history }` for each payment at the end. */
+  payments = [];
+  /** `{ key, round, at }` for each attempt of a payment's step. `at` is a wall-clock time. */
+  charges = [];
+  /** `{ id, key }` for each start of a job: the id of its call, and its step's idempotency key. */
+  runs = [];
+  /** The ids of the calls whose jobs have run to their end. */
+  endedRuns = new Set();
+  #number = 0;
+
+  nextNumber() {
+    this.#number += 1;
+    return this.#number;
+  }
+}
+
 export class Diary {
   /** Each step that a machine has computed, stored or not. Its number is its index. */
   steps = [];
@@ -44,6 +68,7 @@ export class Diary {
   creations = [];
   /** By key: the number of the creation whose input is stored at the end. */
   creators = new Map();
+  composed = new Composed();
   /** `{ isStuck, text }` if the simulation could not be played to its end. */
   breakdown = null;
   clockEvents = 0;

@@ -9,13 +9,14 @@ import {
   StoreError,
 } from '../../src/durable/index.ts';
 import { reply } from '../../src/index.ts';
-import { step, withDeferred } from '../../src/machine.ts';
+import { isDefiniteFailure, runEntity, step, withDeferred } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
 import { planFor, play } from './play.mjs';
 
-const durable = { defineKind, entities, invocationKey, memoryStore, StoreError, step };
-const chartmesh = { ...durable, withDeferred, reply, createSimulation, seededRandom, xstate };
+const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
+const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure };
+const chartmesh = { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
 for (let seed = first; seed <= last; seed += 1) {
   const plan = planFor(chartmesh, seed);

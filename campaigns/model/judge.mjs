@@ -11,6 +11,7 @@ import { groupBy, historiesOf } from './history.mjs';
 import { judgeLimit } from './limits.mjs';
 import { judgeAttempts } from './rules/attempts.mjs';
 import { judgeCall } from './rules/calls.mjs';
+import { judgeComposition } from './rules/composition.mjs';
 import { judgeDesks } from './rules/desks.mjs';
 import { judgeFate, judgeOrder, offersOf } from './rules/events.mjs';
 import { isOverflow } from './rules/failures.mjs';
@@ -78,6 +79,7 @@ export function judge(plan, diary) {
   }
   const steps = sound.reduce((sum, history) => sum + history.steps.length, 0);
   const notes = judgeDesks(diary, find);
+  const ofComposition = judgeComposition(diary, find);
   const messages = [...offers.values()].filter(({ cause }) => cause).length;
   return {
     findings,
@@ -89,6 +91,7 @@ export function judge(plan, diary) {
       fed: diary.fed.length,
       creations: diary.creations.length,
       ...ofAttempts,
+      ...ofComposition,
     },
   };
 }

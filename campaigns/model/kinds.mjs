@@ -97,7 +97,7 @@ export async function listedKeys(kind, filter) {
   return listed.map(({ key }) => key);
 }
 
-async function allPages(pageAfter) {
+export async function allPages(pageAfter) {
   const all = [];
   for (let pages = 0; pages < MAX_PAGES; pages += 1) {
     const page = await pageAfter(all.at(-1), pages);

@@ -9,8 +9,10 @@ export async function loadPackage(folder) {
   const { reply } = await load('chartmesh');
   const durable = await load('chartmesh/durable');
   // A release without kinds has no steps either.
-  const { step, limit, withDeferred } = durable.defineKind ? await load('chartmesh/machine') : {};
+  const machine = durable.defineKind ? await load('chartmesh/machine') : {};
+  const { step, limit, withDeferred, runEntity, isDefiniteFailure } = machine;
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
   const xstate = require('xstate');
-  return { ...durable, step, limit, withDeferred, reply, createSimulation, seededRandom, xstate };
+  const ofMachines = { step, limit, withDeferred, runEntity, isDefiniteFailure };
+  return { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 }

@@ -1,4 +1,10 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
+import {
+  callComposition,
+  readComposition,
+  serveComposition,
+  withComposition,
+} from './composition.mjs';
 import { CREATED, create, createdKind, withCreations } from './creations.mjs';
 import { callDesk, deskKind, readDesks, withDesks } from './desks.mjs';
 import { Diary } from './diary.mjs';
@@ -77,9 +83,9 @@ const FAULTS = {
   },
 };
 
-/** The plan of the seed, with kinds, steps, limits and desks if that chartmesh has them. */
+/** The plan of the seed, with each part for which that chartmesh has the features. */
 export function planFor(chartmesh, seed) {
-  const { seededRandom, defineKind, limit, withDeferred } = chartmesh;
+  const { seededRandom, defineKind, limit, withDeferred, runEntity } = chartmesh;
   const plan = planOf(seededRandom(seed).fork('plan'));
   if (!defineKind) return plan;
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
@@ -87,7 +93,11 @@ export function planFor(chartmesh, seed) {
   const ofLimits = limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
   const ofDesks = withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
   if (!hasSorts(chartmesh)) return ofDesks;
-  return withCreations({ ...ofDesks, hasSorts: true }, seededRandom(seed).fork('creations'));
+  const sorted = withCreations(
+    { ...ofDesks, hasSorts: true },
+    seededRandom(seed).fork('creations'),
+  );
+  return runEntity ? withComposition(sorted, seededRandom(seed).fork('composition')) : sorted;
 }
 
 /** Resolves to the diary. */
@@ -102,6 +112,7 @@ export async function play(chartmesh, plan, seed) {
   }
   if (plan.desks) budget += KIND_BUDGET.forAll;
   if (plan.creations) budget += KIND_BUDGET.forAll;
+  if (plan.composition) budget += 2 * KIND_BUDGET.forAll;
   sim.onEvent(() => {
     diary.clockEvents += 1;
     const { type, id, entity } = diary.endless ?? {};
@@ -136,6 +147,7 @@ async function perform(stage, plan) {
     ...(plan.creations ?? []).map((call) => ({ at: call.at, run: () => stage.create(call) })),
     ...plan.faults.flatMap((fault) => cuesOf(stage, fault)),
     ...(plan.desks ? cuesOfDesks(stage, plan.desks) : []),
+    ...(plan.composition ? cuesOfComposition(stage, plan.composition) : []),
     { at: plan.endsAt, run: () => {} },
   ];
   for (const { at, run } of cues.sort((a, b) => a.at - b.at)) {
@@ -165,7 +177,18 @@ function cuesOfDesks(stage, { from, calls }) {
     if (desks) callDesk(desks, stage.diary, planned);
   };
   return [
-    { at: from, run: () => stage.serveDesks() },
+    { at: from, run: () => stage.begin('serveDesks') },
+    ...calls.map((planned) => ({ at: planned.at, run: () => call(planned) })),
+  ];
+}
+
+function cuesOfComposition(stage, { from, calls }) {
+  const call = (planned) => {
+    const composed = stage.runningOn(planned.node)?.composed;
+    if (composed) callComposition(composed, stage.diary, planned);
+  };
+  return [
+    { at: from, run: () => stage.begin('serveComposition') },
     ...calls.map((planned) => ({ at: planned.at, run: () => call(planned) })),
   ];
 }
@@ -196,6 +219,7 @@ async function close(stage, plan) {
   for (const read of reads) diary.last.set(read.entity, read);
   for (const design of plan.designs) if (design.isKind) await readKind(stage, design, plan);
   if (plan.desks) await readDesks(sim, stage.processes.get('n1').desks, diary, plan.desks.keys);
+  if (plan.composition) await readComposition(sim, stage.processes.get('n1').composed, diary);
   if (!plan.creations) return;
   const created = await sim.settle(stage.processes.get('n1').kinds.get(CREATED).list());
   for (const { key, context } of created) diary.creators.set(key, context.creator);
@@ -259,7 +283,8 @@ class Stage {
   diary;
   /** Only a plan with steps has one. */
   tap;
-  #servesDesks = false;
+  /** The methods of `Process` that serve the kinds of the acts that have begun. */
+  #acts = [];
 
   constructor(chartmesh, { nodes, designs, creations }, seed) {
     const ownStore = chartmesh.memoryStore();
@@ -276,7 +301,7 @@ class Stage {
           process.kinds.set(CREATED, chartmesh.entities(node.cluster, createdKind(chartmesh)));
         }
         this.processes.set(node.name, process);
-        if (this.#servesDesks) process.serveDesks();
+        for (const serve of this.#acts) process[serve]();
       },
     });
     if (designs.some(({ hasSteps }) => hasSteps)) {
@@ -300,9 +325,9 @@ class Stage {
     return () => this.sim.start(node);
   }
 
-  serveDesks() {
-    this.#servesDesks = true;
-    for (const process of this.processes.values()) process.serveDesks();
+  begin(serve) {
+    this.#acts.push(serve);
+    for (const process of this.processes.values()) process[serve]();
   }
 
   /** The process of the node; undefined if that does not run, and so makes no call. */
@@ -330,6 +355,8 @@ class Process {
   kinds = new Map();
   desks;
   serveDesks;
+  composed;
+  serveComposition;
   #isKind;
   #serve;
   #diary;
@@ -356,6 +383,9 @@ class Process {
     this.serveDesks = () => {
       this.desks = chartmesh.entities(cluster, deskKind(chartmesh, clock, diary));
     };
+    this.serveComposition = () => {
+      this.composed = serveComposition(chartmesh, cluster, clock, diary);
+    };
     for (const design of designs) {
       this.kinds.set(design.name, chartmesh.entities(cluster, { name: design.name }));
       if (design.servedBy.includes(name)) this.serve(design.name);
@@ -365,7 +395,8 @@ class Process {
       diary.letters.push({ entity, id, error: factsOf(error), at: diary.now() });
     });
     cluster.events$.subscribe(({ type, entity, error }) => {
-      if (type !== 'entity.halted') return;
+      // Payments halt by design, and have rules of their own.
+      if (type !== 'entity.halted' || entity.startsWith('payments/')) return;
       diary.halts.push({ entity, error: factsOf(error), at: diary.now() });
     });
   }

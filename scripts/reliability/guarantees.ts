@@ -52,6 +52,16 @@ were told. A wrong event is one that was lost, duplicated or applied out of orde
         about: 'A node is paused between a write and its effects',
         shown: [['effects that it runs after a takeover', 'after it had been replaced']],
       },
+      'entities-children': {
+        about:
+          '2,000 orders with two child entities each, through cancellations, kills and a deploy',
+        shown: [
+          ['wrong outputs', 'outputs lost, doubled or wrong'],
+          ['uncancelled children', 'uncancelled children'],
+          ['dead letters', 'dead letters'],
+          ['duration', 'to the end of all work'],
+        ],
+      },
       model: { about: 'Simulated: generated machines and faults, checked by a reference model' },
       'model-mutants': { about: 'Planted bugs, which that model or a test must find' },
     },

@@ -11,6 +11,10 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
   test('a deploy raises the version and is rolled back, and no event is lost', async () => {
     await expectGoals('entities/versions.mjs');
   });
+
+  test('children give their output or are cancelled, through a kill and a deploy', async () => {
+    await expectGoals('entities/children.mjs', ['--orders', '40', '--nodes', '1']);
+  });
 });
 
 describeSqlite('entities of real processes, on SQLite', () => {

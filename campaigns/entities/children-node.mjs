@@ -1,0 +1,81 @@
+// One node of the campaign in children.mjs, written as a user writes it, with default options.
+import { randomUUID } from 'node:crypto';
+import { setTimeout } from 'node:timers/promises';
+import pg from 'pg';
+import { assign, setup } from 'xstate';
+import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
+import { Cluster } from '../../dist/index.js';
+import { now, runEntity, step } from '../../dist/machine.js';
+
+const PACKING_MS = 100;
+/** A shipment outlives its `cancel` by this time, so that it would count a second one. */
+const RETURN_MS = 1_000;
+
+const shipment = setup({
+  // The label differs between attempts, so an order must have got the output that is stored.
+  actors: { pack: step(() => setTimeout(PACKING_MS, randomUUID())) },
+  delays: { transit: ({ context }) => context.transitMs },
+  actions: { count: assign({ cancels: ({ context }) => context.cancels + 1 }) },
+}).createMachine({
+  context: ({ input }) => ({ ...input, label: null, dueAt: null, cancels: 0 }),
+  initial: 'packing',
+  states: {
+    packing: {
+      meta: { defer: ['cancel'] },
+      invoke: {
+        src: 'pack',
+        onDone: { target: 'inTransit', actions: assign({ label: ({ event }) => event.output }) },
+      },
+    },
+    inTransit: {
+      entry: assign({ dueAt: ({ context }) => now() + context.transitMs }),
+      after: { transit: 'ended' },
+      on: { cancel: { target: 'returning', actions: 'count' } },
+    },
+    returning: { after: { [RETURN_MS]: 'ended' }, on: { cancel: { actions: 'count' } } },
+    ended: { type: 'final' },
+  },
+  output: ({ context }) => context.label,
+});
+
+const order = setup({
+  actors: { ship: runEntity('shipments', { cancel: { type: 'cancel' } }) },
+}).createMachine({
+  context: ({ input }) => ({ ...input, outputs: [], isCancelled: false }),
+  initial: 'shipping',
+  states: {
+    shipping: {
+      invoke: [0, 1].map((index) => ({
+        src: 'ship',
+        input: ({ context }) => context.shipments[index],
+        onDone: {
+          actions: assign({ outputs: ({ context, event }) => [...context.outputs, event.output] }),
+        },
+      })),
+      always: { guard: ({ context }) => context.outputs.length === 2, target: 'ended' },
+      on: { cancel: { target: 'ended', actions: assign({ isCancelled: true }) } },
+    },
+    ended: { type: 'final' },
+  },
+});
+
+const commands = {
+  /** Answers once the modules are loaded, which takes longer than the start. */
+  load: () => {},
+  async start(config, postgres) {
+    await Cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
+    await entities(Cluster, defineKind({ name: 'shipments', machine: shipment })).started;
+    await entities(Cluster, defineKind({ name: 'orders', machine: order })).started;
+    return Cluster.getLocalNodeId();
+  },
+  stop: () => Cluster.stop(),
+};
+
+process.on('message', async ({ number, command, args }) => {
+  try {
+    process.send({ type: 'reply', number, value: await commands[command](...args) });
+  } catch (error) {
+    process.send({ type: 'reply', number, error: String(error?.stack ?? error) });
+  }
+});
+process.on('disconnect', () => process.exit());

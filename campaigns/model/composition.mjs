@@ -1,0 +1,83 @@
+// What composed workflows add to a run: a last act with child entities, resolutions and
+// replacements. Each part has its kinds, plans its calls, reads its entities, and has its rules.
+import { families } from './families.mjs';
+import { replacements } from './replacements.mjs';
+import { resolutions } from './resolutions.mjs';
+
+const PARTS = { families, resolutions, replacements };
+const ACT_MS = 60_000;
+/** Faults and calls begin within this time. The rest of the act is for recovery. */
+const BUSY_MS = 14_000;
+const OF_PROCESS = ['kill', 'kill', 'power', 'deploy', 'freeze'];
+const OF_LINKS = ['cut', 'reset'];
+const OF_STORE = ['lostReply', 'lostReply', 'outage', 'storeCut', 'badStore'];
+/** A call takes a few milliseconds, so a fault meets only the calls that begin just before it. */
+const LEAD_MS = 20;
+const MUTE_MS = 50;
+
+/** Appends the act. It has its own `random`, so the earlier acts stay the same. */
+export function withComposition(plan, random) {
+  const from = plan.endsAt;
+  const createdAt = from + 3_000;
+  const pick = (list) => list[Math.floor(random.float() * list.length)];
+  const anyTime = () => createdAt + random.float() * BUSY_MS;
+  const faults = [OF_PROCESS, OF_LINKS, OF_STORE, OF_STORE].map((types) => {
+    const node = pick(plan.nodes);
+    const others = plan.nodes.filter((other) => other !== node);
+    const [isOneWay, forMs] = [pick([true, false]), pick([50, 1_500, 7_000])];
+    return { type: pick(types), node, others, isOneWay, at: anyTime() + MUTE_MS, forMs };
+  });
+  // A node whose replies are lost just before it fails makes its callers retry at the next owner.
+  const [ofProcess] = faults;
+  const mute = {
+    ...ofProcess,
+    type: 'cut',
+    isOneWay: true,
+    at: ofProcess.at - MUTE_MS,
+    forMs: MUTE_MS + 1,
+  };
+  const atFaults = () =>
+    faults.map(({ at }, index) => at - random.float() * (index === 0 ? MUTE_MS : LEAD_MS));
+  const calls = Object.entries(PARTS).flatMap(([part, { plan: planPart }]) =>
+    planPart({ pick, createdAt, anyTime, atFaults }).map((call, number) => ({
+      ...call,
+      part,
+      id: `${call.key}-${number}`,
+      node: pick(plan.nodes),
+    })),
+  );
+  return {
+    ...plan,
+    composition: { from, calls },
+    faults: [...plan.faults, ...faults, ...pick([[mute], [mute], []])],
+    endsAt: from + ACT_MS,
+  };
+}
+
+/** Serves the kinds of all parts, and returns them by name. */
+export function serveComposition(chartmesh, cluster, clock, diary) {
+  const kinds = Object.values(PARTS).flatMap((part) => part.kinds(chartmesh, clock, diary));
+  return Object.fromEntries(kinds.map((kind) => [kind.name, chartmesh.entities(cluster, kind)]));
+}
+
+/** Notes whether the call has taken effect, as far as its caller knows: yes, no or maybe. */
+export async function callComposition(served, diary, planned) {
+  const call = { ...planned, at: diary.now(), effect: 'maybe' };
+  diary.composed.calls.push(call);
+  try {
+    call.effect = (await PARTS[call.part].call(served, call)) === false ? 'no' : 'yes';
+  } catch ({ reason, delivered }) {
+    Object.assign(call, { reason, effect: delivered === 'no' ? 'no' : 'maybe' });
+  }
+}
+
+export async function readComposition(sim, served, diary) {
+  for (const [name, part] of Object.entries(PARTS)) {
+    const keys = diary.composed.calls.filter((call) => call.part === name).map(({ key }) => key);
+    await part.read(sim, served, diary, [...new Set(keys)]);
+  }
+  for (const [kind, entities] of Object.entries(served)) {
+    const letters = await sim.settle(entities.deadLetters());
+    diary.composed.letters.push(...letters.map((letter) => ({ ...letter, kind })));
+  }
+}

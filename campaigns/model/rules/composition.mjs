@@ -1,0 +1,28 @@
+// Judges the act of composition.mjs. None of its calls or messages has a reason to be a dead letter.
+import { judgeChild } from './families.mjs';
+import { judgeRuns } from './replacements.mjs';
+import { judgePayment } from './resolutions.mjs';
+
+/** Returns counts for the report. */
+export function judgeComposition({ composed }, findAt) {
+  const { calls, letters, children, payments, runs } = composed;
+  const callsTo = (key) => calls.filter((call) => call.key === key);
+  const findIn = (entity) => (kind, rule, detail) => findAt(kind, rule, entity, detail);
+  for (const { kind, key, reason, event } of letters) {
+    const detail = `${event?.type}: ${reason}`;
+    findAt('wrong', 'a composed workflow left a dead letter', `${kind}/${key}`, detail);
+  }
+  for (const each of children) {
+    judgeChild(each, callsTo(each.key), findIn(`children/${each.key}.${each.name}`));
+  }
+  for (const each of payments) {
+    judgePayment(each, callsTo(each.key), composed.charges, findIn(`payments/${each.key}`));
+  }
+  judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
+  return {
+    children: children.filter(({ child }) => child).length,
+    cancels: children.filter(({ child }) => child?.context.cancels > 0).length,
+    interventions: payments.flatMap(({ history }) => history.filter(({ by }) => by)).length,
+    runs: new Set(runs.map(({ id }) => id)).size,
+  };
+}

@@ -1,0 +1,103 @@
+// Planted bugs in child entities, resolutions and replacements, for the model campaign.
+import { edit } from './bundle.mjs';
+
+const EXECUTION = 'src/durable/executor/execution.ts';
+const CHILDREN = 'src/durable/executor/child-entities.ts';
+const DISPATCHER = 'src/durable/entity/dispatcher.ts';
+const RUNNER = 'src/durable/entity/runner.ts';
+const NEXT = 'src/durable/entity/next-action.ts';
+
+/** `seed` is a random seed known to find the bug. */
+const MUTANTS = [
+  {
+    name: 'a parent that stops waiting does not cancel its child',
+    seed: 1,
+    edits: [edit(CHILDREN, 'if (!cancel || open?.has(id)) continue;', 'continue;')],
+  },
+  {
+    name: 'a restored parent does not know its open children',
+    seed: 1,
+    edits: [edit(CHILDREN, 'stored ? openChildrenOf(stored) : null', 'null')],
+  },
+  {
+    name: 'forget does not cancel the children',
+    seed: 1,
+    edits: [
+      edit('src/durable/entity/removal.ts', 'cancellationsOf(record.life, record.root)', '[]'),
+    ],
+  },
+  {
+    name: 'a forwarded cancel is sent again when the parent leaves',
+    seed: 1,
+    edits: [edit('src/durable/executor/logic/run-logic.ts', '{ ...state, cancel: null }', 'state')],
+  },
+  {
+    name: 'a cancel for a finished child becomes a dead letter',
+    seed: 1,
+    edits: [edit(DISPATCHER, '(isMisdirected || this.execution?.isFinished)', 'isMisdirected')],
+  },
+  {
+    name: 'a deferred cancel becomes a dead letter when the child finishes',
+    seed: 1,
+    edits: [
+      edit(
+        'src/durable/executor/deferred-events.ts',
+        'deferred.isCancel && execution.isFinished',
+        'false',
+      ),
+    ],
+  },
+  {
+    name: 'a restored child does not know its parent',
+    seed: 1,
+    edits: [edit(EXECUTION, 'this.#parent = read?.parent;', '')],
+  },
+  {
+    name: 'a child replies to its parent before it has finished',
+    seed: 1,
+    edits: [edit(EXECUTION, 'this.asks.store(this.#withParent(held),', 'this.asks.store(held,')],
+  },
+  {
+    name: 'a resolution that is retried after a lost reply is not deduplicated',
+    seed: 6,
+    edits: [
+      edit(RUNNER, 'if (execution?.asks.get(id) ?? this.#record.answerTo(id))', 'if (false)'),
+    ],
+  },
+  {
+    name: 'a halted entity resumes before its resolution runs',
+    seed: 1,
+    edits: [edit(NEXT, "if (facts.isIntervening) return 'intervene';", '')],
+  },
+  {
+    name: 'a resolution leaves no note in the history',
+    seed: 1,
+    edits: [edit(RUNNER, '(applied || command.hasBegun || command.resetIn)', 'command.hasBegun')],
+  },
+  {
+    name: 'replaceFinished replaces a running entity',
+    seed: 1,
+    edits: [edit(DISPATCHER, 'replaces && this.execution?.isFinished ?', 'replaces ?')],
+  },
+  {
+    name: 'replaceFinished keeps a finished entity',
+    seed: 1,
+    edits: [edit(DISPATCHER, 'replaces && this.execution?.isFinished ?', 'false ?')],
+  },
+  {
+    name: 'a replacement that is retried after a lost reply is not deduplicated',
+    seed: 6,
+    edits: [
+      edit(
+        'src/durable/entity/incoming.ts',
+        'fromParent: null,\n    id,',
+        'fromParent: null, id: isReplacement(request) ? id + Math.random() : id,',
+      ),
+    ],
+  },
+];
+
+export const COMPOSITION_MUTANTS = MUTANTS.map((mutant) => ({
+  ...mutant,
+  name: `composition: ${mutant.name}`,
+}));

@@ -76,6 +76,15 @@ const openStore = async (store) =>
     : durable.postgresStore(new (await import('pg')).Pool(store));
 const parts = { build: buildName, cluster, chartmesh, durable, machine, xstate, openStore };
 
+async function startTracing() {
+  const { context, trace } = await import('@opentelemetry/api');
+  const { AsyncLocalStorageContextManager } = await import('@opentelemetry/context-async-hooks');
+  const { BasicTracerProvider } = await import('@opentelemetry/sdk-trace-base');
+  context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
+  trace.setGlobalTracerProvider(new BasicTracerProvider());
+  (await load('telemetry')).telemetry(cluster);
+}
+
 const scene = {
   build: buildName,
   chartmesh,
@@ -92,6 +101,7 @@ const scene = {
   shop: createShop(parts),
   openStore,
   appendFileSync,
+  startTracing,
   until: (values$, accept) =>
     firstValueFrom(values$.pipe(filter(accept), timeout({ first: 30_000 }))),
 };

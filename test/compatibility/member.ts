@@ -47,6 +47,8 @@ export interface Scene {
   /** Transports that one task opens and a later task closes. */
   readonly serving: sharding.MeshTransport[];
   openStore(store: Place['store']): Promise<durable.EntityStore>;
+  /** Registers a tracer that exports nothing, and calls `telemetry`. */
+  startTracing(): Promise<void>;
   /** Resolves to the first accepted value; rejects after 30 seconds. */
   until<T>(values$: Observable<T>, accept: (value: T) => boolean): Promise<T>;
 }

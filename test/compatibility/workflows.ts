@@ -1,0 +1,115 @@
+/** A program with what came after 0.2.0: child entities, resolutions, notes and stored traces. */
+import { expect } from 'vitest';
+import type { App, AppScene } from './app.ts';
+import type { Site } from './site.ts';
+
+export type WorkflowsApp = App<ReturnType<typeof workflowsProgram>>;
+
+/**
+ * A payment halts unless its process has called `accept`. An order runs the shipment whose key is
+ * its input. On 0.2.0, a promise stands in for `runEntity`, so that the machine fits the record and
+ * only its format can be refused.
+ */
+export async function workflowsProgram(scene: AppScene) {
+  const { build, cluster, durable, machine, xstate } = scene;
+  const dayMs = 86_400_000;
+  let isAccepted = false;
+  const charge = machine.step(async () => {
+    if (!isAccepted) throw Object.assign(new Error('no answer'), { retryable: false });
+  });
+  const payment = xstate.setup({ actors: { charge } }).createMachine({
+    initial: 'open',
+    states: {
+      open: { on: { charge: 'charging' } },
+      charging: {
+        invoke: { id: 'charge', src: 'charge', onDone: 'paid' },
+        after: { [dayMs]: 'closed' },
+        on: { close: 'closed' },
+      },
+      paid: { on: { close: 'closed' } },
+      closed: { type: 'final' },
+    },
+  });
+  const shipment = xstate.createMachine({
+    initial: 'open',
+    states: { open: { on: { deliver: 'ended', cancel: 'ended' } }, ended: { type: 'final' } },
+    output: () => `ended on ${build}`,
+  });
+  const ship = machine.runEntity?.('shipments', { cancel: { type: 'cancel' } });
+  const order = xstate
+    .setup({
+      types: {} as { context: { key: string; result?: unknown }; input: { key: string } },
+      actors: { ship: ship ?? xstate.fromPromise(() => new Promise(() => {})) },
+    })
+    .createMachine({
+      context: ({ input }) => input,
+      initial: 'shipping',
+      states: {
+        shipping: {
+          invoke: {
+            id: 'ship',
+            src: 'ship',
+            input: ({ context }) => context,
+            onDone: {
+              target: 'ended',
+              actions: xstate.assign({ result: ({ event }) => event.output }),
+            },
+            onError: {
+              target: 'ended',
+              actions: xstate.assign({ result: ({ event }) => Object(event.error).reason }),
+            },
+          },
+          on: { cancel: 'ended' },
+        },
+        ended: { type: 'final' },
+      },
+      output: ({ context }) => context.result,
+    });
+
+  const history = { keepMs: dayMs };
+  const payments = durable.defineKind({ name: 'payments', machine: payment, history });
+  const shipments = durable.defineKind({ name: 'shipments', machine: shipment });
+  const orders = durable.defineKind({ name: 'orders', machine: order });
+  let served: readonly { stop(): Promise<void> }[] = [];
+  const serve = async () => {
+    const all = [
+      durable.entities(cluster, payments),
+      durable.entities(cluster, shipments),
+      durable.entities(cluster, orders),
+    ];
+    served = all;
+    await Promise.all(all.map(({ started }) => started));
+  };
+  await serve();
+  return {
+    payments: durable.entities<typeof payments>(cluster, { name: 'payments' }),
+    shipments: durable.entities<typeof shipments>(cluster, { name: 'shipments' }),
+    orders: durable.entities<typeof orders>(cluster, { name: 'orders' }),
+    accept: () => {
+      isAccepted = true;
+    },
+    serve,
+    stopServing: async () => void (await Promise.all(served.map((each) => each.stop()))),
+  };
+}
+
+/** Creates a payment, and waits until it has halted. */
+export async function haltPayment({ call }: WorkflowsApp, key: string): Promise<void> {
+  await call(async ({ payments }, id) => {
+    const payment = await payments.create(id, undefined, { timeoutMs: 30_000 });
+    await payment.ask({ type: 'charge' }, { timeoutMs: 30_000 });
+  }, key);
+  await expect.poll(() => paymentAt({ call }, key)).toMatchObject({ halted: expect.any(String) });
+}
+
+export function paymentAt({ call }: WorkflowsApp, key: string) {
+  return call(({ payments }, id) => payments.get(id).snapshot(), key);
+}
+
+/** The stored envelope. It is an array of MessagePack, so its second byte is the format. */
+export async function bodyOf(site: Site, kind: string, key: string): Promise<Buffer> {
+  const [row] = await site.query(
+    `select body from chartmesh_entity where kind = '${kind}' and key = '${key}'`,
+  );
+  return Buffer.from((row?.body ?? []) as Uint8Array);
+}

@@ -9,6 +9,7 @@ const OWN_FOLDERS = [
   ...['durable/entities', 'durable/executor/machines', 'durable/store/format-1'],
   'durable/store/format-2',
   'durable/store/format-3',
+  'durable/store/format-4',
 ];
 
 /**

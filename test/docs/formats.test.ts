@@ -48,6 +48,7 @@ test.each(['o-17', 'é'])('its rule gives the shard of the key %s', (key) => {
 
 const sample = (path: string) => JSON.parse(read(`test/durable/store/${path}`));
 const bodiesOf = (rows: readonly { readonly body: string }[]) => rows.map(({ body }) => body);
+const formatOf = (body: string) => Buffer.from(body, 'base64')[1];
 /** Maps whose keys are not fields of the format, but data of the application. */
 const USERS = /^(?:value|context|input|output|error|event|params|historyValue|progress|sources)$/;
 
@@ -64,6 +65,11 @@ test.each([
   [1, 1, [sample('format-1/entity.json').body]],
   [2, 3, bodiesOf(sample('format-2/rows.json').tables.chartmesh_entity)],
   [3, 3, bodiesOf(sample('format-3/rows.json').chartmesh_entity).slice(0, 1)],
+  [
+    4,
+    3,
+    bodiesOf(sample('format-4/rows.json').chartmesh_entity).filter((body) => formatOf(body) === 4),
+  ],
 ])('the samples of format %i have its layout, and only its fields', (format, values, bodies) => {
   const codec = new RecordCodec({ toParts: () => null, fromParts: () => 'a reference' });
   const specified = backticked(page).join().split(/\W+/);

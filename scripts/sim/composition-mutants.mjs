@@ -86,7 +86,7 @@ const MUTANTS = [
   },
   {
     name: 'a replacement that is retried after a lost reply is not deduplicated',
-    seed: 6,
+    seed: 22,
     edits: [
       edit(
         'src/durable/entity/incoming.ts',

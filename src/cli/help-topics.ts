@@ -415,6 +415,19 @@ If no kind of a store is served, only --store finds its kinds. To retire a kind 
 `,
   },
   {
+    title: 'Checking and migrating',
+    commands: ['check', 'migrate'],
+    text: `
+Both commands take the same options, and handle each kind that MODULE exports, also in arrays
+and plain objects. Importing MODULE must not start a node or a server. With --json, the report
+of each kind is one line. Progress goes to standard error.
+
+They exit with 1 if an entity would be unreadable, or if only other clusters in the store have
+entities of a kind, which suggests a wrong --cluster-name. With --strict they also do so for a
+warning in a report, and for a kind without entities. The notes of a report never fail it.
+`,
+  },
+  {
     title: 'Copying',
     commands: ['copy'],
     text: `

@@ -17,10 +17,13 @@ import type { AsJson, ProgressOf, Shape } from './shape.ts';
  * failed hand-over.
  *
  * `can` is true for the events that the rule `send` and the guards allow, and that the state does
- * not defer. It is computed at each transition and for each new stream, so it may be a minute late
- * for a guard that reads the clock. Use an `after` instead. All watchers share one copy of the
- * context for it, so guards must not change the context. If a guard or `send` throws without
- * reading the event's data, `can` omits the event, and the error is logged.
+ * not defer. The data of an event is unknown before the click, so a rule or guard that reads it
+ * counts as allowing the event. If one throws without reading that data, `can` omits the event, and
+ * the error is logged.
+ *
+ * `can` is computed at each transition and for each new stream, so it may be a minute late for a
+ * guard that reads the clock. Use an `after` instead. All watchers share one copy of the context
+ * for it, so guards must not change the context.
  */
 export type EntitySnapshot<TShape extends Shape> = {
   /** True while this state may be out of date, because no connection is confirming it. */

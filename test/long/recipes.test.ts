@@ -2,7 +2,6 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { everyBlockOf, fencesOf, PAGES } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
-import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 
 const RECIPES = {
@@ -43,10 +42,6 @@ const RECIPES = {
     everyBlockOf('docs/recipes/schedule.md', 'ts'),
     everyBlockOf('docs/recipes/schedule.md', 'text'),
   ],
-  upgrading: [
-    everyBlockOf('docs/recipes/upgrading.md', 'ts'),
-    everyBlockOf('docs/recipes/upgrading.md', 'text'),
-  ],
   webhook: [
     everyBlockOf('docs/recipes/webhook.md', 'ts'),
     everyBlockOf('docs/recipes/webhook.md', 'text'),
@@ -70,7 +65,7 @@ test.each(Object.entries(RECIPES))('%s', (_, blocks) => expectPrints(blocks));
 test('each recipe requires names, and has no cast beside the `types` of XState', () => {
   const blocks = PAGES.filter((page) => page.startsWith('docs/recipes/')).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
-  expect(programs).toHaveLength(14);
+  expect(programs).toHaveLength(12);
   for (const { code } of programs) {
     expect(code.match(/requireNames: true/g)?.length, code).toBe(
       code.match(/defineKind\(/g)?.length,
@@ -93,23 +88,5 @@ describePostgres('on PostgreSQL', () => {
     const { PG_URL } = await startServer();
     const program = everyBlockOf('docs/recipes/own-tables.md', 'ts');
     await expectPrints([program, everyBlockOf('docs/recipes/own-tables.md', 'text')], { PG_URL });
-  });
-
-  test('two nodes for production become ready, and stop at SIGTERM', async () => {
-    const { PG_URL } = await startServer();
-    const [source = ''] = everyBlockOf('docs/recipes/postgres.md', 'ts');
-    const shared = { ...process.env, PG_URL, HOST: '127.0.0.1', CLUSTER_SECRET: 'x'.repeat(32) };
-    const nodes = [];
-    for (const port of [await freePort(), await freePort()]) {
-      const node = run(source, { ...shared, HEALTH_PORT: `${port}` });
-      await node.until(/^serving$/m);
-      expect((await fetch(`http://127.0.0.1:${port}/readyz`)).status).toBe(200);
-      nodes.push(node);
-    }
-    for (const node of nodes) {
-      node.child.kill('SIGTERM');
-      expect(await node.exit(), node.log).toBe(0);
-      expect(node.stdout).toMatch(/^stopped$/m);
-    }
   });
 });

@@ -23,6 +23,9 @@ export interface StepArgs<TInput, TProgress = unknown> {
    * `hand_over` (the node is stopping) or `interrupted`. After `cancelled`, no further attempt
    * follows. After the other reasons, another attempt may follow.
    *
+   * `interrupted` means that the node has had to drop the running machine, as when it has lost its
+   * lease or the machine has thrown. After `interrupted` and `hand_over` there is no backoff.
+   *
    * `cancelled` means that the machine has left the state, or that the entity was deleted. Cancel
    * work at a provider only for that reason. `signal.reason` is a `StepError` after a timeout, and
    * otherwise an `AbortError`.

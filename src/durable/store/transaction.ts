@@ -65,5 +65,6 @@ export interface QueryObject {
  * the handler's timeout.
  */
 export interface HandlerTransaction extends Transaction {
+  /** Runs one statement. Also takes an object with `text` and `values`, as `pg` does. */
   query(query: string | QueryObject, values?: unknown[]): ReturnType<Transaction['query']>;
 }

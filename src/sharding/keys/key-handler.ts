@@ -18,8 +18,9 @@ export interface KeyHandler extends ServerHandler {
  * Creates a handler for each key at its first message, and uses it for later messages, too.
  *
  * If the creation fails, the next message tries again. A handler ends after `idleMs` without work,
- * when `cacheSize` evicts it, or when its node releases the shard. With `idleMs`, timers keep the
- * process alive until you call `close`.
+ * when `cacheSize` evicts it, or when its node releases the shard. The key gets a new handler only
+ * after the `close` of the old one has finished. With `idleMs`, timers keep the process alive until
+ * you call `close` on the result of this function.
  *
  * @example
  * ```ts

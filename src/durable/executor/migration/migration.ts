@@ -46,6 +46,9 @@ type Context<TMachine> = SnapshotFrom<TMachine> extends { context: infer T } ? T
  * functions may run several times for one entity, so they must have no side effects. The delay and
  * `input` functions that it calls receive the event `{ type: 'chartmesh.migrate' }`.
  *
+ * The compiler checks the new names only in the migration to the current version, and cannot check
+ * the type that you declare for an old context or input. Only `check` tests the earlier migrations.
+ *
  * Pass references on unchanged. A migration fails if it copies an actor or a `replyTo`, as
  * `structuredClone` does, or replaces an entity's address with a plain `{ kind, key }`. A copy
  * beside the address is plain data, and `sendTo` throws for it. A reference to a child has only its

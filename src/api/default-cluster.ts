@@ -99,7 +99,7 @@ export function createCluster(): LocalCluster {
 /** Builds a backoff policy for retries. Each method returns a new policy. */
 export const retryPolicy = createRetryPolicy(() => systemRandom.float());
 
-/** Warns if the package is loaded twice: each copy has its own default node, which surprises. */
+/** Warns if the package is loaded twice: each copy has its own `Cluster`, usually by mistake. */
 function warnOfSecondCopy(): void {
   const known: unknown = Reflect.get(globalThis, REGISTRY);
   const copies = known instanceof Set ? known : new Set<unknown>();

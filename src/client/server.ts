@@ -55,7 +55,7 @@ type Send = (action: string, body: string, more?: RequestInit) => Promise<Respon
 
 export function serverAt(url: string, options: ConnectOptions, dropStates: () => void): Server {
   const { clock = realClock, random = realRandom, timeoutMs = CLIENT.timeoutMs } = options;
-  /** Whether a redirect has led to the handler before. If so, a redirect suggests no login page. */
+  /** Whether a redirect has led to the handler before, so that a redirect need not mean a login. */
   let isHandlerMoved = false;
 
   async function sender(signal: AbortSignal): Promise<Send> {

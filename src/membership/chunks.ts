@@ -1,4 +1,4 @@
-/** Divides items into lists for one message each. A single item may be larger than `maxBytes`. */
+/** Splits items into lists of at most `maxBytes`. A larger item gets a list of its own. */
 export function* chunked<T>(
   items: Iterable<T>,
   bytesOf: (item: T) => number,

@@ -70,7 +70,10 @@ export class View {
     return this.#entries.get(id);
   }
 
-  /** Whether the view already has this run as alive, with this incarnation. */
+  /**
+   * Whether the view already has this run as alive, with this incarnation. Such a claim needs no
+   * further validation.
+   */
   holds(claim: Pick<ViewEntry, 'uid' | 'incarnation'> & { readonly id: string }): boolean {
     const known = this.#entries.get(claim.id as NodeId);
     if (known?.state !== 'alive') return false;

@@ -85,7 +85,7 @@ export class Association implements DataSink {
     this.#tally.move(to);
   }
 
-  /** Switches to the outbox of the first link, or the next after `unlink`. Queued messages move. */
+  /** Switches to a new link's outbox while there is no link, and moves the buffered messages. */
   link(to: Outbox): void {
     const waiting = this.outbox;
     this.outbox = to;

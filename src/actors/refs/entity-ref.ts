@@ -113,7 +113,7 @@ export class EntityRef<
    * `error.delivered` says whether it may have run.
    *
    * The name has other meanings elsewhere: `send` of `chartmesh/client` retries its event, and the
-   * command `send` waits until the event has arrived.
+   * command `send` waits until the entity has run the event.
    */
   send(event: TMessage, options?: Pick<EntityAskOptions, 'once'>): void {
     this.#host.entities?.send(this.kind, this.key, event, options);

@@ -43,7 +43,10 @@ export type MessageOf<TBehavior> = TBehavior extends AnyActorLogic
 
 type FirstOf<TList> = TList extends readonly [infer TFirst, unknown] ? TFirst : unknown;
 
-/** A message for `ask`, without `replyTo`, which is added on delivery. For a server, a call. */
+/**
+ * A message for `ask`, without `replyTo`, which is added on delivery. For a server, it is a message
+ * that `handleCall` takes.
+ */
 export type Question<TMessage> = [Called<TMessage>] extends [never]
   ? WithoutReplyTo<TMessage>
   : Called<TMessage>;

@@ -1,5 +1,5 @@
 /**
- * Manages the entities during one run of this node, from start to stop. It holds an `StoreEntities`
+ * Manages the entities during one run of this node, from start to stop. It holds a `StoreEntities`
  * for each store, and the routes to other nodes.
  */
 import type { NodeRun, Obstacle, Serving } from '../../actors/actors.ts';

@@ -1,7 +1,8 @@
 import type { Slab } from '../../codec/slabs.ts';
 
 /**
- * Above both limits, slabs are left to the garbage collector. Even a full link holds fewer bytes.
+ * When both limits are exceeded, the slabs are left to the garbage collector. `MAX_BYTES` is more
+ * than a full link holds.
  */
 const MAX_SLABS = 4;
 const MAX_BYTES = 1_048_576;

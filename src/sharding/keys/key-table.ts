@@ -199,7 +199,10 @@ export class KeyTable {
     else this.#end(removed);
   }
 
-  /** Reports the eviction of a machine with pending work. The default warning comes only once. */
+  /**
+   * Reports the eviction of a machine with pending work. The default warning comes only once, since
+   * every further key evicts another machine.
+   */
   #reportEviction({ key }: KeySlot): void {
     if (this.#hasWarnedOfEviction && this.#warns) return;
     this.#hasWarnedOfEviction = true;

@@ -234,8 +234,8 @@ export class Call implements Worker, HandlerContext {
     let result: ReturnType<ServerHandler>;
     try {
       // A queued request starts in the async context of the request that has just ended, so leave
-      // that context. Otherwise the carrier has done so, and a second one would cost a fifth more
-      // memory.
+      // that context. Any other request comes from the carrier without a context, and creating an
+      // empty one for it would cost a fifth more memory.
       result = hasWaited
         ? runWithoutContext(() => this.#handler(this.#envelope, this))
         : this.#handler(this.#envelope, this);

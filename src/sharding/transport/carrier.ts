@@ -93,7 +93,8 @@ export interface Carrier {
   open(answered: OnAnswer, lost: OnLost): void;
   /**
    * Sends a request, or returns the error that prevents it. Copies data that is sent later, and
-   * never delivers synchronously. Some carriers learn only later that a shard has no subscriber.
+   * never delivers synchronously. A missing subscriber is reported as a reply and not returned,
+   * since some carriers learn of it only later.
    */
   send(frame: RequestFrame): ShardingError | null;
   /** Tells the handler, as far as possible, to stop: the requester waits no longer. */

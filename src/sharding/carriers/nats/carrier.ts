@@ -196,7 +196,10 @@ export class NatsCarrier implements Carrier {
     for (const name of names) if (exchangeOf(name) === 0) this.#fail(name, error);
   }
 
-  /** The NATS account may not publish to the subject. Earlier requests may have arrived. */
+  /**
+   * Called when the server has refused a publish for lack of permission. The shard's pending
+   * requests fail with `maybe`, since those that were sent earlier may have arrived.
+   */
   #dropped(subject: string, cause: Error): void {
     const shard = this.subjects.shardOf(subject);
     if (shard !== null) this.#lost(writeFailure(this.#unreachable('maybe', cause)), shard);

@@ -1,31 +1,16 @@
-/** SQL for posted events and dead letters, following the conventions in `sql.ts`. */
+/** SQL for dead letters, following the conventions in `sql.ts`. */
 import { DURABLE } from '../../../limits/durable.ts';
 import type { DeadLetterRow } from '../entity-store.ts';
 import {
   type DeadLetterFilter,
   NEWEST,
   ONCE_FIELD,
-  type PostedRow,
   type TakeDeadRequest,
   type TakeDeadResult,
 } from '../letters.ts';
 import { int8Array } from './binary-array.ts';
 import { bytesIn } from './columns.ts';
 import type { Row, Run } from './statement.ts';
-
-const POST = `
-with fresh as (
-  insert into chartmesh_once (cluster, kind, key, id, print, until, answer)
-  values ($1, $2, $3, $4, '', $5::bigint, '') on conflict do nothing returning 1
-)
-insert into chartmesh_inbox (cluster, kind, key, shard, once, body)
-select $1, $2, $3, $6::integer, $7::text, $8::bytea from fresh`;
-
-export async function post(run: Run, row: PostedRow): Promise<void> {
-  const { kind, key, callId, until, shard, once, body } = row;
-  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length);
-  await run(POST, [kind, key, callId, `${Math.ceil(until)}`, `${shard}`, once, bytes]);
-}
 
 /**
  * SQL for the column `event` of the dead letter that is made from the inbox row `i`. The dead

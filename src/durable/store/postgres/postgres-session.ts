@@ -54,6 +54,7 @@ import { CLEAN_HISTORY, KEEP_HISTORY, readHistory } from './history.ts';
 import * as letters from './letters.ts';
 import { PostgresLimits } from './limit-rows.ts';
 import { PostgresMailbox } from './mailbox.ts';
+import { postQueue } from './posts.ts';
 import { Reads } from './reads.ts';
 import { inAscii, storableRelayRow } from './sanitize.ts';
 import { PostgresSearches } from './searches.ts';
@@ -137,6 +138,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly #reads: Reads;
   readonly #searches: PostgresSearches;
   readonly #writes: BatchQueue<WriteRequest, boolean>;
+  readonly #posts: BatchQueue<PostedRow, true>;
   /**
    * The last promise in the chain of potentially slow statements, such as counts and cleanups.
    * `#runSlow` runs them one at a time, so that they occupy at most one connection.
@@ -171,6 +173,7 @@ class Statements implements Omit<StoreSession, 'list'> {
     this.#searches = new PostgresSearches(cluster, (text, values) =>
       this.#runSlow(text, values, DURABLE.slowStatementMs),
     );
+    this.#posts = postQueue(others, cluster, clock);
     this.#writes = new BatchQueue({
       store: NAME,
       clock,
@@ -374,11 +377,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async post(row: PostedRow): Promise<void> {
-    const limitMs = timeoutForSizeMs(row.body.length, 1);
-    await letters.post(
-      (text, values) => this.#others.run(text, [this.#cluster, ...values], limitMs),
-      row,
-    );
+    await this.#posts.add(row);
   }
 
   async deadLetters(
@@ -476,7 +475,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async #close(): Promise<void> {
-    await Promise.all([this.#reads.close(), this.#writes.close()]);
+    await Promise.all([this.#reads.close(), this.#writes.close(), this.#posts.close()]);
     const all = [this.#leases, this.#polls, this.#others, this.#feeds];
     await Promise.all(all.map((connections) => connections.close()));
   }

@@ -25,9 +25,9 @@ import { type DeadLetterCalls, deadLetterCalls } from './dead-letters.ts';
 import { checkKey } from './entity/checked-strings.ts';
 import type { StatePath } from './executor/migration/migration.ts';
 import type { OpenWork } from './executor/shown-work.ts';
-import type { Handler } from './feed/delivery.ts';
+import type { BatchHandler, Handler } from './feed/delivery.ts';
 import { dropFeed } from './feed/drop-feed.ts';
-import type { Feed, FeedOptions } from './feed/feeds.ts';
+import type { BatchFeedOptions, Feed, FeedOptions } from './feed/feeds.ts';
 import {
   type AnyKind,
   definitionOf,
@@ -445,6 +445,28 @@ export interface EntitiesOf<TKind extends AnyKind>
    */
   count(filter?: Filter<TKind>, options?: AskOptions): Promise<number>;
   /**
+   * Passes up to `batch` transitions to each call of `handle`, so that one statement can write them
+   * all. The rules of the form without `batch` apply, and `timeoutMs` is for the whole call.
+   *
+   * **Batches.** The array is never empty. It can have several entries of one entity, which are in
+   * order. A batch holds the entries that are waiting, and ends early at 8 MiB of stored entries.
+   * After a batch that was not full, the consumer waits 25 ms for more. It prefetches under 16 MiB.
+   *
+   * **Failures.** If a call fails, all its writes are rolled back, and the failure is reported.
+   * Each entry is then retried at once, in an array and a transaction of its own. Only an entry
+   * that fails alone holds up its entity. These retries are slow, so do not throw routinely.
+   *
+   * A batch holds its row locks until it commits. To avoid deadlocks between nodes, lock rows in a
+   * fixed order. A batch that loses a deadlock is retried in the same way, without a report.
+   *
+   * @throws InvalidEntityOptionError for a name that is not in `feeds`, or an invalid `batch`
+   */
+  feed<TName extends string>(
+    name: FeedOf<TKind> | Computed<TName>,
+    handle: (entries: FeedEntry<TKind>[], tx: HandlerTransaction) => unknown,
+    options: BatchFeedOptions,
+  ): Feed;
+  /**
    * Passes each transition to `handle`, in order for each entity. The transaction `tx` also removes
    * the transition from the feed, so what `handle` writes in it is written exactly once. If
    * `handle` throws, the transition is retried.
@@ -475,7 +497,7 @@ export interface EntitiesOf<TKind extends AnyKind>
   feed<TName extends string>(
     name: FeedOf<TKind> | Computed<TName>,
     handle: (entry: FeedEntry<TKind>, tx: HandlerTransaction) => unknown,
-    options?: FeedOptions,
+    options?: FeedOptions & { readonly batch?: undefined },
   ): Feed;
   /**
    * Deletes a feed that the kind no longer declares, and resolves to the number of waiting
@@ -602,7 +624,7 @@ export function entities(
       checkFilter('count', filter);
       return service.router.query(name, 'count', { ...filter }, options);
     },
-    feed: (feed: string, handler: Handler, options?: FeedOptions) => {
+    feed: (feed: string, handler: Handler | BatchHandler, options?: FeedOptions) => {
       if (kind) return service.feed(kind, feed, handler, options, serving.ifServed);
       throw new InvalidEntityOptionError('feed() needs entities(cluster, kind), with `feeds`');
     },

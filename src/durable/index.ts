@@ -59,7 +59,7 @@ export type {
   StatePath,
 } from './executor/migration/migration.ts';
 export type { OpenQuestion, OpenStep } from './executor/shown-work.ts';
-export type { Feed, FeedOptions } from './feed/feeds.ts';
+export type { BatchFeedOptions, Feed, FeedOptions } from './feed/feeds.ts';
 export { type AnyKind, defineKind, type Kind, type KindOptions } from './kind.ts';
 export { type Limits, limits, type PauseOptions } from './limits.ts';
 export type * from './machine/action-key.ts';

@@ -67,6 +67,15 @@ export const FEEDS = {
   prefetchFactor: 6,
   /** A larger transition is not prefetched, so that a consumer prefetches less than 1 MiB. */
   maxPrefetchedBytes: 16_384,
+  /** Highest value of the option `batch`. A consumer then prefetches less than 16 MiB. */
+  maxBatch: 1_000,
+  /** A batch accepts no more transitions once their stored size reaches this. */
+  fullBatchBytes: 8_388_608,
+  /**
+   * Delay of the next scan after one that did not fill a batch. Without it, a consumer that keeps
+   * up with its writers would spend a transaction on every few transitions.
+   */
+  lingerMs: 25,
   /** Backoff after a failed delivery. It doubles from `firstRetryMs` up to `lastRetryMs`. */
   firstRetryMs: 1_000,
   lastRetryMs: 60_000,

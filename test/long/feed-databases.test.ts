@@ -60,7 +60,19 @@ async function shop({ store, sql }: Database) {
     };
     return tills.feed('sales', handle, options);
   };
-  return { cluster, tills, told, written, feed, sql };
+  /** Returns the entries of each call. `special` follows the inserts of a call with `b2`. */
+  const feedBatches = (special: (tx: Transaction) => unknown = () => {}) => {
+    const batches: string[][] = [];
+    const handle = async (entries: Entry[], tx: Transaction) => {
+      const names = entries.map(({ key, seq }) => `${key}${seq}`);
+      batches.push([...names].sort());
+      for (const entry of entries) await record(entry, tx);
+      if (names.includes('b2')) await special(tx);
+    };
+    tills.feed('sales', handle, { batch: 100 });
+    return batches;
+  };
+  return { cluster, tills, told, written, feed, feedBatches, sql };
 }
 
 const ALL = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
@@ -113,6 +125,28 @@ function onEachDatabase(open: () => Promise<Database>): void {
     ['hangs', never, 'timeout', '500 ms'],
   ])('a handler that %s holds up only its entity', async (_, special, reason, text) => {
     await expectHeldUp(await open(), special, reason, text);
+  });
+
+  test('a batch is written in one call, and leaves the feed', async () => {
+    const { tills, written, feedBatches } = await shop(await open());
+    await tills.get('a').ask({ ...sell(1), password: 'large'.repeat(4_000) });
+    const batches = feedBatches();
+    await expect.poll(written).toHaveLength(7);
+    await tills.get('c').ask(sell(1));
+    await expect.poll(written).toHaveLength(8);
+    expect(batches).toEqual([[...ALL, 'a3'].sort(), ['c3']]);
+  });
+
+  test.each([
+    ['statement', "insert into sales (step) values ('b2')", 'threw'],
+    ['commit', "update sales set customer = 'nobody' where step = 'b2'", 'commit'],
+  ])('a batch whose %s fails holds up only the bad entry', async (_, text, reason) => {
+    const { told, written, feedBatches } = await shop(await open());
+    feedBatches((tx) => tx.query(text));
+    await expect
+      .poll(() => told.find(({ message }) => /attempt/.test(message))?.reason)
+      .toBe(reason);
+    await expect.poll(written).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
   });
 
   test('a handler may recover with a savepoint, and read what it has written', async () => {
@@ -184,6 +218,37 @@ describePostgres('feeds on PostgreSQL', () => {
     await expect.poll(written).toEqual([...ALL, 'c3']);
     await slow.query('commit');
     await expect.poll(written).toEqual([...ALL, 'c3', 'late1', 'late2']);
+  });
+
+  test('a batch skips an entity whose oldest entry another consumer has locked', async () => {
+    const on = await open();
+    const { written, feedBatches } = await shop(on);
+    const rival = await lab.client(on.options);
+    await rival.query(`begin;
+      select from "Mesh".chartmesh_inbox where key = 'a' order by id limit 1 for update`);
+    const batches = feedBatches();
+    await expect.poll(written).toEqual(['b1', 'b2', 'c1', 'c2']);
+    await rival.query('rollback');
+    await expect.poll(written).toEqual(ALL);
+    expect(batches.flat()).toEqual(['b1', 'b2', 'c1', 'c2', 'a1', 'a2']);
+  });
+
+  test('a batch works on a wrapped store whose transactions lack `lockBatch`', async () => {
+    const on = await open();
+    const store: EntityStore = {
+      ...on.store,
+      open: async (...args) => {
+        const session = await on.store.open(...args);
+        const begin = session.beginFeed.bind(session);
+        session.beginFeed = async (...given) =>
+          Object.defineProperty(await begin(...given), 'lockBatch', { value: undefined });
+        return session;
+      },
+    };
+    const { written, feedBatches } = await shop({ ...on, store });
+    const batches = feedBatches();
+    await expect.poll(written).toEqual(ALL);
+    expect(batches).toEqual([ALL]);
   });
 
   test('asks are answered while a handler waits, including its own', async () => {

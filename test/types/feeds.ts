@@ -34,6 +34,14 @@ bills.stop() satisfies Promise<void>;
 // @ts-expect-error a feed has no such option
 rooms.feed('bills', () => {}, { from: 0 });
 
+rooms.feed('bills', (entries) => entries.map(({ context }) => context.nights satisfies number), {
+  batch: 100,
+});
+rooms.feed('bills', ({ key }) => key, { timeoutMs: 500 });
+const batched = { batch: 100, timeoutMs: 500 };
+// @ts-expect-error with `batch`, the handler gets an array
+rooms.feed('bills', (entry: { key: string }) => entry.key, batched);
+
 // @ts-expect-error the kind has no such feed
 rooms.feed('bils', () => {});
 declare const computed: string;

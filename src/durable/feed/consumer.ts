@@ -35,7 +35,7 @@ const RETRY_POLL_MS = 5_000;
 const REPORT_AFTER_MS = 3_000;
 
 export interface ConsumerHost
-  extends Pick<DeliveryHost, 'queue' | 'clock' | 'limitMs' | 'handle' | 'isLocking'> {
+  extends Pick<DeliveryHost, 'queue' | 'clock' | 'limitMs' | 'handle' | 'batch' | 'isLocking'> {
   readonly store: Pick<StoreSession, 'waiting' | 'park' | 'firstSteps' | 'beginFeed'>;
   /** Reports a problem. `key` is null if it concerns the whole feed and not one entity. */
   troubled(key: string | null, error: FeedError): void;
@@ -96,15 +96,20 @@ export class Consumer {
     await Promise.all([this.#fresh.stop(), this.#retries.stop()]);
   }
 
+  get #batchSize(): number {
+    return this.#host.batch?.size ?? 1;
+  }
+
   async #scan(isParked: boolean): Promise<NextScan> {
     const { store, queue, clock } = this.#host;
     const startedAt = clock.now();
+    const limit = Math.max(FEEDS.keysInPage, this.#batchSize);
     let [taken, dueMs] = [0, RETRY_POLL_MS];
     let isEmpty = true;
     let after: InboxPosition | null = null;
     try {
       do {
-        const query = { kind: queue, isParked, shards: SHARDS, after, limit: FEEDS.keysInPage };
+        const query = { kind: queue, isParked, shards: SHARDS, after, limit };
         const page: WaitingPage = await store.waiting(query);
         after = page.next;
         if (page.keys.length === 0 || this.#isStopped) continue;
@@ -121,7 +126,8 @@ export class Consumer {
       this.#storeFailed(cause, isParked);
       return { cooldownMs: POLL_MS, delayMs: POLL_MS };
     }
-    const cooldownMs = taken > 0 ? 0 : cooldownAfter(clock.now() - startedAt);
+    const lingerMs = taken < this.#batchSize ? FEEDS.lingerMs : 0;
+    const cooldownMs = taken > 0 ? lingerMs : cooldownAfter(clock.now() - startedAt);
     this.#failingSince.delete(isParked);
     const isIdle = isEmpty && (isParked || this.#backoffMs === POLL_MS);
     if (isIdle) return { cooldownMs, delayMs: Number.POSITIVE_INFINITY };
@@ -140,7 +146,9 @@ export class Consumer {
     const ready: WaitingEntry[] = [];
     const held = new Set<string>();
     let waitMs = Number.POSITIVE_INFINITY;
-    for (const step of await store.firstSteps(queue, keys, FEEDS.stepsPerEntity)) {
+    // Read more transitions of each entity if there are too few entities to fill a batch.
+    const limit = Math.max(FEEDS.stepsPerEntity, Math.ceil(this.#batchSize / keys.length));
+    for (const step of await store.firstSteps(queue, keys, limit)) {
       if (held.has(step.key)) continue;
       const ownMs = waitMsOf(step, clock.wallNow());
       if (step.note === null || (isParked && ownMs === 0)) ready.push(step);
@@ -177,7 +185,7 @@ export class Consumer {
    * cause, such as a missing table, can make the handler fail for every entity. Failures that go
    * unreported still show in the statistics of the feed's backlog.
    */
-  #report(key: string, error: FeedError): void {
+  #report(key: string | null, error: FeedError): void {
     const now = this.#host.clock.now();
     if (now >= this.#reports.until) this.#reports = { until: now + FEEDS.reportWindowMs, count: 0 };
     this.#reports.count += 1;

@@ -2,6 +2,9 @@
  * Passes waiting transitions to the feed's handler. Several transitions share one transaction, and
  * so one disk flush. If a transition cannot be completed, the same entity's later transitions are
  * left for a later scan, which keeps them in order.
+ *
+ * With the option `batch`, the transitions of a transaction also share one call of the handler. If
+ * that call fails, the whole transaction fails, and each transition is retried in one of its own.
  */
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
@@ -14,11 +17,17 @@ import { type CallHost, type Failure, HandlerCall } from './handler-call.ts';
 import { whileLocking } from './locking-handlers.ts';
 import { BLAMELESS, failuresOf, nextNote } from './retry-note.ts';
 
-export type Handler = (entry: ReturnType<typeof readEntry>, tx: HandlerTransaction) => unknown;
+type Entry = ReturnType<typeof readEntry>;
+
+export type Handler = (entry: Entry, tx: HandlerTransaction) => unknown;
+
+export type BatchHandler = (entries: Entry[], tx: HandlerTransaction) => unknown;
 
 export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   readonly store: Pick<FeedSession, 'beginFeed'>;
   readonly handle: Handler;
+  /** The handler for several transitions, and their maximum number. */
+  readonly batch?: { readonly handle: BatchHandler; readonly size: number } | undefined;
   /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
   isStopped(): boolean;
@@ -29,12 +38,13 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   isExclusive(): boolean;
   /**
    * Called when a transition was rolled back because its handler timed out on another transaction's
-   * row lock.
+   * row lock, or a batch because of a deadlock.
    */
   conflicted(): void;
   /** Called after transitions were rolled back and marked for a retry. */
   parked(): void;
-  report(key: string, error: FeedError): void;
+  /** `key` is null if the error concerns a whole batch. */
+  report(key: string | null, error: FeedError): void;
 }
 
 /**
@@ -78,7 +88,9 @@ export class Delivery {
     const transaction = await store.beginFeed(queue, limitMs);
     const taken: Taken = new Map();
     try {
-      await this.#fill(transaction, taken);
+      const batch = this.#nextBatch();
+      if (batch.length > 1) await this.#fillAtOnce(transaction, taken, batch);
+      else await this.#fill(transaction, taken);
       await transaction.commit();
       if (transaction.hasConflict) this.#host.parked();
     } catch (cause) {
@@ -122,6 +134,60 @@ export class Delivery {
     }
   }
 
+  /** The next transitions that may share a call. One that has failed before is retried alone. */
+  #nextBatch(): readonly WaitingEntry[] {
+    const steps = this.#remaining.slice(0, this.#host.batch?.size ?? 0);
+    const failedAt = steps.findIndex(({ note }) => note !== null);
+    return failedAt < 0 ? steps : steps.slice(0, failedAt);
+  }
+
+  /** Passes a batch to one call of the handler, and throws if that call fails. */
+  async #fillAtOnce(transaction: FeedTransaction, taken: Taken, steps: readonly WaitingEntry[]) {
+    const { queue, batch, conflicted, report } = this.#host;
+    if (!(await this.#lockFeedIfExclusive(transaction))) return;
+    const bodies = await this.#takeBatch(transaction, taken, steps);
+    const [first] = taken.keys();
+    if (first === undefined) return;
+    const failure = await this.#call(null, transaction, () => {
+      const entries = bodies.map(({ key, body }) => readEntry(key, body));
+      return (tx) => batch?.handle(entries, tx);
+    });
+    if (failure === null && !transaction.hasConflict) return;
+    if (transaction.hasConflict || isDeadlock(failure?.cause)) conflicted();
+    else if (taken.size === 1) taken.set(first, failure);
+    else if (failure !== null && !isTransient(failure.cause)) {
+      // Report the batch too, since a handler may fail only when it gets several entries.
+      const { reason, ...rest } = failure;
+      const detail = `a batch of ${taken.size} entries, which are now retried one by one`;
+      report(null, new FeedError(queue, reason, { ...rest, detail }));
+    }
+    throw failure?.cause;
+  }
+
+  /**
+   * Takes transitions until the batch is full. If another consumer has one, the later transitions
+   * of that entity are left for a later scan, so that they cannot overtake it.
+   */
+  async #takeBatch(transaction: FeedTransaction, taken: Taken, steps: readonly WaitingEntry[]) {
+    const locked = await transaction.lockBatch?.(steps);
+    const bodies: { readonly key: string; readonly body: Uint8Array }[] = [];
+    const skipped = new Set<string>();
+    let bytes = 0;
+    for (const step of steps) {
+      if (bytes >= FEEDS.fullBatchBytes) break;
+      const isFree = !skipped.has(step.key) && (locked?.has(step.id) ?? true);
+      const body = isFree ? await transaction.take(step) : null;
+      if (body === null) skipped.add(step.key);
+      else {
+        taken.set(step, null);
+        bodies.push({ key: step.key, body });
+        bytes += body.length;
+      }
+    }
+    this.#remaining = this.#remaining.filter((step) => !taken.has(step) && !skipped.has(step.key));
+    return bodies;
+  }
+
   /**
    * After a handler has timed out on a row lock, consumers take turns for a while (`isExclusive`),
    * instead of competing for the same rows. During that time, this method locks the whole feed. It
@@ -149,21 +215,30 @@ export class Delivery {
     await transaction.putBack(step, BLAMELESS);
   }
 
-  async #handle(
-    step: WaitingEntry,
-    body: Uint8Array,
+  #handle(step: WaitingEntry, body: Uint8Array, shared: FeedTransaction): Promise<Failure | null> {
+    return this.#call(step.key, shared, () => {
+      const entry = readEntry(step.key, body);
+      const { handle } = this.#host;
+      return (tx) => handle(entry, tx);
+    });
+  }
+
+  /** Calls the handler. `decode` reads the entries, and returns the handler bound to them. */
+  async #call(
+    key: string | null,
     shared: FeedTransaction,
+    decode: () => (tx: HandlerTransaction) => unknown,
   ): Promise<Failure | null> {
-    const { queue, clock, limitMs, handle, isLocking, report } = this.#host;
-    let entry: ReturnType<typeof readEntry>;
+    const { queue, clock, limitMs, isLocking, report } = this.#host;
+    let handle: ReturnType<typeof decode>;
     try {
-      entry = readEntry(step.key, body);
+      handle = decode();
     } catch (cause) {
       return { reason: 'unreadable', cause };
     }
-    const tooLate = (error: FeedError) => report(step.key, error);
+    const tooLate = (error: FeedError) => report(key, error);
     const call = new HandlerCall({ queue, clock, limitMs, tooLate }, shared);
-    const run = () => call.run((tx) => handle(entry, tx));
+    const run = () => call.run(handle);
     return isLocking ? whileLocking(queue, run) : run();
   }
 
@@ -210,5 +285,9 @@ export class Delivery {
  * between the transactions of two nodes.
  */
 function isTransient(cause: unknown): boolean {
-  return (StoreError.is(cause) && cause.retryable) || fieldsOf(cause).code === '40P01';
+  return (StoreError.is(cause) && cause.retryable) || isDeadlock(cause);
+}
+
+function isDeadlock(cause: unknown): boolean {
+  return fieldsOf(cause).code === '40P01';
 }

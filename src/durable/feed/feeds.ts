@@ -13,7 +13,7 @@ import { feedKindOf } from '../record/transition-entry.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { feedOfQueue } from '../store/feed-session.ts';
 import { Consumer } from './consumer.ts';
-import type { Handler } from './delivery.ts';
+import type { BatchHandler, DeliveryHost, Handler } from './delivery.ts';
 import { pollFeeds } from './feed-poll.ts';
 import type { ScanLoop } from './scan-loop.ts';
 
@@ -27,6 +27,11 @@ export interface FeedOptions {
   readonly timeoutMs?: number | undefined;
 }
 
+export interface BatchFeedOptions extends FeedOptions {
+  /** The maximum number of entries in one call of the handler, from 1 to 1,000. */
+  readonly batch: number;
+}
+
 export interface Feed {
   /**
    * Stops consuming the feed on this node, and resolves when the running handlers have ended.
@@ -36,8 +41,7 @@ export interface Feed {
   stop(): Promise<void>;
 }
 
-interface Registration {
-  readonly handle: Handler;
+interface Registration extends Pick<DeliveryHost, 'handle' | 'batch'> {
   readonly timeoutMs: number;
 }
 
@@ -52,7 +56,7 @@ export class Feeds {
   add(
     kind: EntityKind,
     name: string,
-    handle: Handler,
+    handle: Handler | BatchHandler,
     options: FeedOptions = {},
     ifServed?: 'keep' | 'replace',
   ): Feed {
@@ -73,9 +77,9 @@ export class Feeds {
           'stop that one first, or declare a second feed',
       );
     }
-    const timeoutMs = timeoutIn(options);
+    const registration = registrationOf(handle, options);
     if (present === undefined || ifServed === 'replace') {
-      this.wanted.set(queue, { handle, timeoutMs });
+      this.wanted.set(queue, registration);
       for (const store of this.stores) if (present) void store.end(queue);
     }
     for (const store of this.stores) store.adjust();
@@ -100,17 +104,33 @@ export class Feeds {
 }
 
 /**
- * Validates the options of `feed()`, and returns the handler's timeout.
+ * Validates the options of `feed()`. The option `batch` says which type `handle` has.
  *
  * @throws InvalidEntityOptionError
  */
-function timeoutIn(options: unknown): number {
-  const { timeoutMs = FEEDS.handlerMs, ...others } = fieldsOf(options);
+function registrationOf(handle: Handler | BatchHandler, options: unknown): Registration {
+  const { minHandlerMs, maxHandlerMs, maxBatch } = FEEDS;
+  const { timeoutMs = FEEDS.handlerMs, batch, ...others } = fieldsOf(options);
   const isKnown = typeof options === 'object' && Object.keys(others).length === 0;
-  const isTime = typeof timeoutMs === 'number' && timeoutMs >= FEEDS.minHandlerMs;
-  if (isKnown && isTime && timeoutMs <= FEEDS.maxHandlerMs) return timeoutMs;
-  const rule = `{ timeoutMs } from ${FEEDS.minHandlerMs} to ${FEEDS.maxHandlerMs}`;
-  throw new InvalidEntityOptionError(`the options of feed() are ${rule}, got ${preview(options)}`);
+  if (isKnown && isWithin(timeoutMs, minHandlerMs, maxHandlerMs)) {
+    if (batch === undefined) return { handle: handle as Handler, timeoutMs };
+    if (isWithin(batch, 1, maxBatch) && Number.isInteger(batch)) {
+      const handleAll = handle as BatchHandler;
+      return {
+        handle: (entry, tx) => handleAll([entry], tx),
+        batch: { handle: handleAll, size: batch },
+        timeoutMs,
+      };
+    }
+  }
+  throw new InvalidEntityOptionError(
+    `the options of feed() are { timeoutMs } from ${minHandlerMs} to ${maxHandlerMs}, and ` +
+      `{ batch }, an integer from 1 to ${maxBatch}, got ${preview(options)}`,
+  );
+}
+
+function isWithin(value: unknown, min: number, max: number): value is number {
+  return typeof value === 'number' && value >= min && value <= max;
 }
 
 export interface FeedsHost {
@@ -172,11 +192,12 @@ export class StoreFeeds {
       for (const queue of feeds.map((feed) => feedKindOf(name, feed))) {
         const wanted = this.#feeds.wanted.get(queue);
         if (wanted === undefined || this.#consumers.has(queue)) continue;
-        const { handle, timeoutMs } = wanted;
+        const { handle, batch, timeoutMs } = wanted;
         const consumer = new Consumer({
           ...host,
           queue,
           handle,
+          batch,
           limitMs: host.isLocking ? Math.min(timeoutMs, FEEDS.lockingHandlerMs) : timeoutMs,
           troubled: (key, error) => troubled(key === null ? name : `${name}/${key}`, error),
         });

@@ -84,6 +84,13 @@ export interface FeedTransaction {
    */
   tryLockFeed?(): Promise<boolean>;
   /**
+   * Locks and prefetches the transitions of a batch in one round trip, and returns the ids of those
+   * that it has locked. The caller then calls `take` for each one that it wants, and runs one
+   * handler for all of them. If that fails, it must call `abandon`, not `putBack`. Only PostgreSQL
+   * has this method, and `take` works without it.
+   */
+  lockBatch?(steps: readonly WaitingEntry[]): Promise<ReadonlySet<number>>;
+  /**
    * Locks a pending transition and returns its body. The commit deletes the transition from the
    * inbox. Returns null if another consumer has locked it or already handled it. The caller must
    * then skip the entity's later transitions too, to preserve their order.

@@ -16,15 +16,23 @@ const record: Handle = ({ key, seq }, tx) => tx.query('insert', [`${key}${seq}`]
 const never = () => new Promise<never>(() => {});
 const upTo = (count: number) => Array.from({ length: count }, (_, n) => n + 1);
 
-async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./ } = {}) {
+async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./, batch = 0 } = {}) {
   const program = { feeds: ['sales'], handle };
+  /** The entries of each call of a batch handler. */
+  const batches: string[][] = [];
   const consumers = new Map<string, Feed>();
   const told: { entity: string; error: unknown }[] = [];
   const written: string[] = [];
   const consume = (node: string, cluster = sim.node(node).cluster) => {
     const tills = entities(cluster, tillKind(program.feeds));
     if (program.handle === null || !on.test(node)) return;
-    const feed = tills.feed('sales', async (entry, tx) => program.handle?.(entry, tx, node));
+    const handleAll = async (entries: FeedEntry<TillKind>[], tx: Transaction) => {
+      batches.push(entries.map(({ key, seq }) => `${key}${seq}`));
+      for (const entry of entries) await program.handle?.(entry, tx, node);
+    };
+    const feed = batch
+      ? tills.feed('sales', handleAll, { batch })
+      : tills.feed('sales', async (entry, tx) => program.handle?.(entry, tx, node));
     consumers.set(node, feed);
   };
   const sim = createSimulation({
@@ -47,6 +55,7 @@ async function shop(handle: Handle | null, { nodes = 1, seed = 1, on = /./ } = {
   return {
     sim,
     program,
+    batches,
     consumers,
     consume,
     written,
@@ -93,17 +102,21 @@ test('one node consumes the transitions of all nodes', { tags: 'slow' }, async (
   expect(written).toHaveLength(20);
 });
 
-test.each([1, 2])(
-  'competing consumers write each transition once and in order, with faults %i',
+test.each([
+  [1, 0],
+  [2, 0],
+  [3, 4],
+])(
+  'competing consumers write each transition once and in order, with faults %i and batch %i',
   { tags: 'slow' },
-  async (seed) => {
+  async (seed, batch) => {
     const site = await shop(
       async (entry, tx, node) => {
         await record(entry, tx, node);
         await new Promise<void>((resolve) => void sim.clock.setTimeout(resolve, 15));
         if ((entry.seq + sim.clock.now()) % 9 < 1) throw new Error('now and then');
       },
-      { nodes: 3, seed },
+      { nodes: 3, seed, batch },
     );
     const { sim, tills, of, lag } = site;
     const keys = [...'abcde'];
@@ -201,6 +214,51 @@ test('transitions written by a later release block their entity, and are reporte
   expect(await lag()).toMatchObject([{ waiting: 1, heldUp: 1 }]);
 });
 
+describe('a batch handler', () => {
+  /** Starts the handler once the sales are waiting. */
+  async function withBacklog(keys: string, batch: number, handle: Handle) {
+    const site = await shop(null, { batch });
+    await site.sell(keys);
+    site.program.handle = handle;
+    site.consume('n1');
+    await site.sim.advance(700);
+    return site;
+  }
+
+  test('gets full batches, also of a single entity', async () => {
+    const { batches, written, lag } = await withBacklog('a'.repeat(80), 40, record);
+    expect(batches.map(({ length }) => length)).toEqual([40, 40, 1]);
+    expect(written).toEqual(upTo(81).map((seq) => `a${seq}`));
+    expect(await lag()).toEqual([]);
+  });
+
+  test('that fails is rolled back, and only the bad entry holds up its entity', async () => {
+    const site = await withBacklog('abbc', 10, async (entry, tx, node) => {
+      await record(entry, tx, node);
+      if (`${entry.key}${entry.seq}` === 'b2') throw new Error('no such customer');
+    });
+    const { sim, program, written, of, told, error } = site;
+    expect([...written].sort()).toEqual(['a1', 'a2', 'b1', 'c1', 'c2']);
+    expect(told()).toEqual(['tills threw', 'tills/b threw']);
+    expect(String(error())).toContain('a batch of 7 entries, which are now retried one by one');
+    program.handle = record;
+    await sim.advance(2_000);
+    expect(of('b')).toEqual(['b1', 'b2', 'b3']);
+  });
+
+  test('waits for more entries after a batch that was not full', async () => {
+    const { sim, sell, batches } = await shop(record, { batch: 10 });
+    await sell('a');
+    await sim.advance(15);
+    for (const key of 'aaa') await sell(key);
+    await sim.advance(100);
+    expect(batches).toEqual([
+      ['a1', 'a2'],
+      ['a3', 'a4', 'a5'],
+    ]);
+  });
+});
+
 describe('tx', () => {
   test('that is used after the handler has ended runs nothing, and is reported', async () => {
     let kept: Transaction | undefined;
@@ -285,6 +343,9 @@ describe('a consumer', () => {
     expect(call(served, 'other')).toThrow('feed() needs a function');
     expect(call(served, 'other', never, { timeoutMs: 0 })).toThrow('from 100 to 600000');
     expect(call(served, 'other', never, { timeout: 500 })).toThrow('the options of feed()');
+    for (const batch of [0, 1.5, 1_001, '5', null]) {
+      expect(call(served, 'other', never, { batch })).toThrow('an integer from 1 to 1000');
+    }
     expect(call(tills(), 'sales', never)).toThrow('feed() needs entities(cluster, kind)');
   });
 });

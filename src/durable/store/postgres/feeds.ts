@@ -85,6 +85,8 @@ const AS_STRINGS = { rowMode: 'array', types: { getTypeParser: () => (text: stri
 
 const LOCK_TIMEOUT = '55P03';
 
+const IS_SMALL = `octet_length(body) <= ${FEEDS.maxPrefetchedBytes}`;
+
 export interface FeedTarget {
   readonly cluster: string;
   readonly queue: string;
@@ -120,6 +122,8 @@ export class PostgresFeedTransaction implements FeedTransaction {
   readonly #toDelete = new Set<number>();
   /** The number of transitions that `take` has returned in this transaction. */
   #taken = 0;
+  /** True if all transitions of this transaction go to one call of the handler. */
+  #isBatch = false;
   hasConflict = false;
 
   private constructor(connection: CheckedOutConnection, target: FeedTarget, limitMs: number) {
@@ -154,6 +158,14 @@ export class PostgresFeedTransaction implements FeedTransaction {
     return isLocked === 't';
   }
 
+  async lockBatch(steps: readonly WaitingEntry[]): Promise<ReadonlySet<number>> {
+    this.#isBatch = true;
+    // A large body is left out here, and `take` reads it if the batch still has room.
+    const rows = await this.#lockRows(steps, `case when ${IS_SMALL} then body end`, 'true');
+    for (const [id, body] of rows) if (body.length > 0) this.#bodies.set(id, body);
+    return new Set(rows.map(([id]) => id));
+  }
+
   /**
    * Locks the transition's inbox row and returns its body. Returns null if the row is gone, or if
    * another consumer has locked it. The caller must then skip the entity's later transitions, or
@@ -178,42 +190,58 @@ export class PostgresFeedTransaction implements FeedTransaction {
    * reads the small rows among the `following` transitions. Other consumers cannot take those rows
    * meanwhile. So that a slow handler blocks only a few, the number of prefetched rows starts at
    * zero, and grows with each transition that this transaction has taken.
-   *
-   * A row must match in cluster, queue and key as well as in id, because ids are reused after a
-   * database restore.
    */
   async #lock(step: WaitingEntry, following: readonly WaitingEntry[]): Promise<void> {
-    const { cluster, queue, table } = this.#target;
     const prefetched = following
       .slice(0, this.#taken * FEEDS.prefetchFactor)
       .filter(({ id }) => !this.#bodies.has(id));
     const steps = [step, ...prefetched];
+    const rows = await this.#lockRows(steps, 'body', `id = ${step.id} or ${IS_SMALL}`);
+    for (const { id } of steps) this.#bodies.set(id, null);
+    for (const [id, body] of rows) this.#bodies.set(id, body);
+  }
+
+  /**
+   * Locks the inbox rows of `steps` that meet the SQL `condition`, unless another transaction has
+   * locked them. Returns the id of each, and the value of the SQL expression `bytes`.
+   *
+   * A row must match in cluster, queue and key as well as in id, because ids are reused after a
+   * database restore.
+   */
+  async #lockRows(steps: readonly WaitingEntry[], bytes: string, condition: string) {
+    const { cluster, queue, table } = this.#target;
     const keysById = JSON.stringify(Object.fromEntries(steps.map(({ id, key }) => [id, key])));
+    // As subqueries, the names are decoded once, and not for each row.
+    const names = [cluster, queue].map((name) => `(select ${literal(name)})`);
     // Inline the values, because a query with parameters cannot hold several statements, and each
     // would need its own round trip. The `is true` keeps the planner from using an index for the
     // comparison of cluster, kind and key, so it finds each row by its primary key `id`.
     const rows = await this.#run(`${this.#releaseSql()}
       select i.id, encode(coalesce(i.body, ''), 'base64')
       from json_each_text(${literal(keysById)}::json) wanted (id, key) cross join lateral (
-        select id, body from ${table} where id = wanted.id::bigint and (
-          (cluster, kind, key) = (${[cluster, queue].map(literal)}, wanted.key)
-          and (id = ${step.id} or octet_length(body) <= ${FEEDS.maxPrefetchedBytes})
+        select id, ${bytes} body from ${table} where id = wanted.id::bigint and (
+          (cluster, kind, key) = (${names}, wanted.key)
+          and (${condition})
         ) is true for update skip locked
       ) i`);
-    for (const { id } of steps) this.#bodies.set(id, null);
-    for (const [id, body] of rows) this.#bodies.set(Number(id), Buffer.from(body ?? '', 'base64'));
+    return rows.map(([id, body]) => [Number(id), Buffer.from(body ?? '', 'base64')] as const);
+  }
+
+  /** True during the transaction's first call of the handler, when no earlier call holds locks. */
+  get #isFirstCall(): boolean {
+    return this.#isBatch || this.#taken <= 1;
   }
 
   /**
    * Sets the savepoint of the current transition, before its handler's first statement.
    *
-   * For the transaction's first transition, it also deletes the inbox row, because the handler's
-   * SQL may give up the privilege to do so, as with `set local role`. The rows of later transitions
-   * are deleted just before the commit. If that delete fails, each transition is retried in a
-   * transaction of its own, so that its row is deleted here.
+   * For the transaction's first transition, or for a batch, it also deletes the inbox rows, because
+   * the handler's SQL may give up the privilege to do so, as with `set local role`. The rows of
+   * later transitions are deleted just before the commit. If that delete fails, each transition is
+   * retried in a transaction of its own, so that its row is deleted here.
    */
   async #setSavepoint(): Promise<void> {
-    const isFirst = this.#taken <= 1;
+    const isFirst = this.#isFirstCall;
     const timeout = isFirst ? '' : lockTimeout(FEEDS.conflictMs);
     const text = `${this.#releaseSql()} ${timeout} savepoint chartmesh_step;`;
     await (isFirst && this.#toDelete.size > 0 ? this.#deleteTaken(text) : this.#run(text));
@@ -258,7 +286,7 @@ export class PostgresFeedTransaction implements FeedTransaction {
       const result = await this.#connection.query(query, this.#limitMs + FEEDS.graceMs);
       if (!Array.isArray(result)) return result;
     } catch (error) {
-      this.hasConflict ||= this.#taken > 1 && stateOf(error) === LOCK_TIMEOUT;
+      this.hasConflict ||= !this.#isFirstCall && stateOf(error) === LOCK_TIMEOUT;
       throw error;
     }
     throw new TypeError('tx.query() takes one statement at a time');

@@ -2,9 +2,14 @@
 import { Session } from 'node:inspector/promises';
 import pg from 'pg';
 import * as xstate from 'xstate';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { reply } from '../../dist/index.js';
-import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import {
+  defineKind,
+  entities,
+  LocalCluster,
+  postgresStore,
+  reply,
+  systemPorts,
+} from '../support/build.mjs';
 import { runCommands } from './commands.mjs';
 import { Load, PATIENCE } from './load.mjs';
 import { orderMachine } from './order.mjs';

@@ -10,6 +10,7 @@ const BARE_PARTS = {
   fields: 'fields',
   feed: 'row',
   'feed-insert': 'row',
+  'feed-batch': 'row',
   message: 'row',
 };
 
@@ -39,11 +40,11 @@ export async function measureCosts({ server, rounds, ms }) {
   );
 }
 
-/** The time of an event with a feed, as a multiple of that without one. */
-export async function measureFeedCost({ server, rounds, ms }) {
-  const programs = nodesWith(['plain', 'feed', 'feed-insert'], server.options);
+/** The time of an event with the first of `feeds`, as a multiple of that without a feed. */
+export async function measureFeedCost({ server, rounds, ms, feeds }) {
+  const programs = nodesWith(['plain', ...feeds], server.options);
   const rows = await measureRates({ server, programs, callers: [CALLERS], rounds, ms });
-  return { rows, ratio: ratioOf(rows, 'perSecond', CALLERS, 'plain', 'feed') };
+  return { rows, ratio: ratioOf(rows, 'perSecond', CALLERS, 'plain', feeds[0]) };
 }
 
 function nodesWith(features, postgres) {

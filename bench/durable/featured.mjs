@@ -20,6 +20,7 @@ const FEATURES = {
   fields: { index: { cents: ({ context }) => context.cents, shop: () => 'main' } },
   feed: { feeds: ['invoices'] },
   'feed-insert': { feeds: ['invoices'] },
+  'feed-batch': { feeds: ['invoices'] },
   message: { machine: orderMachine(xstate, reply, report) },
 };
 
@@ -38,6 +39,13 @@ async function drained() {
   }
 }
 
+function insertAll(entries, tx) {
+  return tx.query('insert into batched_invoices select * from unnest($1::text[], $2::bigint[])', [
+    entries.map(({ key }) => key),
+    entries.map(({ seq }) => seq),
+  ]);
+}
+
 runCommands({
   async start(config, { postgres, feature }) {
     pool = new pg.Pool(postgres);
@@ -54,6 +62,10 @@ runCommands({
       await pool.query('create table invoices (key text, seq bigint)');
       const text = 'insert into invoices values ($1, $2)';
       orders.feed('invoices', ({ key, seq }, tx) => tx.query(text, [key, seq]));
+    }
+    if (feature === 'feed-batch') {
+      await pool.query('create table batched_invoices (key text, seq bigint)');
+      orders.feed('invoices', insertAll, { batch: 500 });
     }
     if (feature === 'message') entities(cluster, defineKind({ name: 'sums', machine, input }));
     await orders.started;

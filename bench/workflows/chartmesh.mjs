@@ -1,9 +1,14 @@
 // Orders as entities, with a history and an index. All other options have their defaults.
 import pg from 'pg';
 import { assign, setup } from 'xstate';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { step } from '../../dist/machine.js';
-import { LocalCluster, systemPorts } from '../../dist/parts.js';
+import {
+  defineKind,
+  entities,
+  LocalCluster,
+  postgresStore,
+  step,
+  systemPorts,
+} from '../support/build.mjs';
 import { STEPS, serveOrders, work } from './orders.mjs';
 
 const stage = (id, index) => ({

@@ -45,6 +45,7 @@ export const COMMANDS = {
     messaging: 'bench/messaging/run.mjs',
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
+    'round-trips': 'bench/round-trips/run.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
     web: 'bench/web/run.mjs',

@@ -4,6 +4,8 @@
 export const DURABLE = {
   /** Shards per kind. Part of the stored format, since it determines the shard of each key. */
   shards: 256,
+  /** The most shards that one statement creates or claims, so that it ends in time. */
+  shardsAtOnce: 1_024,
   /** An idle entity is passivated (sleeps) after this time. */
   idleMs: 60_000,
   /** Default memory budget for a node's idle entities, as a share of the heap limit. */

@@ -1,3 +1,4 @@
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
 import { Alarm } from '../support/timers.ts';
@@ -116,7 +117,15 @@ export class Balancer {
     for (const { kind, isMarked } of rows) if (isMarked) this.#needs.marked(kind);
     if (regressed.length > 0) this.#take(leaseId, await store.give(leaseId, regressed));
     const { wanted, nextMs } = this.#freeShards(leaseId);
-    const isComplete = wanted.length === 0 || (await this.#claim(leaseId, wanted));
+    let isComplete = true;
+    for (let from = 0; from < wanted.length; from += DURABLE.shardsAtOnce) {
+      const piece = wanted.slice(from, from + DURABLE.shardsAtOnce);
+      // The earlier pieces took time, in which other nodes may have announced their claims.
+      const free = piece.filter(({ freeSinceMs }) => freeSinceMs !== null);
+      if (this.#isLeaving || leases.own !== leaseId) break;
+      isComplete = free.length === 0 || (await this.#claim(leaseId, free));
+      if (!isComplete) break;
+    }
     looked();
     this.#rebalance();
     return isComplete ? nextMs : timing.retryMs;

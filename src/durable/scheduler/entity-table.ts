@@ -29,6 +29,7 @@ import { afterInbox } from './barrier.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
 import { InboxPoll } from './inbox-poll.ts';
+import type { Callers } from './load-window.ts';
 import { ShardGates } from './shard-gates.ts';
 import { Sleepers } from './sleepers.ts';
 import { storedQueueOf } from './stored-queue.ts';
@@ -41,6 +42,7 @@ const QUIET_POLL_MS = 50;
 const CLEAN_MS = 60_000;
 
 export interface TableHost extends EntityHost {
+  readonly callers: Callers;
   /** Called when the shard has a new owner, which may be this node. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
@@ -124,6 +126,7 @@ export class EntityTable implements ShardHost, EntityOwner {
       const { store, clock } = this.#host;
       const waking = new Waking(
         clock,
+        this.#host.callers,
         (key, hasRows) => this.#wake(name, key, hasRows),
         (key) => this.#entities.get(name, shardOf(key), key),
       );
@@ -191,7 +194,8 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   shardsOf(name: string): readonly number[] {
-    return this.shards.flatMap(({ kind, shard }) => (kind === name ? [shard] : []));
+    const all = Array.from({ length: DURABLE.shards }, (_, shard) => shard);
+    return all.filter((shard) => this.#owned.has(idOf(name, shard)));
   }
 
   get shards(): readonly ShardClaim[] {
@@ -373,7 +377,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     const waking = this.#wakers.get(kind.name)?.waking;
     const mustMakeRoom = waking?.hasBacklog === true && !entity.wasAsked;
     slots?.rested(entity);
-    if (entity.isQuiet) waking?.done(entity);
+    waking?.rested(entity, entity.isQuiet);
     return mustMakeRoom || slots?.areWanted === true;
   }
 
@@ -387,7 +391,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     const { alarms, waking } = this.#wakers.get(kind.name) ?? {};
     if (due !== null) alarms?.set(kind.name, shard, key, due);
     this.#slots.get(kind)?.leave(entity);
-    waking?.done(entity);
+    waking?.rested(entity, true);
   }
 
   changed(assignment: EntityAssignment, record: StoredEntity): void {

@@ -3,13 +3,15 @@
  * have inbox rows. After downtime there may be millions, which must not all be loaded together.
  * Each kind has its own queue, so that one kind's backlog does not delay the others.
  */
+
 import type { Clock } from '../../ports.ts';
 import type { Entity } from '../entity/entity.ts';
 import { Alarm } from '../support/timers.ts';
+import { type Callers, LoadWindow } from './load-window.ts';
 
 /**
- * Maximum number of entities that were woken through this queue and are working at once. The store
- * combines the writes of many entities into one batch, and this many keep the batches full.
+ * Maximum number of entities that were woken through this queue and are working at once, including
+ * those that only await a promise. `LoadWindow` has the lower limit for loading and computing.
  */
 const MAX_ACTIVE = 1_000;
 /**
@@ -37,19 +39,27 @@ export class Waking {
    * oldest first.
    */
   readonly #woken = new Map<Entity, number>();
+  readonly #loading: LoadWindow<Entity>;
   readonly #alarm: Alarm;
   #whenRoom: (() => void)[] = [];
   #isWaking = false;
 
-  constructor(clock: Clock, wake: Wake, awake: (key: string) => Entity | undefined) {
+  constructor(
+    clock: Clock,
+    callers: Callers,
+    wake: Wake,
+    awake: (key: string) => Entity | undefined,
+  ) {
     this.#clock = clock;
+    this.#loading = new LoadWindow(clock, callers);
     this.#wake = wake;
     this.#awake = awake;
     this.#alarm = new Alarm(clock, () => this.#expireSlots());
   }
 
+  /** Whether more entities have work than may be active at once. */
   get hasBacklog(): boolean {
-    return this.#waiting.size > 0;
+    return this.#waiting.size + this.#woken.size > MAX_ACTIVE;
   }
 
   /** Wakes the entity, or queues its key. Returns false if the queue is full. */
@@ -78,15 +88,18 @@ export class Waking {
   }
 
   /**
-   * Stops counting an entity against `MAX_ACTIVE`, because it has done its work or was unloaded.
+   * Called when an entity has nothing to compute or store. `isDone` is false while it awaits a
+   * promise, and so still counts against `MAX_ACTIVE`.
    */
-  done(entity: Entity): void {
-    if (this.#woken.delete(entity)) this.#wakeNext();
+  rested(entity: Entity, isDone: boolean): void {
+    const wasLoading = this.#loading.leave(entity);
+    if ((isDone && this.#woken.delete(entity)) || wasLoading) this.#wakeNext();
   }
 
   stop(): void {
     this.#waiting.clear();
     this.#woken.clear();
+    this.#loading.entered.clear();
     this.#wakeNext();
   }
 
@@ -95,13 +108,15 @@ export class Waking {
     if (this.#isWaking) return;
     this.#isWaking = true;
     for (const [key, hasRows] of this.#waiting) {
-      if (this.#woken.size >= MAX_ACTIVE) break;
+      if (this.#woken.size >= MAX_ACTIVE || !this.#loading.hasRoom) break;
       this.#waiting.delete(key);
+      const isAsleep = this.#awake(key) === undefined;
       const entity = this.#wake(key, hasRows);
+      if (entity && isAsleep) this.#loading.enter(entity);
       if (entity && !this.#woken.has(entity)) this.#woken.set(entity, this.#clock.now());
     }
     this.#isWaking = false;
-    if (this.hasBacklog) this.#alarm.setWithin(SLOT_TIMEOUT_MS / 10);
+    if (this.#waiting.size > 0) this.#alarm.setWithin(SLOT_TIMEOUT_MS / 10);
     else this.#alarm.stop();
     if (this.hasRoom) for (const resolve of this.#whenRoom.splice(0)) resolve();
   }
@@ -110,12 +125,17 @@ export class Waking {
    * Stops counting entities against `MAX_ACTIVE` once they have been busy for `SLOT_TIMEOUT_MS`, so
    * that more can be woken. An entity still counts if it waits for the store to recover, or for
    * room under `maxAwake`. Any further entities would only wait for the same thing.
+   *
+   * An entity that is still computing, as with a long inbox, also leaves the `LoadWindow`. That
+   * shrinks the window, so that a slow node admits fewer entities, and not ever more.
    */
   #expireSlots(): void {
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;
     for (const [entity, at] of this.#woken) {
       if (at > before) break;
-      if (!entity.isHeldUp) this.#woken.delete(entity);
+      if (entity.isHeldUp) continue;
+      this.#woken.delete(entity);
+      this.#loading.leave(entity);
     }
     this.#wakeNext();
   }

@@ -133,10 +133,10 @@ export class StoreEntities {
   /** The number of unanswered requests in the queues of entities. */
   #queued = 0;
   /**
-   * The number of `#queued` requests whose event is already stored, and that only wait for the
-   * machine's reply. They do not count towards the overload limit (`maxWaitingEvents`).
+   * `pending` leaves out the `#queued` requests whose event is already stored, and that only wait
+   * for the machine's reply. They do not count towards the overload limit (`maxWaitingEvents`).
    */
-  #open = 0;
+  readonly #callers = { lastAt: Number.NEGATIVE_INFINITY, pending: 0 };
   #stopped: Promise<void> | null = null;
 
   constructor(home: EntityStore, opened: StoreSession, nodeRun: NodeRun, host: ServerHost) {
@@ -187,6 +187,7 @@ export class StoreEntities {
         form,
         envelopes,
         crashIsolation,
+        callers: this.#callers,
         permitSource: this.permits,
         attempts: host.attempts,
         idle: host.idle,
@@ -267,6 +268,7 @@ export class StoreEntities {
     const { kind, key, epoch, request, sequence } = frame;
     if (request.type === 'relay') return void this.#relay(kind, request, response);
     if (request.type === 'query') return void this.#query(frame, request, response);
+    this.#callers.lastAt = this.#nodeRun.ports.clock.now();
     this.ownership.outdated(kind, shardOf(key), epoch);
     const channel = this.#arrivals.accept(response.association.uid, sequence);
     if (channel === null) return response.answer(this.#elsewhere(kind, key));
@@ -345,7 +347,7 @@ export class StoreEntities {
   ): void {
     const { clock, counters } = this.#nodeRun.ports;
     const { kind, request, timeoutMs, isRepeated } = frame;
-    const isFull = this.#queued - this.#open >= DURABLE.maxWaitingEvents;
+    const isFull = this.#callers.pending >= DURABLE.maxWaitingEvents;
     if (isFull) {
       entity.wakeForStoredWork(false);
       return respond(
@@ -358,6 +360,7 @@ export class StoreEntities {
       trace === undefined ? undefined : counters.probe?.begin('entity', kind, trace, kindOf(event));
     let isOpen = false;
     this.#queued += 1;
+    this.#callers.pending += 1;
     if (this.#queued === 1) this.#sweep.setWithin(SWEEP_MS);
     entity.add(queued, {
       // `isStored` marks a message from an entity on a node of an earlier release (storage format
@@ -367,7 +370,7 @@ export class StoreEntities {
       work,
       settle: (outcome) => {
         this.#queued -= 1;
-        if (isOpen) this.#open -= 1;
+        if (!isOpen) this.#callers.pending -= 1;
         if (outcome.type === 'failed') work?.end(true, outcome.reason);
         else work?.end(false);
         const wantsState = queued.type === 'event' && queued.expect !== undefined;
@@ -377,7 +380,7 @@ export class StoreEntities {
         );
       },
       notify: (delivered, cause) => {
-        if (delivered === 'yes' && !isOpen) this.#open += 1;
+        if (delivered === 'yes' && !isOpen) this.#callers.pending -= 1;
         isOpen ||= delivered === 'yes';
         response.notify(delivered, cause);
       },

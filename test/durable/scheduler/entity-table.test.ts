@@ -88,6 +88,7 @@ test('no entity remains of a shard that is lost in the same tick', async () => {
       node: NODE,
       store,
       simulation: undefined,
+      callers: { lastAt: Number.NEGATIVE_INFINITY, pending: 0 },
       clock,
       random,
       counters: { add: ignore, get: () => 0 },

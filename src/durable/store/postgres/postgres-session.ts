@@ -216,9 +216,25 @@ class Statements implements Omit<StoreSession, 'list'> {
     shards: number,
   ): Promise<void> {
     await this.#checkEnvironment(this.#leases);
-    const kinds = textArray(serves.map(({ kind }) => kind));
+    const names = serves.map(({ kind }) => kind);
+    const kinds = textArray(await this.#createShards(names, shards));
     const values = [this.#cluster, `${life}`, name, JSON.stringify(serves), kinds, `${shards}`];
     await this.#leases.run(sql.JOIN, values);
+  }
+
+  /**
+   * Creates the shards of many kinds in pieces, since one statement would time out and start over.
+   * Returns the few kinds that it leaves to the caller's statement.
+   */
+  async #createShards(kinds: readonly string[], shards: number): Promise<readonly string[]> {
+    const most = Math.ceil(DURABLE.shardsAtOnce / shards);
+    if (kinds.length <= most) return kinds;
+    const run = (text: string, names: readonly string[], shard: number) =>
+      this.#leases.run(text, [this.#cluster, textArray(names), `${shard}`]);
+    const rows = await run(sql.KINDS_WITHOUT_SHARDS, kinds, shards - 1);
+    const missing = rows.map(([kind]) => kind ?? '');
+    while (missing.length > most) await run(sql.CREATE_SHARDS, missing.splice(0, most), shards);
+    return missing;
   }
 
   async renew(life: LeaseId): Promise<Renewal> {

@@ -53,6 +53,16 @@ export const NODES = `
 select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as age
 from chartmesh_node where cluster = $1 order by age limit ${LISTING.maxNodes}`;
 
+/** Those of the kinds $2 that lack their last shard $3. A kind gets all its shards at once. */
+export const KINDS_WITHOUT_SHARDS = `
+select k from unnest($2::text[]) k
+where (select 1 from chartmesh_shard where cluster = $1 and kind = k and shard = $3::integer) is null`;
+
+export const CREATE_SHARDS = `
+insert into chartmesh_shard (cluster, kind, shard)
+select $1, kind, shard from unnest($2::text[]) kind, generate_series(0, $3::integer - 1) shard
+order by kind, shard on conflict do nothing`;
+
 export const JOIN = `
 with shards as (
   insert into chartmesh_shard (cluster, kind, shard)

@@ -1,0 +1,65 @@
+/**
+ * Decides how many woken entities may load and compute at once. Each of them holds the event loop
+ * and the store for a moment, so a large window makes callers wait, and a small one wastes batches.
+ */
+import type { Clock } from '../../ports.ts';
+
+const INITIAL = 50;
+const MIN = 4;
+const MAX = 1_000;
+/** The window grows while entities finish within this time, and otherwise it is halved. */
+const TARGET_MS = 500;
+/** The largest window while the node has callers, plus one for each of their pending requests. */
+const BESIDE_CALLERS = 32;
+/** How long after its last request a node counts as having callers. */
+const CALLERS_MS = 1_000;
+
+/** The requests of applications to the entities of one store on this node. */
+export interface Callers {
+  /** When the last request arrived, on the monotonic clock. */
+  readonly lastAt: number;
+  /** The requests that wait in the queues of entities. */
+  readonly pending: number;
+}
+
+export class LoadWindow<T> {
+  readonly #clock: Pick<Clock, 'now'>;
+  readonly #callers: Callers;
+  /** The entities in the window, each with the time at which it entered, oldest first. */
+  readonly entered = new Map<T, number>();
+  #size = INITIAL;
+  #shrunkAt = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'now'>, callers: Callers) {
+    this.#clock = clock;
+    this.#callers = callers;
+  }
+
+  get hasRoom(): boolean {
+    const { lastAt, pending } = this.#callers;
+    // Background work keeps as large a share as the callers, so that they cannot starve it.
+    const most = this.#clock.now() - lastAt < CALLERS_MS ? BESIDE_CALLERS + pending : MAX;
+    return this.entered.size < Math.min(this.#size, most);
+  }
+
+  enter(entity: T): void {
+    this.entered.set(entity, this.#clock.now());
+  }
+
+  /** Returns false if the entity is not in the window. */
+  leave(entity: T): boolean {
+    const at = this.entered.get(entity);
+    if (at === undefined) return false;
+    const now = this.#clock.now();
+    // Grow only a window that is in use, since only that shows what the node can do.
+    const isUsed = 2 * this.entered.size >= this.#size;
+    this.entered.delete(entity);
+    if (now - at <= TARGET_MS) this.#size = Math.min(MAX, this.#size + (isUsed ? 1 : 0));
+    else if (at >= this.#shrunkAt) {
+      // Entities that entered before the last halving say nothing about the present size.
+      this.#size = Math.max(MIN, Math.floor(this.#size / 2));
+      this.#shrunkAt = now;
+    }
+    return true;
+  }
+}

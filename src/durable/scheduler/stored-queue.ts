@@ -36,6 +36,9 @@ export function storedQueueOf(
   form: RecordForm,
 ): StoredQueue | null {
   if (!isQueuedDue(stored.row?.due) || stored.isStopped || stored.attempts !== 0) return null;
+  // Under `maxAwake`, a sleeper could get the permit while loaded entities hold all slots and wait
+  // for that permit.
+  if (Number.isFinite(kind.maxAwake)) return null;
   try {
     const { envelope } = stored;
     if (envelope?.version !== kind.version) return null;

@@ -98,6 +98,14 @@ describe.each<[string, StepOptions<string>]>([
     await jobs.sim.settle(Promise.all(sent));
     await jobs.untilCalled(4, 2_000);
   });
+
+  test('they all get a permit under maxAwake after a crash', { tags: 'slow' }, async () => {
+    const jobs = await startProvider(() => options, { callMs: 10_000, kind: { maxAwake: 3 } });
+    await jobs.enqueue(keysOf('a', 3));
+    await jobs.site.crash('n1', 7_000);
+    for (const key of keysOf('b', 3)) void jobs.site.get('jobs', key).post({ type: 'go' });
+    await jobs.untilCalled(6, 90_000);
+  });
 });
 
 test('a group that cannot be computed fails the step', async () => {

@@ -28,7 +28,7 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
   readonly perGroup?: number | undefined;
   /**
    * A rate for each `group`, with a window of at most 10 seconds. At most 256 groups start attempts
-   * within one window, and the others wait. Default: no limit.
+   * within one window; further groups take turns with them. Default: no limit.
    */
   readonly groupRate?: Rate | undefined;
   /**

@@ -16,6 +16,8 @@ export class GroupRates {
   readonly #reserved: Map<string, number>;
   /** The groups that have starts or reserved permits. Their number bounds the ledger's size. */
   readonly #rated: Set<string>;
+  /** The groups that start nothing, so that their logs expire and make room for other groups. */
+  readonly #draining = new Set<string>();
   readonly #now: number;
 
   /** `members` are the entries of the ledger, which may be newer than its logs. */
@@ -64,7 +66,11 @@ export class GroupRates {
   /** Reserves a start for the group. Returns false if it has to wait. */
   take(group: string): boolean {
     if (this.#rates.length === 0) return true;
-    if (this.isFull(group) || this.#isCrowdedOut(group)) return false;
+    if (this.isFull(group) || this.#draining.has(group)) return false;
+    if (this.#isCrowdedOut(group)) {
+      this.#drainOne();
+      return false;
+    }
     this.#reserved.set(group, (this.#reserved.get(group) ?? 0) + 1);
     this.#rated.add(group);
     return true;
@@ -80,6 +86,20 @@ export class GroupRates {
 
   #isCrowdedOut(group: string): boolean {
     return this.#rated.size >= PERMITS.maxRatedGroups && !this.#rated.has(group);
+  }
+
+  /**
+   * Holds back the group whose log expires first. Groups with a backlog would otherwise renew their
+   * logs forever, and a group that is crowded out would starve.
+   */
+  #drainOne(): void {
+    let first: { readonly group: string; readonly at: number } | undefined;
+    for (const [group, starts] of this.#logs) {
+      if (this.#reserved.has(group) || this.#draining.has(group)) continue;
+      const at = starts.at(-1)?.[0] ?? 0;
+      if (first === undefined || at < first.at) first = { group, at };
+    }
+    if (first) this.#draining.add(first.group);
   }
 
   #roomOf(group: string) {

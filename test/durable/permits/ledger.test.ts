@@ -81,3 +81,24 @@ test('a permit of a group counts as a start once its node no longer reports it',
   // The reply of that write was lost, so the node knows nothing of its permits.
   expect([500, 1_499, 1_500].map((at) => write(1, at))).toEqual([0, 0, 2]);
 });
+
+test('a group gets its turn although 256 others keep starting within their window', () => {
+  const rules = [{ groupRate: { count: 100, perMs: 1_000 }, graceMs: 3_000 }];
+  const busy = Array.from({ length: 256 }, (_, n) => `busy-${n}`);
+  let ledger = EMPTY_LEDGER;
+  const write = (at: number, groups: readonly string[]) => {
+    const wants = groups.map((group) => [group, 1] as const);
+    const report = { id: 1, node: 'n1', rules, held: [], reserved: 0, starts: 0, wants };
+    const update = updateLedger(ledger, report, { earliest: at, latest: at });
+    ledger = update.ledger;
+    return update.granted;
+  };
+  write(0, busy);
+  const rounds = [500, 1_000, 1_500, 2_000].map((at) => write(at, ['late', ...busy]));
+  expect(rounds.map((granted) => [granted.length, granted.includes('late')])).toEqual([
+    [256, false],
+    [255, false],
+    [255, false],
+    [255, true],
+  ]);
+});

@@ -47,6 +47,8 @@ function receiptIds(
   { record, host }: EntityParts,
   execution: Execution | null,
 ): readonly string[] {
+  // Of the `retry` commands, only one with a step's result or an event leaves a receipt.
+  if (request.type === 'retry') return request.intervention && request.id ? [request.id] : NO_IDS;
   const id = requestIdOf(request);
   if (id === null) return NO_IDS;
   if (request.type !== 'event') return [id];

@@ -4,7 +4,7 @@ import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { isDefiniteFailure, type StepOptions, step } from '../../../src/machine.ts';
 import { KindSite, machineWith } from './kind-site.ts';
-import { fail } from './site.ts';
+import { fail, Site } from './site.ts';
 
 const slow = { tags: 'slow' };
 
@@ -102,6 +102,41 @@ describe('resolve', slow, () => {
     site.sim.store.loseReply('n1');
     expect(await resolve({ output: 'r-1' })).toBe(undefined);
     expect(await state()).toEqual(['paid', 'r-1']);
+  });
+
+  test('succeeds if its node dies after the write, and the entity then expires', async () => {
+    let owner = '';
+    const site = await Site.start(({ name }) => {
+      const charge = step(
+        async () => {
+          owner = name;
+          fail();
+        },
+        { retries: 0 },
+      );
+      const machine = machineWith(
+        { charge },
+        {
+          initial: 'open',
+          states: {
+            open: { on: { pay: 'charging' } },
+            charging: { invoke: { src: 'charge', onDone: 'paid' } },
+            paid: { type: 'final' },
+          },
+        },
+      );
+      return [{ name: 'orders', machine, forgetAfterMs: 1 }];
+    }, 2);
+    await site.outcome(site.get('orders', 'o').ask({ type: 'pay' }));
+    await site.sim.advance(1_000);
+    const orders = site.of('orders', owner === 'n1' ? 'n2' : 'n1');
+    site.sim.store.loseReply(owner);
+    const resolving = orders.resolve('o', 'charge', { output: 'r-1' }, { timeoutMs: 60_000 });
+    const outcome = resolving.catch((error) => error.reason);
+    await site.sim.advance(20);
+    site.sim.kill(owner);
+    expect(await site.outcome(outcome)).toBe(undefined);
+    expect(await site.outcome(orders.get('o').snapshot())).toBe(undefined);
   });
 
   test.each([

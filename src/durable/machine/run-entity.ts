@@ -44,7 +44,7 @@ type TypesOf<TChild extends AnyChild> = TChild extends {
 export type RunEntityInput<TInput> = {
   /**
    * The child's key. Default: `<parent key>.<generation>.<counter>`, which is new for each
-   * invocation.
+   * invocation. The parent's key is shortened if the result would be too long.
    */
   readonly key?: string | undefined;
 } & (undefined extends TInput ? { readonly input?: TInput } : { readonly input: TInput });
@@ -86,7 +86,8 @@ const RUN = Symbol.for('chartmesh.runEntity');
  *   wait for it. `meta.defer` applies. A child that has finished drops it. In a state without a
  *   transition for it, it becomes a dead letter.
  * - **Events.** `sendTo(id, event)` forwards an event to the child. Forward the `cancel` event to
- *   cancel the child and still await its output; it is then not sent again.
+ *   cancel the child and still await its output; it is then not sent again. It may have further
+ *   fields.
  * - **Links.** `snapshot().questions` lists the open children, and the child has
  *   `snapshot().parent`.
  *

@@ -131,6 +131,15 @@ describe('the output', slow, () => {
     ]);
   });
 
+  test('a parent with the longest key has a child without naming its key', async () => {
+    const { site, orders } = await started(orderOf({ input: 'tea' }));
+    const key = 'é'.repeat(512);
+    await site.create(orders, key);
+    expect((await site.snapshot(orders, key)).questions).toMatchObject([
+      { entity: expect.stringMatching(/^parcels\/é+\.[\w-]+\.\d+$/) },
+    ]);
+  });
+
   test('spawned children report their outputs, and stopChild cancels one', async () => {
     const spawn = (key: string) => spawnChild('ship', { id: key, input: { key, input: key } });
     const machine = machineWith(
@@ -282,9 +291,9 @@ describe('the child gets one cancel', slow, () => {
     expect(await ends()).toEqual([{ sent: 'tea', cancels: 1 }]);
   });
 
-  test('when the parent forwards it, and leaves afterwards', async () => {
+  test.each([{}, { why: 'late' }])('when it is forwarded with %j before leaving', async (more) => {
     const { site, order, cancels } = await started();
-    await order('forward', { event: { type: 'cancel' } });
+    await order('forward', { event: { type: 'cancel', ...more } });
     await site.crash();
     await order('leave');
     expect(await cancels()).toBe(1);

@@ -9,6 +9,7 @@ import { InvalidArgumentError } from '../../../errors/actors.ts';
 import { unknownName } from '../../../errors/unknown-name.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
+import { DURABLE } from '../../../limits/durable.ts';
 import type { Run } from '../../machine/run-entity.ts';
 import { runRequest } from '../../record/child-message.ts';
 import { keyFault } from '../../store/storable.ts';
@@ -37,8 +38,8 @@ export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
     // An entry action may send an event before XState has started the invocation.
     const state = create(given, scope);
     if (state.status !== 'active') return state;
-    const { replyTo: _, ...fields } = fieldsOf(event);
-    const isCancel = isDeepStrictEqual(fields, cancel);
+    // A forwarded `cancel` may have further fields, such as a reason or a `replyTo`.
+    const isCancel = cancel !== null && isDeepStrictEqual({ ...event, ...cancel }, { ...event });
     hostOf(scope).forward(state, event, isCancel);
     return isCancel ? { ...state, cancel: null } : state;
   };
@@ -48,7 +49,12 @@ export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
 
 /** Derives a child's key from the invocation's: `orders/o-1/Ab3dEf9x#2` gives `o-1.Ab3dEf9x.2`. */
 function defaultKeyOf({ key }: CodeState): string {
-  return key.slice(key.indexOf('/') + 1).replace(/\/([^/#]*)#([^/#]*)$/, '.$1.$2');
+  const end = key.lastIndexOf('/');
+  const parent = key.slice(key.indexOf('/') + 1, end);
+  const suffix = `.${key.slice(end + 1).replace('#', '.')}`;
+  if (keyFault(parent + suffix) === null) return parent + suffix;
+  // Keys grow along a chain of children. The suffix alone is unique, so the rest may be cut.
+  return parent.slice(0, DURABLE.maxKeyBytes / 4).toWellFormed() + suffix;
 }
 
 function inputFault(given: unknown = {}, key: unknown): string | null {

@@ -80,8 +80,8 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
   /**
    * Ends a step with the outcome that you have found out, as by asking the provider, and resumes
    * the entity if it is halted. The machine takes `onDone` with `output`, or `onError` with an
-   * error for which `isDefiniteFailure` passes. The call applies once, before the inbox, the delays
-   * and any further attempt, and resolves when the new state is stored.
+   * error for which `isDefiniteFailure` passes. The call applies once, and resolves when the new
+   * state is stored. In a halted entity, it runs before the inbox, the delays and any attempt.
    *
    * `step` is the name in `setup({ actors })`, or an `id` from `snapshot().steps` or `questions`.
    * The step may be halted, paused or queued. An `askEntity` or a `runEntity` can be resolved too:
@@ -90,7 +90,8 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
    * @throws InvalidEntityOptionError; EntityError, after which the entity is as it was. Its reason
    * is `unexpected` if an attempt is running or the name is unknown or ambiguous, `threw` if the
    * machine throws or has no `onError` for the error, and `not_served` if the entity's node runs a
-   * release without `resolve`.
+   * release without `resolve`. After `threw`, the running attempts of the entity's other steps are
+   * aborted and repeated, with the same idempotency keys.
    */
   resolve<const TStep extends string>(
     key: string,

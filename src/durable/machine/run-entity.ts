@@ -78,8 +78,8 @@ const RUN = Symbol.for('chartmesh.runEntity');
  *   `output` is refused with the reason `no_output`.
  * - **Errors.** `onError` gets an `EntityError`: `exists` if the key is in use, even by a finished
  *   entity, or `forgotten` if the child is deleted first. A refused creation is also a dead letter
- *   of the child's kind. While the child is halted or no node serves its kind, the parent waits.
- *   For a timeout, use `after`.
+ *   of the child's kind. Discard it, since `resend` would create a child that nobody awaits. While
+ *   the child is halted or no node serves its kind, the parent waits. For a timeout, use `after`.
  * - **Cancellation.** The child gets `cancel` exactly once if the parent stops waiting: it leaves
  *   the state, finishes or is forgotten, `stopChild` or a migration removes the invocation, or a
  *   child machine around it ends. The event is stored in the same write, and the parent does not

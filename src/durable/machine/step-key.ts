@@ -1,4 +1,4 @@
-/** Computes a step's idempotency key and its place in a queue from its input, and validates them. */
+/** Computes and validates a step's idempotency key and its position in a queue. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { PERMITS, STEPS } from '../../limits/steps.ts';

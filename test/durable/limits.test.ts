@@ -1,7 +1,7 @@
 /** `limit()` in entities of simulated nodes. */
 import { describe, expect, test } from 'vitest';
-import { type LimitOptions, limit } from '../../../src/machine.ts';
-import { keysOf, startProvider, tenantOf } from './provider.ts';
+import { type LimitOptions, limit } from '../../src/machine.ts';
+import { keysOf, startProvider, tenantOf } from './permits/provider.ts';
 
 const limited = (options: LimitOptions) => () => ({
   limit: limit('mail', options),

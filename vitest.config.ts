@@ -15,7 +15,7 @@ const quiet = below('gate', 'networks');
 const long = [
   ...below('long', 'integration', 'docs'),
   'test/durable/{store/postgres/*,entities/store-outage,ownership/postgres}.test.ts',
-  'test/cli/page/browser/charts.test.ts',
+  'test/console/drawing/own-charts.test.ts',
   'test/actors/association/resync.test.ts',
   'test/durable/versions/{changes,generated}.test.ts',
 ];

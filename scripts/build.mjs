@@ -5,7 +5,6 @@
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import {
-  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
@@ -15,9 +14,9 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { build } from 'esbuild';
+import { dirname, join, relative, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { build, transform } from 'esbuild';
 
 const ENTRIES = {
   index: 'src/index.ts',
@@ -27,6 +26,7 @@ const ENTRIES = {
   'durable/index': 'src/durable/index.ts',
   'telemetry/index': 'src/telemetry/index.ts',
   'web/index': 'src/web/index.ts',
+  'console/index': 'src/console/index.ts',
   'client/index': 'src/client/index.ts',
   'testing/sharding': 'src/testing/sharding.ts',
   'cli/main': 'src/cli/main.ts',
@@ -39,7 +39,6 @@ const INPUTS = [
   ...['src', 'campaigns/support/parts.ts', 'scripts/build.mjs'],
   ...['package.json', 'package-lock.json', 'tsconfig.json', 'tsconfig.build.json'],
 ];
-const PAGE = 'src/cli/page/browser';
 /** The digest of the inputs of the last build. */
 const STAMP = '.tmp/built';
 
@@ -56,6 +55,22 @@ const errorNames = {
       contents: readFileSync(path, 'utf8').replace(ERROR_CLASS, "$& static name = '$1';"),
       loader: 'ts',
     }));
+  },
+};
+
+/** Replaces the module that bundles the console's browser application by its result. */
+const consoleAssets = {
+  name: 'console-assets',
+  setup({ onLoad }) {
+    onLoad({ filter: /[\\/]console[\\/]assets\.ts$/ }, async ({ path }) => {
+      // Node.js 20 cannot import TypeScript.
+      const { code } = await transform(readFileSync(path, 'utf8'), { loader: 'ts' });
+      const compiled = resolve(`${fresh}.mjs`);
+      writeFileSync(compiled, code);
+      const assets = await (await import(pathToFileURL(compiled).href)).loadAssets();
+      rmSync(compiled);
+      return { contents: `export const loadAssets = async () => (${JSON.stringify(assets)});` };
+    });
   },
 };
 
@@ -96,7 +111,7 @@ if (tsc.status === 0) {
     minifyWhitespace: true,
     lineLimit: 100,
     packages: 'external',
-    plugins: [errorNames],
+    plugins: [consoleAssets, errorNames],
     sourcemap: true,
     // The package contains the sources as files. Stack traces can name these files, and editors can
     // open them.
@@ -108,8 +123,6 @@ if (tsc.status === 0) {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, contents);
   }
-  // The files of the page, which browsers load one by one.
-  cpSync(PAGE, join(fresh, relative('src', PAGE)), { recursive: true });
   moveIfThere('dist', stale);
   renameSync(fresh, 'dist');
   writeFileSync(STAMP, inputs);

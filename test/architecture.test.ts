@@ -26,7 +26,7 @@ test('the source tree keeps to its architecture', () => {
 describe('the folders of the tests', () => {
   const sources = [
     ...['src/api/cluster.ts', 'src/node/view/members.ts'],
-    ...['src/cli/page/browser/markup.js', 'src/cli/page/drawing/lines.ts'],
+    ...['src/console/browser/page.tsx', 'src/console/drawing/lines.ts'],
   ];
   const problemOf = (path: string, text = '') =>
     mirrorProblems(new Map([[path, text]]), sources).join('\n');
@@ -34,13 +34,13 @@ describe('the folders of the tests', () => {
   test('mirror those of the sources', () => {
     const tests = filesIn('test');
     expect(tests.size).toBeGreaterThan(10);
-    const paths = [...filesIn('src').keys(), ...filesIn('src', '.js').keys()];
+    const paths = [...filesIn('src').keys(), ...filesIn('src', '.tsx').keys()];
     expect(mirrorProblems(tests, paths).join('\n')).toBe('');
   });
 
   test.each([
     ['a folder higher', 'test/node/members.test.ts', 'src/node/view'],
-    ['in another folder', 'test/cli/page/drawing/markup.test.ts', 'src/cli/page/browser'],
+    ['in another folder', 'test/console/drawing/page.test.ts', 'src/console/browser'],
   ])('a test %s than its source is found', (_, path, home) => {
     expect(problemOf(path)).toContain(`${path}: the source of that name lies in ${home}: move`);
   });
@@ -129,6 +129,7 @@ describe('a planted violation is found:', () => {
       'public API',
     ],
     ['the router in a command', 'src/cli/page/a.ts', 'const { router } = service;', 'public API'],
+    ['the router in the console', 'src/console/a.ts', 'const { router } = service;', 'public API'],
     ['the router by way of the actors', 'src/cli/a.ts', 'actors.entities?.send();', 'public API'],
     ['a default export', 'src/api/a.ts', 'export default 1;', 'by name'],
     ['an enum', 'src/api/a.ts', 'export const enum Colour { Red }', 'union'],
@@ -242,6 +243,6 @@ describe('what is meant to be allowed is not reported:', () => {
 
 test('a violation names its file, its line and the remedy', () => {
   expect(violationsOf('src/wire/codec.ts', '// a comment', '', "import '../api/x.ts';")).toEqual([
-    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, web, index, machine} -> {api, durable} -> sharding -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client} -> codec -> {ports, limits, errors, fields}: move the shared value down, or pass it in from above',
+    'src/wire/codec.ts:3: wire imports api, which stands above it; imports go {cli, telemetry, testing, index, machine} -> console -> {web, operations} -> {api, durable} -> sharding -> actors -> node -> {machines, transport, system, inspect, inventory} -> {membership, wire, xstate, client} -> codec -> {ports, limits, errors, fields}: move the shared value down, or pass it in from above',
   ]);
 });

@@ -68,6 +68,12 @@ export const TOPICS = [
     rest: ['chartmesh/client'],
   },
   {
+    name: 'console',
+    title: 'Console',
+    about: 'Mounting the console, with its users and their rights.',
+    rest: ['chartmesh/console'],
+  },
+  {
     name: 'testing',
     title: 'Testing',
     about: 'Simulated clusters, virtual time and `explore`.',

@@ -47,6 +47,7 @@ const OPTIONS = {
   host: TEXT,
   port: TEXT,
   'no-open': SWITCH,
+  manage: SWITCH,
   help: { type: 'boolean', short: 'h' },
 } as const;
 
@@ -67,7 +68,7 @@ const OWN_OPTIONS = {
   reset: { names: ['reset-attempts'], commands: 'retry' },
   input: { names: ['input', 'new-key'], commands: 'repair' },
   scan: { names: ['require-entities'], commands: 'check and migrate' },
-  page: { names: ['host', 'port', 'no-open'], commands: 'the command page' },
+  page: { names: ['host', 'port', 'no-open', 'manage'], commands: 'the command page' },
 } as const;
 
 export type OwnOption = keyof typeof OWN_OPTIONS;
@@ -192,6 +193,7 @@ export interface PageArguments {
   /** Null for any. */
   readonly port: number | null;
   readonly isOpened: boolean;
+  readonly mayManage: boolean;
 }
 
 /** @throws UsageError */
@@ -200,7 +202,7 @@ export function readPage({ host = '127.0.0.1', port, ...values }: Flags): PageAr
   if (number !== null && !(Number.isInteger(number) && number >= 0 && number < 65_536)) {
     throw new UsageError(`--port takes a number up to 65535, got ${preview(port)}`);
   }
-  return { host, port: number, isOpened: values['no-open'] !== true };
+  return { host, port: number, isOpened: !values['no-open'], mayManage: values.manage === true };
 }
 
 /** Nodes that have read the same file may have kept what an editor adds. */

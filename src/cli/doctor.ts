@@ -13,6 +13,8 @@ import type { Diagnosis, Trouble } from '../inspect/diagnosis.ts';
 import { LISTING } from '../limits.ts';
 import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
+import { type MachineTotal, silentIn } from '../operations/inventory/totals.ts';
 import type { ClusterStore } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemResolver } from '../system/resolver.ts';
@@ -25,8 +27,6 @@ import {
   finding,
   troubleFinding,
 } from './findings.ts';
-import { InventoryReader } from './inventory/reader.ts';
-import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
 import { pauseLines } from './limits.ts';
 import { askNode, storeLinksIn } from './nodes.ts';

@@ -3,9 +3,9 @@ import { doneWithin } from '../actors/association/planned.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import { ClusterError } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Command } from './call.ts';
-import { InventoryReader } from './inventory/reader.ts';
 import { kindOfMachine } from './kind-names.ts';
 import { askNode, findNode } from './nodes.ts';
 

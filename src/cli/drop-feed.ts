@@ -1,10 +1,10 @@
 /** `drop-feed`: ends a feed that its kind no longer declares. */
 
 import { preview } from '../errors.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { NoEffectError } from './failures.ts';
-import { InventoryReader } from './inventory/reader.ts';
 import { counted } from './progress.ts';
 import { entitiesOf } from './targets.ts';
 

@@ -70,6 +70,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --port, --host         where the page listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the page, and opens no browser
+  --manage               lets the page act on entities; its address then has a token
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\`
   --json                 one line of JSON for each result, and for an error
   --help                 this summary; after a command, also the exact rules of that command

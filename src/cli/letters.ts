@@ -3,12 +3,12 @@
 import type { EntityDeadLetter } from '../durable/query/dead-letter-queries.ts';
 import { fieldsOf } from '../fields.ts';
 import { DURABLE } from '../limits/durable.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { durationText } from './durations.ts';
 import { NoEffectError, UsageError } from './failures.ts';
-import { InventoryReader } from './inventory/reader.ts';
 import { oneLine } from './printer.ts';
 import { counted, ProgressLine } from './progress.ts';
 import { type Hide, hiding } from './secrets.ts';

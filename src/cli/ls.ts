@@ -1,16 +1,15 @@
 /** `ls`: what exists in the cluster, in which states, since when. */
 
 import { ClusterError } from '../errors.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
+import { isAtLeast, type MachineTotal } from '../operations/inventory/totals.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { dueText, durationText } from './durations.ts';
 import { UsageError } from './failures.ts';
-import { InventoryReader } from './inventory/reader.ts';
-import type { MachineTotal } from './inventory/totals.ts';
 import { kindOfMachine } from './kind-names.ts';
 import { letters } from './letters.ts';
 import { listLimits } from './limits.ts';
-import { isAtLeast } from './page/findings.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';
 import { isFault, TroubleError, troublesIn } from './troubles.ts';
 import { readerFor } from './where.ts';

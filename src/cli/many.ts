@@ -1,20 +1,16 @@
 /** Acts on all entities that the filters select: counts them, asks, and reports what came of it. */
-import { EntityError } from '../errors/durable.ts';
-import { explainedText, textOf } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
+import { Bulk } from '../operations/bulk.ts';
+import type { FailureGroup } from '../operations/failure-tally.ts';
+import { type Handle, handleOf } from '../operations/handles.ts';
 import type { Call } from './call.ts';
 import { confirm } from './confirm.ts';
-import { type FailureGroup, FailureTally } from './failure-tally.ts';
 import { NoEffectError, NotFoundError, UsageError } from './failures.ts';
 import { counted, ProgressLine } from './progress.ts';
-import { type Hide, hiding } from './secrets.ts';
+import { hiding } from './secrets.ts';
 import { type Listing, MAX_SELECTED, type Page, pagesOf } from './selection.ts';
-import { type Handle, handleOf } from './targets.ts';
 import { TroubleError } from './troubles.ts';
 import { readerFor } from './where.ts';
-
-/** Enough to share the writes of the store, and few enough to leave room for the service. */
-const AT_ONCE = 32;
 
 export interface Action {
   /** Completes "522 entities will ...". */
@@ -56,7 +52,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
   const selected = await idsOf(pagesFor(listing, action));
-  const tally = new Tally(selected.size, await hiding(call));
+  const bulk = new Bulk(selected, (await hiding(call)).text);
   if (selected.size === 0) {
     const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
     const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}`;
@@ -67,39 +63,26 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
-  const actOn = async (handle: Handle, kind: string, key: string) => {
-    try {
-      tally.add(await action.on(handle, key));
-    } catch (error) {
-      // Each further entity would say the same.
-      if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
-      tally.fail(kind, key, error);
-    }
-    line.show(tally.text(action));
-  };
+  const onProgress = () => line.show(tallyText(bulk.counts, action));
   try {
-    // The answer may take minutes. So each page is read again, just before its entities get their
-    // turn, and only those are taken that were counted and still match.
     for (const kind of kinds) {
       const handle = handleOf(guest, kind);
       await handle.started;
-      for await (const { rows } of pagesAgain({ ...listing, kind }, action)) {
-        const keys = rows.map(({ key }) => key).filter((key) => selected.delete(`${kind}/${key}`));
-        await inTurns(keys, (key) => actOn(handle, kind, key));
-        if (selected.size === 0) break;
-      }
+      const pages = pagesAgain({ ...listing, kind }, action);
+      await bulk.run({ kind, pages, act: (key) => action.on(handle, key), onProgress });
     }
-    tally.unmatched = selected.size;
+    bulk.finish();
   } finally {
     line.clear();
-    const meaning = tally.done > 0 && action.done ? [action.done] : [];
-    const facts = tally.facts();
-    printer.say([tally.text(action), ...facts.causes.map(causeLine), ...meaning], facts);
+    const result = bulk.result();
+    const meaning = result.done > 0 && action.done ? [action.done] : [];
+    printer.say([tallyText(result, action), ...result.causes.map(causeLine), ...meaning], result);
   }
-  if (tally.failed > 0) throw new SomeFailedError(tally.failed, action);
-  if (tally.idle > 0) {
+  const { failed, noEffect } = bulk.counts;
+  if (failed > 0) throw new SomeFailedError(failed, action);
+  if (noEffect > 0) {
     const { idle, idleHint = 'Narrow the filters.' } = action;
-    warn(new NoEffectError(`${entities(tally.idle)} ${idle}`, idleHint));
+    warn(new NoEffectError(`${entities(noEffect)} ${idle}`, idleHint));
   }
 }
 
@@ -138,69 +121,14 @@ async function idsOf(pages: AsyncIterable<Page>): Promise<Set<string>> {
   return ids;
 }
 
-/** After a throw nothing further begins, and what is under way is awaited. */
-async function inTurns<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const waiting = [...items];
-  const errors: unknown[] = [];
-  const worker = async () => {
-    for (
-      let item = waiting.shift();
-      item !== undefined && errors.length === 0;
-      item = waiting.shift()
-    ) {
-      await work(item).catch((error: unknown) => errors.push(error));
-    }
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-  if (errors.length > 0) throw errors[0];
-}
-
-class Tally {
-  done = 0;
-  idle = 0;
-  failed = 0;
-  /** Counted, and no longer selected when their turn came. */
-  unmatched = 0;
-  readonly #total: number;
-  readonly #hide: Hide;
-  readonly #failures = new FailureTally();
-
-  constructor(total: number, hide: Hide) {
-    this.#total = total;
-    this.#hide = hide;
-  }
-
-  add(hadEffect: boolean): void {
-    if (hadEffect) this.done += 1;
-    else this.idle += 1;
-  }
-
-  fail(kind: string, key: string, error: unknown): void {
-    this.failed += 1;
-    this.#failures.add(kind, key, this.#hide.text(causeOf(error)));
-  }
-
-  text({ idle }: Action): string {
-    const others = { [idle]: this.idle, failed: this.failed, 'no longer matched': this.unmatched };
-    const parts = Object.entries(others).filter(([, count]) => count > 0);
-    const done = `${this.done.toLocaleString('en')} of ${entities(this.#total)} done`;
-    return [done, ...parts.map(([what, count]) => counted(count, what, what))].join(', ');
-  }
-
-  facts() {
-    const { done, idle, failed, unmatched } = this;
-    const causes = this.#failures.groups();
-    return { matched: this.#total, done, noEffect: idle, failed, unmatched, causes };
-  }
+function tallyText(counts: Bulk['counts'], { idle }: Action): string {
+  const { matched, done, noEffect, failed, unmatched } = counts;
+  const others = { [idle]: noEffect, failed, 'no longer matched': unmatched };
+  const parts = Object.entries(others).filter(([, count]) => count > 0);
+  const first = `${done.toLocaleString('en')} of ${entities(matched)} done`;
+  return [first, ...parts.map(([what, count]) => counted(count, what, what))].join(', ');
 }
 
 function causeLine({ cause, count, ids }: FailureGroup): string {
   return `  ${counted(count, 'failed', 'failed')}: ${cause} (such as ${ids.join(', ')})`;
-}
-
-/** Without the key, so that equal failures are counted together. */
-function causeOf(error: unknown): string {
-  if (!(error instanceof EntityError)) return textOf(error);
-  const doubt = error.delivered === 'maybe' ? ', and may have arrived' : '';
-  return `${error.reason}${doubt}${error.cause === undefined ? '' : `: ${explainedText(error.cause)}`}`;
 }

@@ -1,14 +1,14 @@
 /** Finds out that a command has done nothing, and why. Such a command warns, and ends with 0. */
 import { existsSync } from 'node:fs';
 import type { EntityRef } from '../actors/refs/entity-ref.ts';
-import { EntityError } from '../errors/durable.ts';
+import type { EntityError } from '../errors/durable.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
 import { covers } from '../xstate/machines.ts';
 import type { Call } from './call.ts';
 import { NoEffectError } from './failures.ts';
-import { InventoryReader } from './inventory/reader.ts';
 import { findViews } from './show.ts';
 
 /** A look for the sake of a warning must not hold the command up for long. */
@@ -34,11 +34,6 @@ export function missingEntity(id: string): NoEffectError {
 
 export function finishedEntity(id: string): NoEffectError {
   return new NoEffectError(`${id} has finished, and takes no events`, 'Use another key.');
-}
-
-/** Whether the entity has got the event, and has let it pass. */
-export function isDropped(error: unknown): error is EntityError {
-  return error instanceof EntityError && ['no_transition', 'finished'].includes(error.reason);
 }
 
 export function droppedBy(call: Call, { reason, cause, entity }: EntityError): NoEffectError {

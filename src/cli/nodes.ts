@@ -7,8 +7,8 @@ import { AskError } from '../errors/actors.ts';
 import { ClusterError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { isCalled } from '../operations/inventory/ids.ts';
 import { NotFoundError } from './failures.ts';
-import { isCalled } from './inventory/ids.ts';
 
 /** The node lets guests only read, send and ask. */
 class NotAllowedError extends ClusterError {

@@ -1,11 +1,11 @@
 /** `resolve`: ends a step with the outcome that an operator has found out. */
 import type { Resolution } from '../durable/resolve.ts';
 import { shortened } from '../errors/short-text.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { readJson, textFor } from './events.ts';
 import { NotFoundError, UsageError } from './failures.ts';
-import { InventoryReader } from './inventory/reader.ts';
 import { missingEntity } from './no-effect.ts';
 import { oneLine } from './printer.ts';
 import { hiding } from './secrets.ts';

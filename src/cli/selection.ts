@@ -4,13 +4,14 @@ import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { type InstanceRow, isMeant } from '../inventory/instances.ts';
 import { idsByPath, pathTest } from '../inventory/state-values.ts';
+import { NotKnownError } from '../operations/inventory/not-known.ts';
+import type { ClusterCounts } from '../operations/inventory/reader.ts';
+import { type MachineTotal, silentIn } from '../operations/inventory/totals.ts';
+import { hasCause } from '../operations/selection.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall } from './call.ts';
 import { Changing, ChangingError } from './changing.ts';
 import { NoEffectError, NotFoundError } from './failures.ts';
-import { NotKnownError } from './inventory/not-known.ts';
-import type { ClusterCounts } from './inventory/reader.ts';
-import { type MachineTotal, silentIn } from './inventory/totals.ts';
 import { isServed } from './kind-names.ts';
 import type { Reader } from './reader.ts';
 import { TroubleError, troublesIn } from './troubles.ts';
@@ -88,16 +89,6 @@ export async function unservedErrors(reader: Reader, kind: string, options: List
   return troublesIn(machines, systemClock.wallNow())
     .filter((each) => each.trouble === 'unserved' && (kind === '' || each.kind === kind))
     .map((each) => new TroubleError(each));
-}
-
-/** The parts around each `…` have to come in their order. */
-function hasCause(error: string, cause: string): boolean {
-  let from = 0;
-  return cause.split('…').every((part) => {
-    const at = error.indexOf(part, from);
-    from = at + part.length;
-    return at >= 0;
-  });
 }
 
 /** The refusal of a search by fields has its own remedy. */

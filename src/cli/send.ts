@@ -3,18 +3,12 @@
 import type { EntityAskOptions } from '../actors/refs/entity-ref.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import { isDropped, wasTaken } from '../operations/handles.ts';
 import type { Call, Command } from './call.ts';
 import { entityEventIn } from './events.ts';
 import { UsageError } from './failures.ts';
 import { actOnMany, isMany } from './many.ts';
-import {
-  droppedBy,
-  finishedEntity,
-  glance,
-  isDropped,
-  unknownToKind,
-  untakenByActor,
-} from './no-effect.ts';
+import { droppedBy, finishedEntity, glance, unknownToKind, untakenByActor } from './no-effect.ts';
 import { checkEntity, findEntity, findTarget, operatorOf, type Target } from './targets.ts';
 
 export const ask: Command = {
@@ -83,15 +77,7 @@ function sendToMany(call: Call, options: EntityAskOptions): Promise<void> {
       options.once === undefined
         ? 'but only for those that lack the event: it had no --once'
         : 'with the same --once',
-    on: async (handle, key) => {
-      try {
-        await handle.deliver(key, event, options);
-        return true;
-      } catch (error) {
-        if (isDropped(error)) return false;
-        throw error;
-      }
-    },
+    on: (handle, key) => wasTaken(handle.deliver(key, event, options)),
   });
 }
 

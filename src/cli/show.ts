@@ -6,13 +6,17 @@ import { entities } from '../durable/entities.ts';
 import { storedHistory } from '../durable/query/history.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../inventory/awaited.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { readNumbered } from '../operations/inventory/ids.ts';
+import { NotKnownError } from '../operations/inventory/not-known.ts';
+import {
+  type ClusterCounts,
+  type FoundView,
+  InventoryReader,
+} from '../operations/inventory/reader.ts';
 import { systemClock } from '../system/clock.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { durationText } from './durations.ts';
 import { NotFoundError, quoted } from './failures.ts';
-import { readNumbered } from './inventory/ids.ts';
-import { NotKnownError } from './inventory/not-known.ts';
-import { type ClusterCounts, type FoundView, InventoryReader } from './inventory/reader.ts';
 import { isServed, kindOfMachine } from './kind-names.ts';
 import { lookForNode } from './nodes.ts';
 import type { Reader } from './reader.ts';

@@ -15,9 +15,14 @@ import { positionText } from '../inventory/machine-record.ts';
 import { redactedRow, redactedTrouble, redactedView } from '../inventory/redacted-errors.ts';
 import { isSecretName, shown } from '../inventory/redaction.ts';
 import { LONG_STATE } from '../inventory/stored.ts';
+import type {
+  ClusterCounts,
+  FindOptions,
+  FoundView,
+  InstanceQuery,
+} from '../operations/inventory/reader.ts';
+import type { MachineTotal } from '../operations/inventory/totals.ts';
 import { systemClock } from '../system/clock.ts';
-import type { ClusterCounts, FindOptions, FoundView, InstanceQuery } from './inventory/reader.ts';
-import type { MachineTotal } from './inventory/totals.ts';
 import type { Reader } from './reader.ts';
 
 const PREFIX = 'entity:';

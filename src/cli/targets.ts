@@ -1,29 +1,23 @@
 /** Finds what a command is for: an actor by its name or number, or an entity by kind and key. */
-import type { AnyActorLogic } from 'xstate';
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { AskOptions } from '../actors/association/association.ts';
 import { isActorName } from '../actors/names/entry.ts';
 import type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
 import { Ref } from '../actors/refs/ref.ts';
 import type { LocalCluster } from '../api/cluster.ts';
-import { announcedKinds, type EntitiesOf, entities } from '../durable/entities.ts';
+import { announcedKinds, entities } from '../durable/entities.ts';
 import { checkKey } from '../durable/entity/checked-strings.ts';
-import type { Kind } from '../durable/kind.ts';
 import { shortened } from '../errors/short-text.ts';
 import { preview } from '../errors.ts';
 import { NodeId } from '../membership/node-id.ts';
+import { type Handle, handleOf } from '../operations/handles.ts';
+import { type Numbered, readNumbered } from '../operations/inventory/ids.ts';
+import { NotKnownError } from '../operations/inventory/not-known.ts';
+import { InventoryReader } from '../operations/inventory/reader.ts';
+import { silentIn } from '../operations/inventory/totals.ts';
 import type { BaseCall } from './call.ts';
 import { NotFoundError, UsageError } from './failures.ts';
-import { type Numbered, readNumbered } from './inventory/ids.ts';
-import { NotKnownError } from './inventory/not-known.ts';
-import { InventoryReader } from './inventory/reader.ts';
-import { silentIn } from './inventory/totals.ts';
 import { findNode } from './nodes.ts';
-
-/** Commands do not have the definition of a kind, so any event and any index is allowed. */
-type UntypedKind = Kind<string, AnyActorLogic, unknown, Readonly<Record<string, unknown>>>;
-
-export type Handle = Omit<EntitiesOf<UntypedKind>, 'feed'>;
 
 export interface Target {
   readonly ref: Ref | EntityRef;
@@ -122,11 +116,6 @@ export async function findEntity(guest: LocalCluster, text: string) {
 export function operatorOf({ around: { env } }: BaseCall): string {
   const user = env.SUDO_USER || env.USER || env.USERNAME;
   return user ? `chartmesh:${shortened(user, 64)}` : 'chartmesh';
-}
-
-/** @throws InvalidEntityOptionError for a name that no kind can have */
-export function handleOf(guest: LocalCluster, name: string): Handle {
-  return entities<UntypedKind>(guest, { name });
 }
 
 /** Like `handleOf`, for a kind that some node serves. @throws NotFoundError */

@@ -3,9 +3,9 @@
 import { ClusterError } from '../errors.ts';
 import { LAGGING_MS, LONG_STATE, type Unserved } from '../inventory/stored.ts';
 import { DURABLE } from '../limits/durable.ts';
+import { type MachineTotal, unservedOf } from '../operations/inventory/totals.ts';
 import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
-import { type MachineTotal, unservedOf } from './inventory/totals.ts';
 import { kindOfMachine } from './kind-names.ts';
 
 export interface KindTrouble {

@@ -1,21 +1,19 @@
 /** `--where`: lists entities by the indexed fields of their kind. */
 import type { StateValue } from 'xstate';
 import { ClusterError, preview } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
 import type { Chart } from '../inventory/chart.ts';
 import { MAX_ROWS } from '../inventory/instances.ts';
 import { positionText } from '../inventory/machine-record.ts';
 import { pathsOf, pathTest } from '../inventory/state-values.ts';
+import { handleOf } from '../operations/handles.ts';
+import type { InstancePage } from '../operations/inventory/merged-pages.ts';
+import { type InstanceQuery, InventoryReader } from '../operations/inventory/reader.ts';
+import { outdatedIn } from '../operations/inventory/totals.ts';
+import { listIndexed, meaningsOf, type Where } from '../operations/selection.ts';
 import type { Call } from './call.ts';
 import { UsageError } from './failures.ts';
-import type { InstancePage } from './inventory/merged-pages.ts';
-import { type InstanceQuery, InventoryReader } from './inventory/reader.ts';
-import { outdatedIn } from './inventory/totals.ts';
 import type { Reader } from './reader.ts';
 import { type Hide, hiding } from './secrets.ts';
-import { handleOf } from './targets.ts';
-
-type Where = Readonly<Record<string, unknown>>;
 
 /** Each may double the number of searches. */
 const MAX_CONDITIONS = 8;
@@ -51,10 +49,7 @@ export function searchesFor(conditions: readonly string[]): readonly Where[] {
         throw new UsageError(`--where takes FIELD=VALUE, got ${preview(condition)}`);
       if (Object.hasOwn(searches[0] ?? {}, field))
         throw new UsageError(`--where has ${preview(field)} twice`);
-      const isLiteral =
-        /^(true|false|null)$/.test(text) ||
-        (Number.isFinite(Number(text)) && String(Number(text)) === text);
-      const values: readonly unknown[] = isLiteral ? [text, JSON.parse(text)] : [text];
+      const values = meaningsOf(text);
       return searches.flatMap((search) => values.map((value) => ({ ...search, [field]: value })));
     },
     [{}],
@@ -78,32 +73,22 @@ class IndexReader extends InventoryReader {
   }
 
   override async list(query: InstanceQuery): Promise<InstancePage> {
-    const { machine, state, olderThanMs, isHalted } = query;
-    const [searchIndex, after]: [number, string] = JSON.parse(query.after ?? '[0,""]');
+    const { machine, state, olderThanMs, isHalted, after } = query;
     const handle = handleOf(this.#call.guest, this.#kind);
     await handle.started;
     const filter = {
-      where: this.#searches[searchIndex] ?? {},
       ...(olderThanMs !== undefined && { olderThanMs }),
-      ...(isHalted && { status: 'halted' as const }),
+      ...(isHalted && { status: 'halted' }),
     };
-    const items = await handle.list({ ...filter, after, limit: MAX_ROWS }, this.#call.options);
+    const asked = { searches: this.#searches, filter, after, limit: MAX_ROWS };
+    const { entities, next } = await listIndexed(handle, asked, this.#call.options);
     const isWanted = await this.#testFor(machine, state);
-    const rows = items.flatMap((item) => {
-      const { value: stored, status, halted: error } = fieldsOf(item);
-      // Logic without states has only a status.
-      const value = (stored ?? status) as StateValue;
+    const rows = entities.flatMap(({ key, since, value, halted: error }) => {
       if (!isWanted(value)) return [];
-      const halted = typeof error === 'string' ? this.#hide.text(error) : null;
-      const [key, since] = [item.key, item.since.getTime()];
+      const halted = error === null ? null : this.#hide.text(error);
       return { machine, key, since, halted, state: positionText(value), due: null, node: null };
     });
-    const last = items[MAX_ROWS - 1];
-    if (last) return { rows, next: JSON.stringify([searchIndex, last.key]) };
-    return {
-      rows,
-      next: searchIndex + 1 < this.#searches.length ? JSON.stringify([searchIndex + 1, '']) : null,
-    };
+    return { rows, next };
   }
 
   /** Selects the states that the nodes select without `--where`. */

@@ -18,9 +18,17 @@ export function storedStepOf(machine: MachineRecord | null, move: Move): StoredT
   const { at, event, by, from, to } = move;
   const step = { at, event, by, state: positionText(to), edges: [] };
   if (machine === null || from === null) return step;
-  const { chart } = machine;
   const idsAt = (value: StateValue) => machine.positionAt(value).states.map(({ id }) => id);
-  const [before, after] = [idsAt(from), idsAt(to)];
+  return { ...step, edges: edgesTaken(machine.chart, event, idsAt(from), idsAt(to)) };
+}
+
+/** The indexes of the edges by which an event has led from the states `before` to those `after`. */
+export function edgesTaken(
+  chart: Chart,
+  event: string,
+  before: readonly string[],
+  after: readonly string[],
+): readonly number[] {
   const own = chart.edges.filter(
     (edge) => (before.includes(edge.from) || edge.from === chart.id) && covers(edge.event, event),
   );
@@ -31,7 +39,7 @@ export function storedStepOf(machine: MachineRecord | null, move: Move): StoredT
     .filter(
       ([first], wayIndex) => ways.findIndex(([other]) => other?.from === first?.from) === wayIndex,
     );
-  return { ...step, edges: taken.flat().map((edge) => chart.edges.indexOf(edge)) };
+  return taken.flat().map((edge) => chart.edges.indexOf(edge));
 }
 
 /** The shortest way from the edge into the active states, over edges that need no event. */

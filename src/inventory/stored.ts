@@ -17,6 +17,8 @@ export interface StoredTotals {
   readonly trouble?: StoredTrouble | undefined;
   /** The names of the indexed fields. Missing in the same answers. */
   readonly fields?: readonly string[] | undefined;
+  /** The kind's sorts, each with the index that it needs. Missing up to 0.2.0, and without any. */
+  readonly sorts?: readonly { readonly name: string; readonly within: string | null }[] | undefined;
 }
 
 /** In `states`, for all entities of whose state the store counts only the beginning. */

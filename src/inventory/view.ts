@@ -19,6 +19,8 @@ export interface Invocation {
   /** Null for a promise, a callback or an observable. */
   readonly machine: string | null;
   readonly key: string | null;
+  /** The state of an entity's child machine. Missing from nodes up to 0.2.0. */
+  readonly state?: string | undefined;
   /** The steps and questions of an entity in this invocation: itself, or those of its machine. */
   readonly work?: readonly InvocationView[] | undefined;
 }

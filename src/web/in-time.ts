@@ -1,7 +1,6 @@
 import { isThenable } from '../codec/realm.ts';
 import { ClusterError } from '../errors.ts';
-import type { Timer } from '../ports.ts';
-import type { Settings } from './options.ts';
+import type { Clock, Timer } from '../ports.ts';
 
 /** `caller` or a schema hangs. The client repeats its request, maybe at another process. */
 export class LateError extends ClusterError {
@@ -13,11 +12,16 @@ export class LateError extends ClusterError {
   }
 }
 
+interface Timing {
+  readonly limits: { readonly askMs: number };
+  readonly live: { readonly clock: Clock };
+}
+
 /** Waits for a function of the user. Rejects with its error, or with LateError. */
 export async function inTime<T>(
   result: T | PromiseLike<T>,
   what: string,
-  { limits: { askMs }, live: { clock } }: Settings,
+  { limits: { askMs }, live: { clock } }: Timing,
 ): Promise<T> {
   if (!isThenable(result)) return result;
   let timer: Timer;

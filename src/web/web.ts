@@ -8,6 +8,7 @@ import { withoutRequests } from '../inventory/http-requests.ts';
 import { isSecretName } from '../inventory/redaction.ts';
 import { bodyOf } from './body.ts';
 import { type Caller, checkCaller, remainingMs } from './caller.ts';
+import { checkForm } from './cross-site.ts';
 import { inTime } from './in-time.ts';
 import { settingsOf, type WebOptions } from './options.ts';
 import { Rate } from './rate.ts';
@@ -187,21 +188,6 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
   }
 
   return Object.assign(handler, { read, close });
-}
-
-/**
- * Protects against cross-site request forgery. Browsers report where a request comes from, and send
- * a preflight before they post JSON to another origin. `Origin` is not compared with `Host`, which
- * proxies change.
- *
- * @throws Refusal
- */
-function checkForm({ method, headers }: Request, isListed: boolean): void {
-  if (method !== 'POST') throw new Refusal('bad_request', {}, 405);
-  const site = headers.get('sec-fetch-site') ?? 'same-origin';
-  if (!isListed && site !== 'same-origin') throw new Refusal('cross_origin');
-  const isJson = /^application\/json\s*(;|$)/i.test(headers.get('content-type') ?? '');
-  if (!isJson) throw new Refusal('bad_request', {}, 415);
 }
 
 function preflight({ headers }: Request): Response {

@@ -10,14 +10,14 @@ interface Habit {
   readonly advice: string;
   /** The parts of the tree that may use the pattern. */
   readonly allowedIn?: readonly string[];
-  /** The only part of the tree that may not use the pattern. */
-  readonly forbiddenIn?: string;
+  /** The only parts of the tree that may not use the pattern. */
+  readonly forbiddenIn?: readonly string[];
 }
 
 const CLOCK = 'take it from the Clock that is passed in (ports.ts), so that a virtual clock works';
 const ADAPTERS = ['system', 'transport'];
-/** It is to the client what `system/` is to a node. */
-const BROWSER_ADAPTER = 'src/client/platform.ts';
+/** They are to browser code what `system/` is to a node. */
+const BROWSER_ADAPTERS = ['src/client/platform.ts', 'src/console/browser/parts/platform.ts'];
 
 const HABITS: readonly Habit[] = [
   ...[
@@ -46,7 +46,7 @@ const HABITS: readonly Habit[] = [
     pattern:
       /\b(?:serviceOf|ClusterEntities|(?:Entity)?[Rr]outer|[Ll]iveKind\w*)\b|\bactors\??\.entities\b/g,
     advice: 'a command calls the public API: use the object that `entities()` returns',
-    forbiddenIn: 'cli',
+    forbiddenIn: ['cli', 'console', 'operations'],
   },
   { pattern: /\bexport\s+default\b/g, advice: 'export it by name' },
   { pattern: /(?<![.\w$])enum\s+[\w$]+\s*\{/g, advice: 'use a union of string literals' },
@@ -68,13 +68,13 @@ export interface Finding {
 /** What is wrong with the text of one file. */
 export function habitProblems(path: string, text: string): readonly Finding[] {
   const bare = bareCode(text);
-  const part = path === BROWSER_ADAPTER ? 'system' : partOf(path);
+  const part = BROWSER_ADAPTERS.includes(path) ? 'system' : partOf(path);
   const found: Finding[] = [];
   const add = (index: number, what: string, advice: string) =>
     found.push({ line: lineOf(text, index), text: `\`${what}\`: ${advice}` });
 
-  for (const { pattern, advice, allowedIn, forbiddenIn = part } of HABITS) {
-    if (allowedIn?.includes(part) || forbiddenIn !== part) continue;
+  for (const { pattern, advice, allowedIn, forbiddenIn = [part] } of HABITS) {
+    if (allowedIn?.includes(part) || !forbiddenIn.includes(part)) continue;
     for (const match of bare.matchAll(pattern)) add(match.index, match[0].trim(), advice);
   }
   if (!ADAPTERS.includes(part)) {

@@ -40,7 +40,7 @@ function ancestors(folder: string): readonly string[] {
 }
 
 function nameOf(path: string): string {
-  return posix.basename(path).replace(/(?:\.test)?\.[jt]s$/, '');
+  return posix.basename(path).replace(/(?:\.test)?\.tsx?$/, '');
 }
 
 /** Parts may use the same name for different things: a test of another part imports the source. */

@@ -1,14 +1,9 @@
 /** Deferred events, for operators. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { InventoryReader } from '../../src/cli/inventory/reader.ts';
-// @ts-expect-error: a browser module, without types.
-import { instancePanel } from '../../src/cli/page/browser/instance.js';
-// @ts-expect-error: a browser module, without types.
-import { view } from '../../src/cli/page/browser/live.js';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createGuest } from '../../src/index.ts';
-import { chartOf } from '../../src/inventory/chart.ts';
+import { consoleOf } from '../console/client.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
@@ -35,14 +30,12 @@ test('`show` lists deferred events in their order', async () => {
   expect(stdout).toMatch(/^deferred: paid, for .+\ndeferred: <b>, for /m);
 });
 
-test('the page lists deferred events as text, without their fields', async () => {
+test('the console lists deferred events, without their fields', async () => {
   const node = await start();
   const guest = await createGuest({ seeds: node.id });
   onTestFinished(() => guest.stop());
   const place = { machine: 'entity:orders', key: 'o' };
-  const one = await new InventoryReader(guest).show(place);
+  const one = await consoleOf(guest).view('instance', place);
   expect(JSON.stringify(one)).not.toContain('LEAK');
-  Object.assign(view, { place, data: { one } });
-  const markup = String(instancePanel({ chart: chartOf(machine) }));
-  expect(markup).toMatch(/Deferred events<\/h3>.*<b>paid<\/b>.*<b>&lt;b&gt;<\/b>/);
+  expect(one).toMatchObject({ deferred: [{ event: 'paid' }, { event: '<b>' }] });
 });

@@ -1,15 +1,10 @@
 /** How the progress reports of steps are displayed. */
 import { expect, onTestFinished, test } from 'vitest';
 import { setup } from 'xstate';
-import { InventoryReader } from '../../src/cli/inventory/reader.ts';
-// @ts-expect-error: a browser module, without types.
-import { instancePanel } from '../../src/cli/page/browser/instance.js';
-// @ts-expect-error: a browser module, without types.
-import { view } from '../../src/cli/page/browser/live.js';
 import { entities, memoryStore } from '../../src/durable/index.ts';
 import { createGuest } from '../../src/index.ts';
-import { chartOf } from '../../src/inventory/chart.ts';
 import { askEntity, step } from '../../src/machine.ts';
+import { consoleOf } from '../console/client.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
@@ -45,18 +40,17 @@ test('`show` has the last report of a step without secrets, and the timeout of a
   ]);
 });
 
-test('the page has the last report of a step as text, without secrets', {
+test('the console has the last report of a step, without secrets', {
   tags: 'slow',
 }, async () => {
   const node = await start();
   const guest = await createGuest({ seeds: node.id });
   onTestFinished(() => guest.stop());
   const place = { machine: 'entity:imports', key: 'i' };
-  const one = await new InventoryReader(guest).show(place);
+  const one = await consoleOf(guest).view('instance', place);
   expect(JSON.stringify(one)).not.toContain('LEAK');
-  Object.assign(view, { place, data: { one } });
-  const markup = String(instancePanel({ chart: chartOf(machine) }));
-  expect(markup).toContain('Progress of <bdi>load</bdi>');
-  expect(markup).toContain('<dt>page</dt><dd><span>7</span>');
-  expect(markup).toContain('&lt;b&gt;');
+  expect(one).toMatchObject({
+    work: [{ name: 'load', progress: { page: 7, token: '[hidden]' } }, { name: 'hold' }],
+    delays: [{ label: 'the timeout of a request' }],
+  });
 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { totalsOf } from '../../src/cli/inventory/totals.ts';
-import { brokenIn } from '../../src/cli/page/broken.ts';
+import { brokenIn } from '../../src/console/problems/broken.ts';
 import { FailingSteps } from '../../src/inventory/failing-steps.ts';
-import { A, B, machine } from '../cli/page/stand-in.ts';
+import { totalsOf } from '../../src/operations/inventory/totals.ts';
+import { A, B, machine } from '../console/problems/stand-in.ts';
 
 const failure = (at: number, step = 'send') => ({ step, at, key: `m-${at}`, error: `error ${at}` });
 

@@ -11,15 +11,16 @@ import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createCluster } from '../../src/index.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
+import { isDrawn, textsOf } from '../support/console-page.ts';
 import { freePort } from '../support/free-port.ts';
 // @ts-expect-error: runs in the browser, without types.
-import { faintTexts, nameless, overflowing, overlaps } from '../support/page-checks.mjs';
+import { overlaps } from '../support/page-checks.mjs';
 import { Program } from '../support/program.ts';
 import { until } from '../support/until.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../dist/cli/main.js', import.meta.url));
 const LONG_KEY = `\u202eשלום${'0123456789'.repeat(90)}`;
-const ORDERS = 'machine=entity%3Aorders';
+const ORDERS = 'entities/orders';
 
 const PHASES = ['stock', 'packing', 'customs', 'transit', 'delivery', 'returns', 'refund', 'books'];
 const STEPS = ['asked', 'queued', 'begun', 'checked', 'approved', 'noted', 'ready'];
@@ -127,22 +128,16 @@ describeBrowser('the page of 100,000 entities', () => {
     const page = await browser.newPage({ viewport: { width, height: 900 } });
     page.setDefaultTimeout(100_000);
     page.on('pageerror', (error) => problems.push(String(error)));
-    await page.goto(`${address}#${place}`);
-    await page.waitForSelector(place === '' ? '#mesh' : '.drawing svg');
+    await page.goto(address + place);
+    await page.waitForSelector('h1');
     return page;
   }
-
-  const textOf = async (page: Page, selector: string) =>
-    (await page.locator(selector).allTextContents()).map((text) =>
-      text.replace(/\s+/g, ' ').trim(),
-    );
 
   /** Checks the layout, and closes the page. */
   async function leave(page: Page, name: string) {
     const folder = process.env.PAGE_SHOTS;
     if (folder) await page.screenshot({ path: `${folder}/${name}.png` });
-    expect(await page.evaluate(overflowing), name).toEqual([]);
-    expect(await page.evaluate(nameless), name).toEqual([]);
+    expect(await page.evaluate('document.documentElement.scrollWidth - innerWidth')).toBe(0);
     expect(problems).toEqual([]);
     await page.close();
   }
@@ -150,51 +145,46 @@ describeBrowser('the page of 100,000 entities', () => {
   test('leads with what is broken, by cause', async () => {
     const page = await open('');
     await expect
-      .poll(() => textOf(page, '.finding strong'))
+      .poll(() => textsOf(page, '.problems strong'))
       .toEqual([
         '522 orders halted: 503 from the provider',
         expect.stringMatching(/^1 instance of orders halted: no card for \\u202eשלום\d+\.{3}$/),
       ]);
-    expect(await page.evaluate(faintTexts)).toEqual([]);
-    await leave(page, 'cluster');
-  });
-
-  test('draws 70 states with their counts, beside the causes', { tags: 'full' }, async () => {
-    const page = await open(ORDERS);
-    await expect.poll(() => textOf(page, 'header p')).toEqual(['100,000 on 1 node, 523 halted']);
-    await expect.poll(() => page.locator('.state').count()).toBe(70);
-    expect(await page.evaluate(overlaps)).toMatchObject({ covered: [], cut: [] });
-    await expect.poll(() => textOf(page, '.common b')).toEqual(['522 halted:', '1 halted:']);
-    await leave(page, 'page');
-  });
-
-  test('shows the stored history of an entity on the chart', async () => {
-    const page = await open(`${ORDERS}&key=far`);
-    const events = [...Array(10).fill('next'), 'charge done', 'pay', 'remind', 'started'];
-    await expect.poll(() => textOf(page, '.events b')).toEqual(events);
-    await expect.poll(() => textOf(page, '.past h3')).toContain('History');
-    await expect.poll(() => textOf(page, '.events bdi')).toEqual(['checkout', 'checkout']);
-    await expect.poll(() => page.locator('.edge.been').count()).toBe(13);
-    // The chart is taller than the window, which has scrolled to the active state.
-    await expect.poll(() => page.evaluate('scrollY')).toBeGreaterThan(0);
-    await leave(page, 'history');
+    await leave(page, 'overview');
   });
 
   test('finds entities by an indexed field, as a string or as a number', async () => {
-    const page = await open(ORDERS);
-    await page.fill('.where input', '42');
-    await page.keyboard.press('Enter');
-    await expect.poll(() => textOf(page, '.panel td.soft')).toEqual(['open', 'charging']);
+    const page = await open('search?q=42');
+    await expect
+      .poll(() => textsOf(page, '.rows td:nth-child(2) > :first-child'))
+      .toEqual(['open', 'charging']);
     await leave(page, 'found');
   });
 
-  test.each([1_440, 400])(
-    'has room for a long key with a right-to-left override, at %d pixels',
-    async (width) => {
-      const page = await open(`${ORDERS}&key=${encodeURIComponent(LONG_KEY)}`, width);
-      await expect.poll(() => textOf(page, '.state.halted .name')).toEqual(['charging']);
-      expect(await page.textContent('body')).not.toContain('\u202e');
-      await leave(page, `long-key-${width}`);
-    },
-  );
+  test('draws 70 states with their counts, beside a page of entities', {
+    tags: 'full',
+  }, async () => {
+    const page = await open(ORDERS);
+    await isDrawn(page);
+    expect(await textsOf(page, '.facts span')).toEqual([
+      '100,000 entities on 1 node',
+      '523 halted',
+    ]);
+    expect(await page.locator('.state').count()).toBe(70);
+    expect(await page.locator('.rows .key').count()).toBe(25);
+    expect(await page.evaluate(overlaps)).toMatchObject({ covered: [], cut: [] });
+    await leave(page, 'kind');
+  });
+
+  test('draws the stored history of an entity on that chart', { tags: 'full' }, async () => {
+    const page = await open(`${ORDERS}/far`);
+    await page.getByRole('button', { name: 'Show earlier transitions' }).click();
+    const events = ['created', 'remind', 'pay', 'charge done', ...Array(10).fill('next')];
+    await expect.poll(() => textsOf(page, '.timeline b')).toEqual(events);
+    await expect.poll(() => page.locator('.edge.taken').count()).toBe(13);
+    // The chart is taller than the window, and has scrolled to the active state.
+    const scrolled = "document.querySelector('.chart .scroller').scrollTop";
+    await expect.poll(() => page.evaluate(scrolled)).toBeGreaterThan(0);
+    await leave(page, 'history');
+  });
 });

@@ -1,8 +1,8 @@
 /** The matrix of more nodes than one list of connections has room for. */
 import { expect, onTestFinished, test } from 'vitest';
-import { InventoryReader } from '../../src/cli/inventory/reader.ts';
-import { findingsOf } from '../../src/cli/page/findings.ts';
-import { readMesh, shortNames } from '../../src/cli/page/mesh.ts';
+import { findingsOf } from '../../src/console/problems/findings.ts';
+import { readMesh, shortNames } from '../../src/console/problems/mesh.ts';
+import { InventoryReader } from '../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../src/testing/index.ts';
 
 test('a frozen node is a column of the matrix, and the only finding', async () => {
@@ -25,6 +25,6 @@ test('a frozen node is a column of the matrix, and the only finding', async () =
   const names = shortNames(mesh.nodes);
   const around = { now: sim.clock.wallNow(), counts, mesh, names, news: [] };
   expect(findingsOf({ ...around, commonIn: () => undefined })).toMatchObject([
-    { title: 'n5 is silent', detail: '15 of 15 nodes hear nothing from it' },
+    { title: 'n5 is silent', detail: '15 of 15 nodes receive nothing from it' },
   ]);
 });

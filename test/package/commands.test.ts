@@ -58,12 +58,12 @@ describeNats('keyed requests over NATS', () => {
 });
 
 describeUnless(namespaceProblem(), 'with the addresses and ports of the page', () => {
-  test('docs/operate.md serves the page of a cluster, and opens a browser', async () => {
+  test('docs/production/console.md serves the page of a cluster, and opens a browser', async () => {
     const { terminal, opened } = project({ 'seed.mjs': SEED });
     terminal.goOffline('10.0.0.1');
     const seed = terminal.start('node seed.mjs');
     await seed.until(/started/);
-    const page = terminal.start(blockOf('docs/operate.md', 'chartmesh page'));
+    const page = terminal.start(blockOf('docs/production/console.md', 'chartmesh page'));
     const [address] = await page.until(/http:\S+/);
     expect(address).toBe('http://127.0.0.1:4380/');
     await expect.poll(opened).toBe(`${address}\n`);

@@ -1,7 +1,7 @@
 // @module-tag full
 /** examples/next with the packed chartmesh, PostgreSQL and Chromium. */
 import { once } from 'node:events';
-import { cpSync, readFileSync, renameSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -27,6 +27,17 @@ const OFFLINE = `
     ['127.0.0.1', 'localhost', ''].includes(new URL(target.url ?? target).hostname)
       ? fetch(target, options)
       : Promise.reject(new TypeError('offline'));`;
+
+/** The route that docs/production/console.md describes. */
+const CONSOLE = `
+  import { Cluster } from 'chartmesh';
+  import { consoleHandler } from 'chartmesh/console';
+
+  const ops = consoleHandler(Cluster, {
+    basePath: '/ops',
+    user: () => ({ id: 'ada', may: ['send'] }),
+  });
+  export { ops as GET, ops as POST };`;
 
 let tarball: Tarball;
 beforeAll(() => {
@@ -60,6 +71,8 @@ async function shop() {
       read('next.config.ts').replace('default {', `$& ${quiet}${settings}`),
     );
   configure('');
+  mkdirSync(join(app.folder, 'app/ops/[[...path]]'), { recursive: true });
+  app.write('app/ops/[[...path]]/route.ts', CONSOLE);
   app.write('offline.cjs', OFFLINE);
   const port = await freePort();
   Object.assign(app.env, {
@@ -170,6 +183,15 @@ describePostgres('the Next.js example', () => {
       await start();
       await expect.poll(() => heading(clicked)).toBe('1000 cents, paid');
       expect(app.charges).toHaveLength(2);
+
+      const fresh = await app.newOrder();
+      await fresh.goto(fresh.url().replace('/orders/', '/ops/entities/orders/'));
+      await click(fresh, 'Send event');
+      await fresh.getByLabel('Event type').fill('add');
+      await fresh.keyboard.press('Enter');
+      await fresh.getByRole('region', { name: 'Context' }).getByText('1000').waitFor();
+      // The example does not install the optional package that draws.
+      await fresh.getByText('Drawing needs the package elkjs').waitFor();
     });
   });
 });

@@ -12,10 +12,6 @@ beforeAll(() => {
 });
 afterAll(() => tarball?.remove());
 
-/** The files that browsers load, as the source has them. */
-const PAGE = 'dist/cli/page/browser/';
-const FONT = [`${PAGE}plex-license.txt`, `${PAGE}plex.woff2`];
-
 describe('the tarball', () => {
   test('holds the promised documents, the build, its sources and nothing else', () => {
     const others = tarball.files.filter((file) => !/^(?:dist|docs|src)\//.test(file));
@@ -36,7 +32,6 @@ describe('the tarball', () => {
       tarball.files.filter((file) => !/\.(?:js|js\.map|ts|md|json|svg|png|css|html)$/.test(file)),
     ).toEqual([
       'LICENSE',
-      ...FONT,
       'prometheus/alerts.yml',
       'sql/postgres-limits.sql',
       'sql/postgres-links.sql',
@@ -44,29 +39,25 @@ describe('the tarball', () => {
     ]);
   });
 
-  test('holds the page once, with its font', () => {
-    const page = tarball.files.filter((file) => file.includes('/page/browser/'));
-    expect(page).toEqual(
-      readdirSync(join(ROOT, 'src/cli/page/browser'))
-        .map((name) => `${PAGE}${name}`)
-        .sort(),
-    );
+  test('holds the browser code of the console only as its bundle', () => {
+    expect(tarball.files.filter((file) => file.includes('/console/browser/'))).toEqual([]);
   });
 
   test('holds the types of each source, and no stale ones', () => {
     const sources = readdirSync(join(ROOT, 'src'), { recursive: true, encoding: 'utf8' })
-      .filter((path) => path.endsWith('.ts'))
+      .filter((path) => path.endsWith('.ts') && !/^console.browser/.test(path))
       .map((path) => `dist/${path.replaceAll('\\', '/').replace(/\.ts$/, '.d.ts')}`);
     expect(tarball.files.filter((file) => file.endsWith('.d.ts'))).toEqual(sources.sort());
   });
 
   test('holds the code of all entries and what they share, each with its map', () => {
-    const code = tarball.files.filter((file) => file.endsWith('.js') && !file.startsWith(PAGE));
+    const code = tarball.files.filter((file) => file.endsWith('.js'));
     const names = code.map((file) => file.replace(/-[A-Z0-9]{8}\.js$/, '-HASH.js'));
     expect([...new Set(names)]).toEqual([
       'dist/chunks/chunk-HASH.js',
       'dist/cli/main.js',
       'dist/client/index.js',
+      'dist/console/index.js',
       'dist/durable/index.js',
       'dist/index.js',
       'dist/machine.js',

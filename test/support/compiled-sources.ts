@@ -51,10 +51,6 @@ function compile(): void {
   for (const { path, text } of outputFiles) {
     update(path, path.endsWith('.js') ? text.replace(TS_IMPORT, '$1.js"') : text);
   }
-  // The files of the page, which the command line serves from beside its code.
-  for (const file of files.filter((each) => !each.endsWith('.ts'))) {
-    update(file.replace(SOURCES, OUTPUT), readFileSync(file, 'utf8'));
-  }
 }
 
 /** Leaves an unchanged file alone, since a concurrent run may be reading it. */

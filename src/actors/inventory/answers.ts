@@ -95,6 +95,7 @@ const totals = v.object({
   shards: numbers,
   trouble: v.optional(trouble),
   fields: v.optional(texts),
+  sorts: v.optional(v.array(v.object({ name: v.string(), within: textOrNull }))),
   states: v.record(
     v.string(),
     v.object({
@@ -156,6 +157,7 @@ const view = v.object({
       name: v.string(),
       machine: textOrNull,
       key: textOrNull,
+      state: v.optional(v.string()),
       work: v.optional(v.array(work)),
     }),
   ),

@@ -1,4 +1,4 @@
-/** Who may read the page. */
+/** Who may use the page. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP } from 'node:net';
@@ -6,8 +6,9 @@ import { isIP } from 'node:net';
 export interface Door {
   /** Names under which a browser may know the page, in lower case. */
   readonly names: ReadonlySet<string>;
-  /** Needed beyond this machine; null on a loopback address. */
+  /** Null for a read-only page on a loopback address. */
   readonly token: string | null;
+  readonly isReadOnly: boolean;
 }
 
 export interface HttpRefusal {
@@ -17,15 +18,16 @@ export interface HttpRefusal {
 
 const LOOPBACK = ['127.0.0.1', 'localhost', '::1'];
 
-export function doorAt(host: string, newToken: () => string): Door {
+export function doorAt(host: string, newToken: () => string, isReadOnly = true): Door {
   const name = host.toLowerCase();
-  const token = LOOPBACK.includes(name) ? null : newToken();
-  return { names: new Set(['localhost', name]), token };
+  // Any user of this machine can reach a loopback address, and must not act as the operator.
+  const token = isReadOnly && LOOPBACK.includes(name) ? null : newToken();
+  return { names: new Set(['localhost', name]), token, isReadOnly };
 }
 
 /** Null for a request that may be answered. */
 export function refusalOf(
-  { names, token }: Door,
+  { names, token, isReadOnly }: Door,
   method: string | undefined,
   headers: IncomingHttpHeaders,
 ): HttpRefusal | null {
@@ -39,8 +41,8 @@ export function refusalOf(
   if (origin !== undefined && origin !== `http://${host}`) {
     return { status: 403, text: 'This page serves no other pages.' };
   }
-  if (method !== 'GET' && method !== 'HEAD') {
-    return { status: 405, text: 'This page is read-only: use the program chartmesh to act.' };
+  if (isReadOnly && method !== 'GET' && method !== 'HEAD') {
+    return { status: 405, text: 'This page is read-only: start it with --manage to act.' };
   }
   if (token !== null && !isSame(cookieIn(headers.cookie, cookieName(host)), token)) {
     return { status: 401, text: 'Open the address that the command has printed: it has a token.' };

@@ -1,26 +1,20 @@
 /** Starts the page, and says where it is. */
 
-import type { Server } from 'node:http';
+import { createServer, type Server } from 'node:http';
+import type { ConsoleHandler } from '../../console/handler.ts';
 import { type Cause, ClusterError } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
-import type { Clock, Random } from '../../ports.ts';
-import { Drawings } from './drawings.ts';
-import { doorAt } from './guards.ts';
-import { pageServer } from './server.ts';
-import type { Source } from './source.ts';
-import { Watch } from './watch.ts';
+import type { Random } from '../../ports.ts';
+import { toNode } from '../../web/to-node.ts';
+import { cookieFor, type Door, doorAt, refusalOf } from './guards.ts';
 
 export interface PageOptions {
-  readonly source: Source;
-  readonly clock: Clock;
+  readonly handler: ConsoleHandler;
+  readonly isReadOnly: boolean;
   readonly random: Random;
-  /** The name of the cluster for people. */
-  readonly cluster: string;
   readonly host: string;
   /** Null: the usual port, or any other if a program uses it. */
   readonly port: number | null;
-  /** The folder with the files of the browser. */
-  readonly files: URL;
 }
 
 export interface ServedPage {
@@ -44,12 +38,10 @@ class PageAddressError extends ClusterError {
 
 /** @throws PageAddressError */
 export async function servePage(options: PageOptions): Promise<ServedPage> {
-  const { source, clock, random, cluster, host, port, files } = options;
+  const { handler, isReadOnly, random, host, port } = options;
   const newToken = () => Buffer.from(random.bytes(TOKEN_BYTES)).toString('base64url');
-  const door = doorAt(host, newToken);
-  const watch = new Watch(source, clock, cluster);
-  const drawings = new Drawings(source, new URL('charts.json', files));
-  const server = pageServer({ door, source, watch, drawings, files });
+  const door = doorAt(host, newToken, isReadOnly);
+  const server = guardedServer(door, handler);
   const found = await listen(server, host, port ?? USUAL_PORT).catch((cause: unknown) => {
     const isTaken = fieldsOf(cause).code === 'EADDRINUSE';
     if (port === null && isTaken) return listen(server, host, 0);
@@ -61,11 +53,28 @@ export async function servePage(options: PageOptions): Promise<ServedPage> {
     address: door.token === null ? address : `${address}?token=${door.token}`,
     close: () =>
       new Promise((resolve) => {
-        watch.stop();
         server.close(() => resolve());
         server.closeAllConnections();
       }),
   };
+}
+
+function guardedServer(door: Door, handler: ConsoleHandler): Server {
+  const serve = toNode(handler);
+  return createServer((request, response) => {
+    const { method, headers, url = '' } = request;
+    const cookie = cookieFor(door, headers.host, new URLSearchParams(url.split('?')[1]));
+    const refusal = refusalOf(door, method, { ...headers, ...(cookie !== null && { cookie }) });
+    const plain = {
+      'content-type': 'text/plain; charset=utf-8',
+      'x-content-type-options': 'nosniff',
+    };
+    if (refusal) response.writeHead(refusal.status, plain).end(refusal.text);
+    // The token leaves the address, which people may show to others.
+    else if (cookie !== null)
+      response.writeHead(303, { 'set-cookie': cookie, location: '/' }).end();
+    else void serve(request, response);
+  });
 }
 
 function listen(server: Server, host: string, port: number): Promise<number> {

@@ -133,7 +133,9 @@ export class StoredKind implements StoredInstances {
     }
     const total = rows.reduce((sum, { count }) => sum + count, 0);
     const fields = [...this.#kind.index.keys()];
-    return { total, halted, states, shards: this.#shards(), trouble, fields };
+    const sorts = [...this.#kind.sorts].map(([name, { within }]) => ({ name, within }));
+    const totals = { total, halted, states, shards: this.#shards(), trouble, fields };
+    return sorts.length > 0 ? { ...totals, sorts } : totals;
   }
 
   async trouble(): Promise<StoredTrouble> {
@@ -396,6 +398,7 @@ export function invocationsIn(
         name: src,
         machine: isInner ? `${machine}/${src}` : null,
         key: isInner ? `${key}/${id}` : null,
+        ...(isInner && { state: positionText(snapshot.value as StateValue) }),
         ...(work.length > 0 && { work }),
       },
     ];

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { ActorsOwner } from '../../../src/actors/actor-owners.ts';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { virtualPair } from '../../api/virtual-nodes.ts';
 
 const lamp = createMachine({ initial: 'on', states: { on: {} } });

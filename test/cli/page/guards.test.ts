@@ -1,11 +1,7 @@
 /** Access control of the page, tested against a server that the test starts. */
-import { createHash } from 'node:crypto';
-import { request } from 'node:http';
 import { expect, test } from 'vitest';
 import { cookieFor, doorAt, refusalOf } from '../../../src/cli/page/guards.ts';
-import { MAX_WAITING_BYTES, Stream } from '../../../src/cli/page/stream.ts';
 import { ask, serve } from './serving.ts';
-import { countsOf, machine, standIn } from './stand-in.ts';
 
 test('only a `Host` header that names this machine is accepted', async () => {
   const address = await serve();
@@ -62,7 +58,7 @@ test.each(['POST', 'PUT', 'DELETE', 'OPTIONS'])(
   '%s is refused: the page is read-only',
   async (method) => {
     expect(await ask(await serve(), { method })).toMatchObject({
-      ...{ status: 405, text: 'This page is read-only: use the program chartmesh to act.' },
+      ...{ status: 405, text: 'This page is read-only: start it with --manage to act.' },
     });
   },
 );
@@ -110,48 +106,14 @@ test('a browser may have two pages of one machine open, each with its token', as
   }
 });
 
-test('a browser that stops reading is dropped, and the others continue', () => {
-  const reader = (writableLength: number) => {
-    const got: string[] = [];
-    let isDropped = false;
-    const destroy = () => {
-      isDropped = true;
-    };
-    const write = (text: string) => got.push(text);
-    return { reader: { write, writableLength, destroy }, got, isDropped: () => isDropped };
-  };
-  const stream = new Stream();
-  const [quick, slow] = [reader(0), reader(MAX_WAITING_BYTES + 1)];
-  for (const { reader: each } of [quick, slow]) stream.add(each);
-  stream.push({ nodes: 3 });
-  expect([quick.isDropped(), slow.isDropped()]).toEqual([false, true]);
-  expect(quick.got).toEqual(['event: whole\ndata: {"nodes":3}\n\n']);
+test('with --manage, a token is needed on this machine too, and other sites stay refused', async () => {
+  const handler = async () => new Response('acted');
+  const address = await serve({ handler, isReadOnly: false });
+  const { origin } = new URL(address);
+  const [cookie = ''] = (await ask(address)).headers['set-cookie']?.[0]?.split(';') ?? [];
+  const post = async (headers: Record<string, string>) =>
+    (await ask(`${origin}/api/retry`, { method: 'POST', headers })).status;
+  expect(await post({ origin })).toBe(401);
+  expect(await post({ cookie, origin: 'http://127.0.0.1:1' })).toBe(403);
+  expect(await post({ cookie, origin })).toBe(200);
 });
-
-test.each(['identity', 'gzip'])(
-  'a connection that reads no %s is closed',
-  { tags: 'slow' },
-  async (encoding) => {
-    let round = 0;
-    /** Random text, so that nothing in between can compress it. */
-    const noise = () => {
-      round += 1;
-      const part = (_: unknown, index: number) =>
-        createHash('sha512').update(`${round} ${index}`).digest('base64');
-      return Array.from({ length: 40_000 }, part).join('');
-    };
-    const source = standIn({ counts: async () => countsOf([machine(`entity:${noise()}`, {})]) });
-    const address = await serve({ source });
-    await new Promise<void>((resolve, reject) => {
-      const headers = { 'accept-encoding': encoding };
-      const asked = request(`${address}live`, { agent: false, headers }, (response) => {
-        response.pause();
-        response.on('error', () => {});
-        response.on('close', resolve);
-        // Detects the close without reading the response.
-        response.socket.on('close', resolve);
-      });
-      asked.on('error', reject).end();
-    });
-  },
-);

@@ -1,12 +1,12 @@
 /** What the inventory reports about the problems of a kind. */
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, createMachine, fromPromise, raise, setup } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { KindHealth } from '../../../src/durable/admin/kind-health.ts';
 import type { Entity } from '../../../src/durable/entity/entity.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { AwakeSlots } from '../../../src/durable/scheduler/awake-slots.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { list, Site, upTo } from '../entities/site.ts';

@@ -1,12 +1,12 @@
 /** What guests see of entities, asleep or awake. */
 import { expect, onTestFinished, test } from 'vitest';
 import { assign, createActor, createMachine, fromPromise, fromTransition, setup } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { StoredKind } from '../../../src/durable/admin/stored-kind.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { createGuest } from '../../../src/index.ts';
 import { Inventory } from '../../../src/inventory/inventory.ts';
 import { isStored } from '../../../src/inventory/machine-id.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { TestClock } from '../../../src/testing/clock/clock.ts';
 import { LocalNode } from '../../support/local-node.ts';
 

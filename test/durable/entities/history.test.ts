@@ -12,7 +12,6 @@ import {
   sendParent,
   setup,
 } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { shardOf } from '../../../src/durable/entity/shard-of.ts';
 import { rowsOfTransitions } from '../../../src/durable/entity/transition-rows.ts';
 import {
@@ -30,6 +29,7 @@ import { readEntry } from '../../../src/durable/record/transition-entry.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { createGuest } from '../../../src/index.ts';
 import { entity, reply } from '../../../src/machine.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { LocalNode } from '../../support/local-node.ts';
 

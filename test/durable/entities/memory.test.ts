@@ -1,9 +1,9 @@
 /** The memory use of a node is proportional to its work in progress. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { reply } from '../../../src/machine.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { keysUpTo, startJobs } from './jobs.ts';
 

@@ -1,7 +1,7 @@
 /** The recent transitions that are shown for an entity that sleeps, moves, fails and halts. */
 import { expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { ASKER, Service } from './service.ts';
 
 interface OrderEvent {

@@ -2,7 +2,6 @@
 import pg from 'pg';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { InventoryReader } from '../../../src/cli/inventory/reader.ts';
 import {
   defineKind,
   type EntityStore,
@@ -14,6 +13,7 @@ import {
 } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { LISTS } from '../../../src/limits/durable.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
 import { LocalNode } from '../../support/local-node.ts';
 import { describePostgres, PostgresServer } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';

@@ -1,0 +1,89 @@
+/**
+ * The actions on many entities or dead letters. The browser lists them in batches, has the user
+ * confirm their number, and then sends each batch back.
+ */
+import * as v from 'valibot';
+import { MAX_ROWS } from '../../inventory/instances.ts';
+import { Bulk } from '../../operations/bulk.ts';
+import { type Handle, wasTaken } from '../../operations/handles.ts';
+import type { Batch, BatchResult } from '../protocol/actions.ts';
+import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
+import { listRows } from '../views/rows.ts';
+import { ForgetBody, RetryBody, SendBody } from './bodies.ts';
+
+/**
+ * The pages that are searched for the keys of a batch. Entities that have begun to match since the
+ * count push the batch's own onto later pages.
+ */
+const MAX_PAGES = 5;
+
+const BatchBody = v.object({
+  after: v.nullable(v.string()),
+  keys: v.pipe(v.array(v.string()), v.maxLength(MAX_ROWS)),
+});
+
+async function pageAt(call: Call, after: string | null) {
+  const chart = await chartOf(call, (await kindIn(call)).total);
+  return listRows(call, chart, { ...call.place, after: after ?? undefined }, MAX_ROWS);
+}
+
+export async function keys(call: Call): Promise<Batch> {
+  const after = call.place.after ?? null;
+  const { rows, next } = await pageAt(call, after);
+  return { after, keys: rows.map(({ key }) => key), next };
+}
+
+async function actOnBatch(
+  call: Call,
+  body: unknown,
+  act: (handle: Handle, key: string) => Promise<boolean>,
+): Promise<BatchResult> {
+  const batch = v.parse(BatchBody, body);
+  const { kind, handle } = await kindIn(call);
+  async function* pages() {
+    for (let [read, after] = [0, batch.after]; read < MAX_PAGES; read += 1) {
+      const page = await pageAt(call, after);
+      yield page;
+      if (page.next === null) return;
+      after = page.next;
+    }
+  }
+  const bulk = new Bulk(new Set(batch.keys.map((key) => `${kind}/${key}`)), call.world.hide);
+  await bulk.run({ kind, pages: pages(), act: (key) => act(handle, key) });
+  bulk.finish();
+  return bulk.result();
+}
+
+export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {
+  const options = { ...v.parse(RetryBody, body), by: call.user.id };
+  return actOnBatch(call, body, (handle, key) => handle.retry(key, options));
+}
+
+export async function sendMany(call: Call, body: unknown): Promise<BatchResult> {
+  const { event, once } = v.parse(SendBody, body);
+  const options = { once, by: call.user.id };
+  return actOnBatch(call, body, (handle, key) => wasTaken(handle.deliver(key, event, options)));
+}
+
+export async function forgetMany(call: Call, body: unknown): Promise<BatchResult> {
+  const options = v.parse(ForgetBody, body);
+  return actOnBatch(call, body, (handle, key) => handle.forget(key, options).then(() => true));
+}
+
+export async function letterIds(call: Call): Promise<Batch> {
+  const { key, after } = call.place;
+  const { handle } = await kindIn(call);
+  const letters = await handle.deadLetters({ key, after, limit: MAX_ROWS }, PATIENTLY);
+  const ids = letters.map(({ id }) => id);
+  return { after: after ?? null, keys: ids, next: ids[MAX_ROWS - 1] ?? null };
+}
+
+/** Selects by id, so that letters which arrive during the confirmation stay. */
+export function takeLetters(action: 'resend' | 'discard') {
+  return async (call: Call, body: unknown): Promise<BatchResult> => {
+    const { keys: ids } = v.parse(BatchBody, body);
+    const { handle } = await kindIn(call);
+    const done = await handle[action]({ ids: ids.toReversed() });
+    return { done, noEffect: 0, failed: 0, unmatched: ids.length - done, causes: [] };
+  };
+}

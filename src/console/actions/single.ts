@@ -1,0 +1,97 @@
+/** The actions on one entity. Each is a call of the public API. */
+import * as v from 'valibot';
+import type { RepairPlan } from '../../durable/entity/repair.ts';
+import { RepairError } from '../../durable/repair-error.ts';
+import { requireRight } from '../access/user.ts';
+import type { Outcome, Plan } from '../protocol/actions.ts';
+import { type Call, entityIn } from '../views/call.ts';
+import { Fields, ForgetBody, RetryBody, SendBody, SentEvent } from './bodies.ts';
+
+const GONE = { noEffect: 'The entity no longer exists.' };
+
+export async function retry(call: Call, body: unknown): Promise<Outcome> {
+  const schema = v.object({ ...RetryBody.entries, event: v.optional(SentEvent) });
+  const { resetAttempts, event } = v.parse(schema, body);
+  if (event) requireRight(call.user, 'send');
+  const { handle, key } = await entityIn(call);
+  const options = { by: call.user.id, ...(event ? { event } : { resetAttempts }) };
+  return (await handle.retry(key, options)) ? {} : { noEffect: 'The entity is not halted now.' };
+}
+
+const ResolveBody = v.object({
+  step: v.string(),
+  idempotencyKey: v.nullable(v.string()),
+  output: v.optional(v.unknown()),
+  error: v.optional(v.string()),
+});
+
+export async function resolve(call: Call, body: unknown): Promise<Outcome> {
+  const { step, idempotencyKey, output, error } = v.parse(ResolveBody, body);
+  const { handle, key } = await entityIn(call);
+  const state = await handle.get(key).snapshot();
+  if (!state) return GONE;
+  // The step may have ended and begun again, as a call that the user has not looked up.
+  if ((state.steps?.find(({ id }) => id === step)?.key ?? null) !== idempotencyKey) {
+    return { noEffect: 'The step with this idempotency key has already ended.' };
+  }
+  const outcome = error === undefined ? { output } : { error };
+  await handle.resolve(key, step, outcome, { by: call.user.id });
+  return {};
+}
+
+export async function send(call: Call, body: unknown): Promise<Outcome> {
+  const { event, once } = v.parse(SendBody, body);
+  const { handle, key } = await entityIn(call);
+  // An event would create the entity, if its kind has an `input`.
+  if (!(await handle.get(key).snapshot())) return GONE;
+  await handle.deliver(key, event, { once, by: call.user.id });
+  return {};
+}
+
+export async function forget(call: Call, body: unknown): Promise<Outcome> {
+  const options = v.parse(ForgetBody, body);
+  const { handle, key } = await entityIn(call);
+  await handle.forget(key, options);
+  return {};
+}
+
+/** Changes nothing. The nodes have redacted the plan's values. */
+export async function repairPlan(call: Call, body: unknown): Promise<Plan> {
+  const { changes } = v.parse(v.object({ changes: Fields }), body);
+  const { handle, key } = await entityIn(call);
+  const plan = await handle.repair(key, changes, { confirm: () => false }).then(
+    (result) => result.plan,
+    (error: unknown) => {
+      // The user decides on the uncertain inputs, and needs the plan for that.
+      const isUndecided = error instanceof RepairError && error.reason === 'undecided';
+      return (isUndecided && error.plan) || Promise.reject(error);
+    },
+  );
+  return planOf(plan);
+}
+
+function planOf({ stamp, differences, migration = [], invocations, moreEvents }: RepairPlan): Plan {
+  const work = invocations.map(({ name, part, value, isChanged, doubt, key }) => {
+    return { name, part, value, isChanged, doubt, key };
+  });
+  return { stamp, differences, migration, invocations: work, moreEvents };
+}
+
+const RepairBody = v.object({
+  changes: Fields,
+  inputs: Fields,
+  newKeys: v.array(v.string()),
+  stamp: v.string(),
+});
+
+export async function repair(call: Call, body: unknown): Promise<Outcome> {
+  const { changes, stamp, ...decisions } = v.parse(RepairBody, body);
+  const { handle, key } = await entityIn(call);
+  const confirm = (plan: RepairPlan) => plan.stamp === stamp;
+  const options = { ...decisions, confirm, by: call.user.id };
+  const { applied, plan } = await handle.repair(key, changes, options);
+  if (applied) return {};
+  return confirm(plan)
+    ? { noEffect: 'The entity has these values already.' }
+    : { noEffect: 'The entity has changed since this plan was made, so it was left alone.' };
+}

@@ -1,0 +1,110 @@
+/** The dialogs of the actions on everything that matches a filter. */
+import { useState } from 'preact/hooks';
+import type { Place } from '../../protocol/place.ts';
+import { newIdempotencyKey } from '../parts/platform.ts';
+import { span, titleOf } from '../parts/words.ts';
+import { BulkDialog } from './bulk-dialog.tsx';
+import {
+  EventFields,
+  eventIn,
+  ForgetFields,
+  forgetOptions,
+  RetryFields,
+  retryOptions,
+} from './fields.tsx';
+
+const ENTITIES = ['entity', 'entities'] as const;
+
+function Selection({ place }: { place: Place }) {
+  const { machine = '', state, status, cause, older, field, value } = place;
+  const conditions = [
+    status && `with the status ${status}`,
+    state && `in ${state}`,
+    older && `in their state for ${span(Number(older))} or more`,
+    field && value && `whose ${field} is ${value}`,
+    cause && `whose error contains “${cause}”`,
+  ].filter(Boolean);
+  return <p class="callout">{`All ${titleOf(machine)} ${conditions.join(', ')}`}</p>;
+}
+
+export function RetryAllDialog({ place }: { place: Place }) {
+  const halted = { ...place, status: 'halted' };
+  return (
+    <BulkDialog
+      verb="Retry"
+      nouns={ENTITIES}
+      place={halted}
+      routes={['keys', 'retry-many']}
+      options={retryOptions}
+    >
+      <Selection place={halted} />
+      <p>
+        Each continues where it halted, with the same idempotency keys. If the cause remains, it
+        halts again.
+      </p>
+      <RetryFields />
+    </BulkDialog>
+  );
+}
+
+export function SendAllDialog({ place }: { place: Place }) {
+  const [once] = useState(newIdempotencyKey);
+  return (
+    <BulkDialog
+      verb="Send to"
+      nouns={ENTITIES}
+      place={place}
+      routes={['keys', 'send-many']}
+      options={(fields) => ({ event: eventIn(fields), once })}
+    >
+      <Selection place={place} />
+      <p>Each gets the event once. An entity whose state does not handle it stays unchanged.</p>
+      <EventFields types={[]} />
+    </BulkDialog>
+  );
+}
+
+export function ForgetAllDialog({ place }: { place: Place }) {
+  return (
+    <BulkDialog
+      verb="Forget"
+      nouns={ENTITIES}
+      place={place}
+      routes={['keys', 'forget-many']}
+      options={forgetOptions}
+      isDestructive
+    >
+      <Selection place={place} />
+      <p>Each is deleted permanently, with its state, history and dead letters.</p>
+      <ForgetFields />
+    </BulkDialog>
+  );
+}
+
+interface LettersProps {
+  action: 'resend' | 'discard';
+  /** The kind, or one entity. */
+  place: Place;
+  /** Selects a single dead letter. */
+  id?: string | undefined;
+}
+
+export function LettersDialog({ action, place, id }: LettersProps) {
+  return (
+    <BulkDialog
+      verb={action === 'resend' ? 'Resend' : 'Discard'}
+      nouns={['dead letter', 'dead letters']}
+      place={place}
+      routes={['letter-ids', action]}
+      batches={id === undefined ? undefined : [{ after: null, keys: [id], next: null }]}
+      isReversed
+      isDestructive={action === 'discard'}
+    >
+      <p>
+        {action === 'resend'
+          ? 'Each message returns to the inbox of its entity. If it is refused again, it becomes a new dead letter. A sender that waited for a reply was notified of the refusal, and may have acted on it.'
+          : 'Each message is deleted permanently.'}
+      </p>
+    </BulkDialog>
+  );
+}

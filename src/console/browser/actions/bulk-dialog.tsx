@@ -1,0 +1,147 @@
+/**
+ * Acts on many entities or dead letters. The browser counts them in batches, and sends one request
+ * for each batch. So the handler keeps no state, and acts only on what the user has confirmed.
+ */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Batch, BatchResult } from '../../protocol/actions.ts';
+import type { Place } from '../../protocol/place.ts';
+import { get, post } from '../parts/requests.ts';
+import { counted, messageOf, number } from '../parts/words.ts';
+import { Dialog } from './dialog.tsx';
+
+/** Bounds the keys that the browser holds. The commands take ten times as many. */
+const MAX_SELECTED = 100_000;
+const MAX_CAUSES = 10;
+const NOTHING: BatchResult = { done: 0, noEffect: 0, failed: 0, unmatched: 0, causes: [] };
+
+interface Props {
+  verb: string;
+  nouns: readonly [one: string, several: string];
+  /** The filter. */
+  place: Place;
+  /** The routes that list a batch and that act on one. */
+  routes: readonly [list: string, act: string];
+  /** The batches, if they are known without counting. */
+  batches?: readonly Batch[] | undefined;
+  /** Starts with the last batch: dead letters are listed newest first, and resent oldest first. */
+  isReversed?: boolean;
+  isDestructive?: boolean;
+  options?(fields: (name: string) => string): object;
+  children: ComponentChildren;
+}
+
+export function BulkDialog(props: Props) {
+  const { verb, nouns, place, routes, isReversed = false, isDestructive = false } = props;
+  const isOpen = useRef(true);
+  const { batches, total, isCounted, failure } = useBatches(props, isOpen);
+  const [result, setResult] = useState<BatchResult>();
+  const [isRunning, setRunning] = useState(false);
+  /** After a failed request, the user continues with the same batch and the same options. */
+  const run = useRef<{ left: Batch[]; options: object }>(null);
+
+  async function submit(fields: (name: string) => string) {
+    const options = run.current?.options ?? props.options?.(fields) ?? {};
+    run.current ??= { left: isReversed ? batches.toReversed() : [...batches], options };
+    const { left } = run.current;
+    setRunning(true);
+    setResult((known) => known ?? NOTHING);
+    try {
+      for (let batch = left[0]; batch && isOpen.current; batch = left[0]) {
+        const body = { ...options, after: batch.after, keys: batch.keys };
+        const part = await post<BatchResult>(routes[1], place, body);
+        left.shift();
+        setResult((known = NOTHING) => sumOf(known, part));
+      }
+    } finally {
+      setRunning(false);
+    }
+    return null;
+  }
+
+  const all = counted(total, ...nouns);
+  const isFinished = run.current?.left.length === 0;
+  const action = result ? 'Continue' : isCounted ? `${verb} ${all}` : verb;
+  return (
+    <Dialog
+      title={`${verb} ${isCounted ? all : nouns[1]}`}
+      action={isFinished || isRunning ? undefined : action}
+      isDisabled={!isCounted || total === 0}
+      isDestructive={isDestructive}
+      closeLabel={isRunning ? 'Stop' : result ? 'Close' : 'Cancel'}
+      submit={submit}
+    >
+      {result ? <Progress result={result} total={total} /> : props.children}
+      <p role="status" class={failure ? 'callout alarm' : 'soft'}>
+        {failure ?? (isCounted ? total === 0 && 'Nothing matches.' : `Counting: ${all} so far …`)}
+      </p>
+    </Dialog>
+  );
+}
+
+function useBatches({ place, routes, batches: given }: Props, isOpen: { current: boolean }) {
+  const [batches, setBatches] = useState(given ?? []);
+  const [failure, setFailure] = useState<string>();
+  // biome-ignore lint/correctness/useExhaustiveDependencies: a dialog counts once
+  useEffect(() => {
+    const count = async () => {
+      const found: Batch[] = [];
+      for (let after: string | undefined; isOpen.current; ) {
+        const batch = await get<Batch>(routes[0], { ...place, after });
+        found.push(batch);
+        if (totalOf(found) > MAX_SELECTED) {
+          throw new Error(`More than ${number(MAX_SELECTED)} match. Narrow the filter.`);
+        }
+        setBatches([...found]);
+        if (batch.next === null) return;
+        after = batch.next;
+      }
+    };
+    if (!given) count().catch((error) => setFailure(messageOf(error)));
+    return () => {
+      isOpen.current = false;
+    };
+  }, []);
+  return {
+    batches: batches.filter(({ keys }) => keys.length > 0),
+    total: totalOf(batches),
+    isCounted: batches.at(-1)?.next === null,
+    failure,
+  };
+}
+
+const totalOf = (batches: readonly Batch[]) =>
+  batches.reduce((sum, { keys }) => sum + keys.length, 0);
+
+function sumOf(a: BatchResult, b: BatchResult): BatchResult {
+  const causes = new Map(a.causes.map((each) => [each.cause, each]));
+  for (const each of b.causes) {
+    const known = causes.get(each.cause);
+    causes.set(each.cause, known ? { ...known, count: known.count + each.count } : each);
+  }
+  return {
+    done: a.done + b.done,
+    noEffect: a.noEffect + b.noEffect,
+    failed: a.failed + b.failed,
+    unmatched: a.unmatched + b.unmatched,
+    causes: [...causes.values()].sort((x, y) => y.count - x.count).slice(0, MAX_CAUSES),
+  };
+}
+
+function Progress({ result, total }: { result: BatchResult; total: number }) {
+  const { done, noEffect, failed, unmatched, causes } = result;
+  const others = Object.entries({ unchanged: noEffect, failed, 'no longer matched': unmatched })
+    .filter(([, count]) => count > 0)
+    .map(([what, count]) => `, ${number(count)} ${what}`);
+  return (
+    <>
+      <progress aria-label="Progress" max={total} value={done + noEffect + failed + unmatched} />
+      <p role="status">{`${number(done)} of ${number(total)} done${others.join('')}`}</p>
+      {causes.map(({ cause, count, ids }) => (
+        <p key={cause} class="callout alarm">
+          {`${number(count)} failed: ${cause} (such as ${ids.join(', ')})`}
+        </p>
+      ))}
+    </>
+  );
+}

@@ -1,0 +1,101 @@
+/** The modal form in which a user confirms an action. */
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Outcome } from '../../protocol/actions.ts';
+import { useSession } from '../parts/session.ts';
+import { messageOf } from '../parts/words.ts';
+
+interface Props {
+  title: string;
+  /** The label of the button that performs the action. Without it, the dialog can only close. */
+  action?: string | undefined;
+  isDisabled?: boolean;
+  isDestructive?: boolean;
+  closeLabel?: string;
+  /** Resolves to the report of a success, which closes the dialog, or to null to keep it open. */
+  submit(fields: (name: string) => string): Promise<string | null>;
+  children: ComponentChildren;
+}
+
+export function Dialog(props: Props) {
+  const { title, action, isDisabled = false, isDestructive = false, closeLabel = 'Cancel' } = props;
+  const { open, notify } = useSession();
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [isBusy, setBusy] = useState(false);
+  const [failure, setFailure] = useState('');
+  useLayoutEffect(() => dialog.current?.showModal(), []);
+
+  async function submit(form: HTMLFormElement) {
+    const data = new FormData(form);
+    setBusy(true);
+    setFailure('');
+    try {
+      const report = await props.submit((name) => String(data.get(name) ?? ''));
+      if (report === null) return;
+      notify(report);
+      dialog.current?.close();
+    } catch (error) {
+      // The user may have closed the dialog while the request was under way.
+      (dialog.current?.open ? setFailure : notify)(messageOf(error));
+    } finally {
+      setBusy(false);
+    }
+  }
+
+  return (
+    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={() => open(null)}>
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          if (!isBusy) void submit(event.currentTarget);
+        }}
+      >
+        <h2 id="dialog-title">{title}</h2>
+        {props.children}
+        {failure && (
+          <p class="callout alarm" role="alert">
+            {failure}
+          </p>
+        )}
+        <div class="buttons">
+          <button type="button" class="button" onClick={() => dialog.current?.close()}>
+            {closeLabel}
+          </button>
+          {action && (
+            <button
+              type="submit"
+              class={`button ${isDestructive ? 'destructive' : 'primary'}`}
+              disabled={isDisabled || isBusy}
+            >
+              {action}
+            </button>
+          )}
+        </div>
+      </form>
+    </dialog>
+  );
+}
+
+/** Returns `report`. @throws Error if the action has changed nothing, which the dialog shows */
+export function reported({ noEffect }: Outcome, report: string): string {
+  if (noEffect !== undefined) throw new Error(noEffect);
+  return report;
+}
+
+export function JsonField(props: { name: string; label: string; example: string }) {
+  return (
+    <label class="input">
+      {props.label}
+      <textarea name={props.name} rows={4} placeholder={props.example} spellcheck={false} />
+    </label>
+  );
+}
+
+export function Checkbox({ name, children }: { name: string; children: ComponentChildren }) {
+  return (
+    <label class="choice">
+      <input type="checkbox" name={name} />
+      <span>{children}</span>
+    </label>
+  );
+}

@@ -1,0 +1,142 @@
+/** The dialogs of the actions on one entity. */
+import { useState } from 'preact/hooks';
+import type { Work } from '../../protocol/views.ts';
+import { entityAt } from '../parts/navigation.ts';
+import { newIdempotencyKey } from '../parts/platform.ts';
+import { post } from '../parts/requests.ts';
+import { parseJson } from '../parts/words.ts';
+import { Dialog, JsonField, reported } from './dialog.tsx';
+import {
+  EventFields,
+  eventIn,
+  ForgetFields,
+  forgetOptions,
+  RetryFields,
+  retryOptions,
+} from './fields.tsx';
+
+export interface Entity {
+  readonly kind: string;
+  readonly key: string;
+}
+
+export const idOf = ({ kind, key }: Entity): string => `${kind}/${key}`;
+
+async function act(route: string, { kind, key }: Entity, body: object, report: string) {
+  return reported(await post(route, entityAt(kind, key), body), report);
+}
+
+export function RetryDialog({ entity, error }: { entity: Entity; error: string }) {
+  const report = `${idOf(entity)} is running again.`;
+  return (
+    <Dialog
+      title={`Retry ${idOf(entity)}`}
+      action="Retry"
+      submit={(fields) => act('retry', entity, retryOptions(fields), report)}
+    >
+      <p class="callout alarm">{error}</p>
+      <p>
+        The entity continues where it halted, with the same idempotency keys. If the cause remains,
+        it halts again.
+      </p>
+      <RetryFields />
+    </Dialog>
+  );
+}
+
+export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) {
+  const [isFailure, setFailure] = useState(false);
+  const submit = (fields: (name: string) => string) => {
+    const text = fields('output').trim();
+    const outcome = isFailure
+      ? { error: fields('error') }
+      : { output: text === '' ? undefined : parseJson(text, 'The output') };
+    const body = { step: work.id, idempotencyKey: work.idempotencyKey, ...outcome };
+    return act('resolve', entity, body, `${work.name} of ${idOf(entity)} is resolved.`);
+  };
+  return (
+    <Dialog title={`Resolve ${work.name} of ${idOf(entity)}`} action="Resolve" submit={submit}>
+      {work.idempotencyKey === null ? (
+        <p>
+          The entity stops waiting, and continues with the outcome that you enter. The real reply is
+          dropped, and an unfinished child entity is cancelled.
+        </p>
+      ) : (
+        <>
+          <p>
+            The step does not run again. The entity continues with the outcome that you enter, so
+            first look the call up at its provider, by this idempotency key:
+          </p>
+          <code class="copyable">{work.idempotencyKey}</code>
+        </>
+      )}
+      <fieldset>
+        <legend>Outcome</legend>
+        {['It succeeded', 'It failed'].map((label, index) => (
+          <label key={label} class="choice">
+            <input
+              type="radio"
+              name="outcome"
+              checked={isFailure === (index === 1)}
+              onChange={() => setFailure(index === 1)}
+            />
+            <span>{label}</span>
+          </label>
+        ))}
+      </fieldset>
+      {isFailure ? (
+        <label class="input">
+          Error message
+          <input name="error" required autocomplete="off" />
+        </label>
+      ) : (
+        <JsonField name="output" label="Output, as JSON" example='{ "id": "ch_81" }' />
+      )}
+    </Dialog>
+  );
+}
+
+interface SendProps {
+  entity: Entity;
+  types: readonly string[];
+  isHalted: boolean;
+}
+
+export function SendDialog({ entity, types, isHalted }: SendProps) {
+  // Submitting again after a lost response must not send the event twice.
+  const [once] = useState(newIdempotencyKey);
+  const submit = (fields: (name: string) => string) => {
+    const event = eventIn(fields);
+    const report = `${idOf(entity)} has processed ${event.type}.`;
+    return isHalted
+      ? act('retry', entity, { event }, report)
+      : act('send', entity, { event, once }, report);
+  };
+  return (
+    <Dialog title={`Send an event to ${idOf(entity)}`} action="Send event" submit={submit}>
+      <p>
+        {isHalted && 'The halted entity resumes, and takes this event before anything else. '}
+        {types.length > 0 && `In its state, it handles ${types.join(', ')}.`}
+      </p>
+      <EventFields types={types} />
+    </Dialog>
+  );
+}
+
+export function ForgetDialog({ entity }: { entity: Entity }) {
+  const report = `${idOf(entity)} is deleted.`;
+  return (
+    <Dialog
+      title={`Forget ${idOf(entity)}`}
+      action="Forget"
+      isDestructive
+      submit={(fields) => act('forget', entity, forgetOptions(fields), report)}
+    >
+      <p>
+        The entity is deleted permanently, with its state, history and dead letters. Its unfinished
+        child entities are cancelled.
+      </p>
+      <ForgetFields />
+    </Dialog>
+  );
+}

@@ -1,0 +1,114 @@
+/** The application: the navigation, the open view, and the dialog of an action. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { isInstance, type Place, queryOf } from '../protocol/place.ts';
+import { Page, routeOf } from './page.tsx';
+import { Empty } from './parts/elements.tsx';
+import { useLive } from './parts/live.ts';
+import { go, usePlace } from './parts/navigation.ts';
+import { sleep } from './parts/platform.ts';
+import { type Session, SessionContext } from './parts/session.ts';
+import { escapeDirectionMarks } from './parts/words.ts';
+import { Sidebar } from './sidebar.tsx';
+import { summaryOf } from './views/overview.tsx';
+
+const NOTICE_MS = 8_000;
+
+/** Equal for places that differ only in their filters, which keep the view on the screen. */
+function subjectOf(path = ''): string {
+  const [route, query] = path.split('?');
+  const parts = new URLSearchParams(query);
+  return JSON.stringify([route, ...['machine', 'key', 'node', 'q'].map((part) => parts.get(part))]);
+}
+
+export function App() {
+  const place = usePlace();
+  const path = `${routeOf(place)}?${queryOf(place)}`;
+  const polled = useLive(path);
+  const { frame } = polled;
+  const subject = subjectOf(path);
+  const view = subjectOf(polled.path) === subject ? polled.view : undefined;
+  const failure = polled.failure?.path === path ? polled.failure : undefined;
+  const [dialog, open] = useState<ComponentChildren>(null);
+  const [notice, notify] = useNotice();
+  const main = useArrival(subject, view !== undefined);
+  useEscape(place);
+  useEffect(() => void (subject && open(null)), [subject]);
+  const session: Session = {
+    may: (right) => frame?.may.includes(right) ?? false,
+    showsCommands: frame?.showsCommands ?? false,
+    open,
+    notify,
+  };
+  return (
+    <SessionContext.Provider value={session}>
+      <button type="button" class="skip button" onClick={() => main.current?.focus()}>
+        Skip to the content
+      </button>
+      {frame && <Sidebar frame={frame} place={place} isLive={!failure} />}
+      <main ref={main} tabIndex={-1} aria-busy={polled.path !== path && !failure}>
+        {view !== undefined && failure && (
+          <p class="banner" role="alert">
+            <b>This view is out of date.</b> {failure.text} Trying again …
+          </p>
+        )}
+        {view !== undefined ? (
+          <Page key={subject} place={place} view={view} />
+        ) : failure ? (
+          <div class="card" role="alert">
+            <Empty icon="alert" title="This view cannot be shown">
+              {failure.text}
+            </Empty>
+          </div>
+        ) : (
+          <p class="placeholder">Loading …</p>
+        )}
+        {dialog}
+        <p role="status" class="notice">
+          {notice}
+        </p>
+        <p role="status" class="unseen">
+          {frame && summaryOf(frame.problems)}
+        </p>
+      </main>
+    </SessionContext.Provider>
+  );
+}
+
+function useNotice() {
+  const [notice, setNotice] = useState('');
+  const notify = (text: string) => {
+    setNotice(text);
+    void sleep(NOTICE_MS).then(() => setNotice((shown) => (shown === text ? '' : shown)));
+  };
+  return [notice, notify] as const;
+}
+
+/** Does what a browser does for a new page: sets the title, scrolls up, and moves the focus. */
+function useArrival(subject: string, isLoaded: boolean) {
+  const main = useRef<HTMLElement>(null);
+  const first = useRef(subject);
+  useEffect(() => {
+    if (!isLoaded) return;
+    const title = main.current?.querySelector('h1')?.textContent ?? '';
+    document.title = escapeDirectionMarks(`${title} – chartmesh`);
+    if (first.current === subject) return;
+    first.current = '';
+    scrollTo(0, 0);
+    main.current?.focus({ preventScroll: true });
+  }, [subject, isLoaded]);
+  return main;
+}
+
+/** Escape leads to the enclosing view. */
+function useEscape(place: Place): void {
+  useEffect(() => {
+    const leave = ({ key, target }: KeyboardEvent) => {
+      const isTyping = target instanceof Element && target.matches('input, select');
+      if (key !== 'Escape' || isTyping || document.querySelector('dialog[open]')) return;
+      if (place.view || place.machine) go(isInstance(place) ? { machine: place.machine } : {});
+    };
+    addEventListener('keydown', leave);
+    return () => removeEventListener('keydown', leave);
+  }, [place]);
+}

@@ -1,0 +1,259 @@
+/** Draws a chart. What its states and arrows show is up to a `Painter`. */
+import type { ComponentChildren } from 'preact';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import type { Chart, ChartState } from '../../../inventory/chart.ts';
+import type { Drawn } from '../../drawing/drawings.ts';
+import type { Box, DrawnLine } from '../../drawing/graph.ts';
+import { Empty, Scroller } from '../parts/elements.tsx';
+import { sleep } from '../parts/platform.ts';
+import { get } from '../parts/requests.ts';
+import { messageOf, titleOf } from '../parts/words.ts';
+import { headPath, linePath } from './shapes.ts';
+
+export interface StatePaint {
+  readonly look: string;
+  /** Follows the state's name in its tooltip, and for screen readers. */
+  readonly says: string;
+  readonly href: string;
+  readonly count?: string | undefined;
+  /** The number of the transition that entered the state. */
+  readonly seq?: number | undefined;
+  readonly time?: string | undefined;
+}
+
+export interface Painter {
+  state(state: ChartState, chart: Chart): StatePaint;
+  /** The look of a line, and of each of its labels, which has only one edge. */
+  line(line: Pick<DrawnLine, 'from' | 'edges'>): string;
+  /** Replaces the label of a delay. */
+  delay?(event: string): string | undefined;
+  /** Drawn above the arrows. */
+  overlay?(lines: readonly DrawnLine[]): ComponentChildren;
+}
+
+/** Letters shrink to this scale so that a chart fits. A chart that is still too wide scrolls. */
+const MIN_SCALE = 0.7;
+const MAX_SCALE = 1.15;
+const NARROW_PX = 640;
+const RETRY_MS = 2_000;
+
+/** By machine, chart hash and width. A page sees few charts, and a reload empties the cache. */
+const cache = new Map<string, Drawn>();
+
+function useDrawn(machine: string, hash: string) {
+  const width = innerWidth < NARROW_PX ? 'narrow' : 'wide';
+  const key = `${machine} ${hash} ${width}`;
+  const [failure, setFailure] = useState<string>();
+  const [, setLoaded] = useState('');
+  useEffect(() => {
+    if (cache.has(key) || failure !== undefined) return;
+    const load = () => get<Drawn>('chart', { machine }, `&width=${width}`);
+    // A node may be too busy for a moment, so one failure is not shown.
+    load()
+      .catch(() => sleep(RETRY_MS).then(load))
+      .then(
+        (drawn) => {
+          cache.set(key, drawn);
+          setLoaded(key);
+        },
+        (error) => setFailure(messageOf(error)),
+      );
+  }, [key, machine, width, failure]);
+  return { drawn: cache.get(key), failure, retry: () => setFailure(undefined) };
+}
+
+interface Props {
+  machine: string;
+  hash: string;
+  painter: Painter;
+  /** Whenever this changes, the chart scrolls to the state that matters most. */
+  focus?: unknown;
+}
+
+export function ChartDrawing({ machine, hash, painter, focus }: Props) {
+  const { drawn, failure, retry } = useDrawn(machine, hash);
+  const svg = useRef<SVGSVGElement>(null);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: they change what is drawn
+  useEffect(() => scrollToFocus(svg.current), [drawn, focus]);
+  if (failure !== undefined) {
+    return (
+      <Empty icon="alert" title="The chart cannot be drawn">
+        {failure}{' '}
+        <button type="button" class="link" onClick={retry}>
+          Try again
+        </button>
+      </Empty>
+    );
+  }
+  if (!drawn) return <p class="placeholder">Drawing the chart …</p>;
+  const { chart, drawing, advice } = drawn;
+  if (!drawing) {
+    return (
+      <Empty icon="chart" title="Drawing needs the package elkjs">
+        Run <code>{advice}</code> in the project that serves this page.
+      </Empty>
+    );
+  }
+  const { boxes, lines, width, height } = drawing;
+  const parents = new Set(chart.states.map(({ parent }) => parent));
+  const states = chart.states.flatMap((state) => {
+    const box = boxes[state.id];
+    if (state.parent === null || !box) return [];
+    const parent = chart.states.find(({ id }) => id === state.parent);
+    const paint = painter.state(state, chart);
+    return [{ state, parent, box, paint, isOuter: parents.has(state.id) }];
+  });
+  // Highlighted arrows come last, so that no other arrow covers them.
+  const painted = lines
+    .map((line, index) => ({ line, index, look: painter.line(line) }))
+    .sort((a, b) => Number(a.look.includes('taken')) - Number(b.look.includes('taken')));
+  const outer = states.filter(({ isOuter }) => isOuter);
+  const size = { minWidth: `${width * MIN_SCALE}px`, maxWidth: `${width * MAX_SCALE}px` };
+  return (
+    <Scroller label={`Chart of ${titleOf(machine)}`}>
+      {/* biome-ignore lint/a11y/noSvgWithoutTitle: the region has the name, and a title is a tooltip */}
+      <svg class="drawing" ref={svg} viewBox={`0 0 ${width} ${height}`} style={size}>
+        {outer.map((each) => (
+          <StateBox key={each.state.id} {...each} />
+        ))}
+        {painted.map(({ line, index, look }) => (
+          <g key={index} class={`edge ${look}`}>
+            <path class="halo" d={linePath(line.points)} />
+            <path class="line" d={linePath(line.points)} />
+            {!line.isShort && <path class="head" d={headPath(line.points)} />}
+          </g>
+        ))}
+        {painter.overlay?.(lines)}
+        {painted.map(({ line, index, look }) => (
+          <Label key={index} {...{ chart, line, look, painter }} />
+        ))}
+        {outer.map((each) => (
+          <Title key={each.state.id} {...each} />
+        ))}
+        {states.map((each) => !each.isOuter && <StateBox key={each.state.id} {...each} />)}
+      </svg>
+    </Scroller>
+  );
+}
+
+function scrollToFocus(svg: SVGSVGElement | null): void {
+  const frame = svg?.parentElement;
+  const target = ['.leaf.marked', '.chosen', '.leaf.current', '.stuck']
+    .map((selector) => svg?.querySelector(selector))
+    .find(Boolean);
+  if (!frame || !target) return;
+  const [outer, inner] = [frame.getBoundingClientRect(), target.getBoundingClientRect()];
+  if (inner.left < outer.left || inner.right > outer.right) {
+    frame.scrollLeft += inner.left - outer.left - (outer.width - inner.width) / 2;
+  }
+  if (inner.top < outer.top || inner.bottom > outer.bottom) {
+    frame.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2;
+  }
+}
+
+interface StateProps {
+  state: ChartState;
+  parent: ChartState | undefined;
+  box: Box;
+  paint: StatePaint;
+  isOuter: boolean;
+}
+
+function StateBox({ state, parent, box: [x, y, width, height], paint, isOuter }: StateProps) {
+  const { id, name, type, invokes } = state;
+  const shape = isOuter ? (parent?.type === 'parallel' ? 'outer region' : 'outer') : 'leaf';
+  const inset = (by: number) => ({
+    ...{ x: x + by, y: y + by, width: width - 2 * by, height: height - 2 * by },
+    rx: (isOuter ? 12 : 8) - by,
+  });
+  const right = x + width - 10;
+  const seqWidth = 10 + 6.5 * String(paint.seq).length;
+  const hasSecondLine = invokes.length > 0 || paint.time !== undefined;
+  const baseline = y + (hasSecondLine ? 18 : 25.5);
+  const fullName = parent?.parent ? `${parent.name} › ${name}` : name;
+  return (
+    <a class={`state ${shape} ${paint.look}`} href={paint.href}>
+      <title>{fullName + paint.says}</title>
+      {parent?.initial === id && (
+        <g class="start">
+          <circle cx={x - 15} cy={y + 21} r="3.5" />
+          <path d={`M${x - 14},${y + 20.4}h7v-2.4l6,3l-6,3v-2.4h-7z`} />
+        </g>
+      )}
+      <rect class="ring" {...inset(-4)} />
+      <rect class="box" {...inset(0)} />
+      {type === 'final' && <rect class="inner" {...inset(3)} />}
+      {!isOuter && (
+        <>
+          <text class="name" x={x + 10} y={baseline}>
+            {name}
+          </text>
+          <text class="count" x={right} y={baseline}>
+            {paint.count}
+          </text>
+          <text class="calls" x={x + 10} y={y + 33}>
+            {invokes.join(', ')}
+          </text>
+          <text class="time" x={right} y={y + 33}>
+            {paint.time}
+          </text>
+          {paint.seq !== undefined && (
+            <g class="seq" transform={`translate(${right + 4 - seqWidth} ${baseline - 12.5})`}>
+              <rect width={seqWidth} height="16" rx="8" />
+              <text x={seqWidth / 2} y="11.8">
+                {paint.seq}
+              </text>
+            </g>
+          )}
+        </>
+      )}
+    </a>
+  );
+}
+
+/** Arrows to an inner state cross the head of the outer one, so its name is drawn above them. */
+function Title({ state, box: [x, y, width], paint }: StateProps) {
+  return (
+    <g class={`outer-title ${paint.look}`}>
+      <text x={x + 12} y={y + 21}>
+        {state.name}
+      </text>
+      <text class="count" x={x + width - 12} y={y + 21}>
+        {paint.count}
+      </text>
+    </g>
+  );
+}
+
+interface LabelProps {
+  chart: Chart;
+  line: DrawnLine;
+  look: string;
+  painter: Painter;
+}
+
+function Label({ chart, line, look, painter }: LabelProps) {
+  const [x, y, width, height] = line.box;
+  const nameOf = (id: string) => chart.states.find((state) => state.id === id)?.name ?? id;
+  const targets = [...new Set(line.edges.flatMap((edge) => chart.edges[edge]?.to ?? []))];
+  const target = targets.map(nameOf).join(', ');
+  const texts = line.texts.flatMap(({ lines, delay, edge }, index) => {
+    const countdown = delay === null ? undefined : painter.delay?.(delay);
+    const shown = countdown === undefined ? lines : [`${index > 0 ? 'or ' : ''}${countdown}`];
+    const isOther = line.texts.length > 1 && painter.line({ ...line, edges: [edge] }) !== look;
+    return shown.map((text) => ({ text, isOther }));
+  });
+  const says = `${nameOf(line.from)} to ${target}: ${texts.map(({ text }) => text).join(' ')}`;
+  if (line.isShort) texts.push({ text: `→ ${target}`, isOther: false });
+  return (
+    // biome-ignore lint/a11y/noInteractiveElementToNoninteractiveRole: a group is not interactive
+    <g class={`label ${look}`} role="img" aria-label={says}>
+      <rect x={x} y={y} width={width} height={height} rx="5" />
+      {texts.map(({ text, isOther }, index) => (
+        <text key={text} class={isOther ? 'other' : ''} x={x + width / 2} y={y + 12 + index * 14}>
+          {text}
+        </text>
+      ))}
+    </g>
+  );
+}

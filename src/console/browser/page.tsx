@@ -1,0 +1,69 @@
+/** Chooses the route and the view of a place. */
+import { isInstance, kindOf, type Place } from '../protocol/place.ts';
+import type {
+  ClusterView,
+  FeedsView,
+  InstanceView,
+  LettersView,
+  MachineView,
+  Missing,
+  Overview,
+  SearchView,
+} from '../protocol/views.ts';
+import { Empty, Heading } from './parts/elements.tsx';
+import { href } from './parts/navigation.ts';
+import { titleOf } from './parts/words.ts';
+import { ClusterPage } from './views/cluster.tsx';
+import { FeedsPage } from './views/feeds.tsx';
+import { InstancePage } from './views/instance.tsx';
+import { LettersPage } from './views/letters.tsx';
+import { MachinePage } from './views/machine.tsx';
+import { OverviewPage } from './views/overview.tsx';
+import { SearchPage } from './views/search.tsx';
+
+export function routeOf(place: Place) {
+  if (place.view || !place.machine) return place.view ?? 'overview';
+  return isInstance(place) ? 'instance' : 'machine';
+}
+
+/** `view` is the reply of the place's route. */
+export function Page({ place, view }: { place: Place; view: unknown }) {
+  if ((view as Partial<Missing>).isMissing) return <MissingPage place={place} />;
+  switch (routeOf(place)) {
+    case 'overview':
+      return <OverviewPage view={view as Overview} />;
+    case 'machine':
+      return <MachinePage view={view as MachineView} place={place} />;
+    case 'instance':
+      return <InstancePage view={view as InstanceView} />;
+    case 'search':
+      return <SearchPage view={view as SearchView} place={place} />;
+    case 'dead-letters':
+      return <LettersPage view={view as LettersView} place={place} />;
+    case 'feeds':
+      return <FeedsPage view={view as FeedsView} />;
+    case 'cluster':
+      return <ClusterPage view={view as ClusterView} />;
+  }
+}
+
+function MissingPage({ place }: { place: Place }) {
+  const { machine = '', key, node } = place;
+  const isOne = isInstance(place);
+  const why = kindOf(machine)
+    ? 'It was never created, it was forgotten, or no node serves its kind.'
+    : 'It has ended, or it never ran.';
+  return (
+    <>
+      <Heading
+        title={key ?? node ?? titleOf(machine)}
+        above={isOne && <a href={href({ machine })}>{titleOf(machine)}</a>}
+      />
+      <div class="card">
+        <Empty icon="search" title="Not found">
+          {isOne ? why : 'No node runs this machine now.'}
+        </Empty>
+      </div>
+    </>
+  );
+}

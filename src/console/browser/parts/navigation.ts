@@ -1,0 +1,44 @@
+/** Keeps the current place in the address bar. */
+import { useEffect, useState } from 'preact/hooks';
+import { addressOf, type Place, placeAt, placeInQuery } from '../../protocol/place.ts';
+
+export const BASE = document.documentElement.dataset.base ?? '';
+
+export const href = (place: Place): string => BASE + addressOf(place);
+
+export const entityAt = (kind: string, key: string): Place => ({ machine: `entity:${kind}`, key });
+
+export function go(target: Place | string, { replaces = false } = {}): void {
+  const address = typeof target === 'string' ? target : href(target);
+  history[replaces ? 'replaceState' : 'pushState'](null, '', address);
+  dispatchEvent(new PopStateEvent('popstate'));
+}
+
+function currentPlace(): Place {
+  // Up to 0.2.0, `chartmesh page` kept the place in the fragment.
+  const bookmarked = placeInQuery(new URLSearchParams(location.hash.slice(1)));
+  if (bookmarked.machine) history.replaceState(null, '', href(bookmarked));
+  return placeAt(location.pathname.slice(BASE.length), new URLSearchParams(location.search)) ?? {};
+}
+
+function followLink(event: MouseEvent): void {
+  const { target, button, ctrlKey, metaKey, shiftKey, altKey } = event;
+  const address = target instanceof Element && target.closest('a')?.getAttribute('href');
+  if (!address || button !== 0 || ctrlKey || metaKey || shiftKey || altKey) return;
+  event.preventDefault();
+  go(address);
+}
+
+export function usePlace(): Place {
+  const [place, setPlace] = useState(currentPlace);
+  useEffect(() => {
+    const update = () => setPlace(currentPlace());
+    addEventListener('popstate', update);
+    addEventListener('click', followLink);
+    return () => {
+      removeEventListener('popstate', update);
+      removeEventListener('click', followLink);
+    };
+  }, []);
+  return place;
+}

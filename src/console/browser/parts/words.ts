@@ -1,0 +1,107 @@
+/** Formats numbers, times and names. */
+
+export const number = new Intl.NumberFormat('en').format;
+
+const compact = new Intl.NumberFormat('en', { notation: 'compact' }).format;
+
+/** `9,475`, then `30K`: the box of a state has room for five characters beside its name. */
+export const shortNumber = (count: number): string =>
+  count < 10_000 ? number(count) : compact(count);
+
+export const counted = (count: number, one: string, several = `${one}s`): string =>
+  `${number(count)} ${count === 1 ? one : several}`;
+
+/** Each unit with its size and the duration from which it is used, in seconds. */
+const UNITS = [
+  ['d', 86_400, 86_400],
+  ['h', 3_600, 6_000],
+  ['min', 60, 60],
+] as const;
+
+/** `90 min`, then `1.6 h`. */
+export function span(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1_000));
+  const [unit, size] = UNITS.find(([, , from]) => seconds >= from) ?? ['s', 1];
+  const value = seconds / size;
+  return `${size <= 60 || value >= 10 ? Math.floor(value) : Math.floor(value * 10) / 10} ${unit}`;
+}
+
+/** Like `span`, with milliseconds below a second. */
+export const duration = (ms: number): string =>
+  ms < 1_000 ? `${Math.max(0, Math.round(ms))} ms` : span(ms);
+
+/** A delay that is late by less may have fired since the last poll. */
+export const OVERDUE_MS = 3_000;
+
+/** `in 1:05`, `in 29 d` or `2 min late`. */
+export function countdown(leftMs: number): string {
+  if (-leftMs > OVERDUE_MS) return `${span(-leftMs)} late`;
+  const seconds = Math.max(0, Math.ceil(leftMs / 1_000));
+  if (seconds >= 600) return `in ${span(seconds * 1_000)}`;
+  return `in ${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, '0')}`;
+}
+
+export const timeOfDay = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' }).format;
+export const day = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium' }).format;
+
+export const NODE_CHARTS: Readonly<Record<string, string>> = {
+  'node:cluster': 'Node lifecycle',
+  'node:peer': 'Peers',
+  'node:seed': 'Seeds',
+};
+
+export const titleOf = (machine: string): string =>
+  NODE_CHARTS[machine] ?? machine.slice(machine.indexOf(':') + 1);
+
+const DIRECTION_MARKS = /\p{Bidi_Control}/gu;
+const codeOf = (mark: string) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`;
+
+/** Direction marks would reverse the text around them, and make two keys look alike. */
+export const escapeDirectionMarks = (text: string): string => text.replace(DIRECTION_MARKS, codeOf);
+
+interface Target {
+  readonly machine: string;
+  readonly key: string;
+  readonly nodeName: string | null;
+  readonly status: string;
+}
+
+/** The command that acts on an instance. Null if no command can. */
+export function commandFor({ machine, key, nodeName, status }: Target): string | null {
+  const [, type, kind] = /^(entity|actor):([^/]+)$/.exec(machine) ?? [];
+  if (!kind || (status !== 'active' && status !== 'halted')) return null;
+  const target = quoted(type === 'actor' ? `${kind}/${key}@${nodeName}` : `${kind}/${key}`);
+  return `npx chartmesh ${status === 'halted' ? `retry ${target}` : `send ${target} EVENT`}`;
+}
+
+/** Keys come from the users of a service, and must not become commands of a POSIX shell. */
+function quoted(word: string): string {
+  if (/^[\w@:./-]+$/.test(word)) return word;
+  // Direction marks are shown as escapes, which bash and zsh read in `$'...'`.
+  const escaped = (mark: string) => `'$'${codeOf(mark)}''`;
+  return `'${word.replaceAll("'", "'\\''").replace(DIRECTION_MARKS, escaped)}'`;
+}
+
+/** Parses JSON that a user has typed. @throws Error, whose message names the field `what` */
+export function parseJson(text: string, what: string): unknown {
+  try {
+    return JSON.parse(text, (_, value: unknown) => {
+      if (Number.isInteger(value) && !Number.isSafeInteger(value)) {
+        throw new RangeError('a long integer would be rounded, so write it as a string');
+      }
+      return value;
+    });
+  } catch (error) {
+    throw new Error(`${what} cannot be read as JSON: ${messageOf(error)}`);
+  }
+}
+
+/** Like `parseJson`, for an object. An empty text is an empty object. */
+export function parseObject(text: string, what: string): object {
+  const value = text.trim() === '' ? {} : parseJson(text, what);
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value;
+  throw new Error(`${what} must be a JSON object, such as { "reason": "duplicate" }`);
+}
+
+export const messageOf = (error: unknown): string =>
+  error instanceof Error ? error.message : String(error);

@@ -1,0 +1,154 @@
+/** The nodes, their links, and their latest events. */
+import { useMemo } from 'preact/hooks';
+import type { ClusterView, Headline } from '../../protocol/views.ts';
+import { Age, Badge, Card, Empty, Heading, Scroller } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+import { counted, NODE_CHARTS, number } from '../parts/words.ts';
+import { Problems } from './problems.tsx';
+
+type Nodes = ClusterView['nodes'];
+
+const LINKS: Readonly<Record<string, readonly [look: string, text: string]>> = {
+  '.': ['good', 'connected'],
+  s: ['warn', 'silent'],
+  x: ['alarm', 'down'],
+  g: ['plain', 'connecting'],
+  l: ['plain', 'left'],
+  i: ['plain', 'idle'],
+  '?': ['plain', 'unknown'],
+};
+/** Up to this many nodes, the cells of the matrix have room for words. */
+const FEW = 5;
+const ROUTINE = /^(node\.up|peer\.fresh|guest\.|store\.recovered|health\.changed|seed\.self)/;
+
+export function ClusterPage({ view: { nodes, problems, news } }: { view: ClusterView }) {
+  const letters = nodes.map(({ links }) => links).join('');
+  const [all, connected] = [letters.length - nodes.length, letters.split('.').length - 1];
+  const charts = Object.entries(NODE_CHARTS).map(([machine, title]) => (
+    <a key={machine} class="button" href={href({ machine })}>
+      {title}
+    </a>
+  ));
+  const shape = `${nodes.map(({ id }) => id)} ${letters}`;
+  // biome-ignore lint/correctness/useExhaustiveDependencies: 100 nodes have 10,000 cells
+  const matrix = useMemo(() => <Matrix nodes={nodes} />, [shape]);
+  return (
+    <>
+      <Heading title="Cluster" actions={charts}>
+        <span>{counted(nodes.length, 'node')}</span>
+        {all > 0 && <span>{`${number(connected)} of ${number(all)} links connected`}</span>}
+      </Heading>
+      <Problems problems={problems} />
+      <div class="columns">
+        <div class="stack">
+          {nodes.length > 1 && (
+            <Card title="Links" aside={<span class="soft">A row is what one node sees</span>}>
+              {matrix}
+            </Card>
+          )}
+          <Card title="Nodes">
+            <NodeTable nodes={nodes} />
+          </Card>
+        </div>
+        <Card title="Latest events">
+          {news.length === 0 && <Empty icon="check" title="No events yet" />}
+          <ol class="news">
+            {news.map((item) => (
+              <NewsItem key={`${item.at} ${item.text}`} {...item} />
+            ))}
+          </ol>
+        </Card>
+      </div>
+    </>
+  );
+}
+
+function NodeTable({ nodes }: { nodes: Nodes }) {
+  return (
+    <table>
+      <thead>
+        <tr>
+          <th>Node</th>
+          <th class="numeric">In memory</th>
+          <th class="numeric">Up for</th>
+        </tr>
+      </thead>
+      <tbody>
+        {nodes.map(({ id, upSince, instances }) => (
+          <tr key={id}>
+            <td>
+              <a class="link" href={href({ machine: 'node:cluster', node: id })}>
+                {id}
+              </a>{' '}
+              {instances === null && <Badge tone="alarm">no answer</Badge>}
+            </td>
+            <td class="numeric">{instances === null ? '–' : number(instances)}</td>
+            <td class="numeric">{upSince === null ? '–' : <Age since={upSince} />}</td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Matrix({ nodes }: { nodes: Nodes }) {
+  const isFew = nodes.length <= FEW;
+  return (
+    <Scroller label="Links between the nodes">
+      <table class={isFew ? 'matrix' : 'matrix dense'}>
+        <thead>
+          <tr>
+            <td />
+            {nodes.map(({ id, name }) => (
+              <th key={id} scope="col">
+                <span>{name}</span>
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {nodes.map((from) => (
+            <tr key={from.id}>
+              <th scope="row">{from.name}</th>
+              {nodes.map((to, column) => {
+                const [look, text] = LINKS[from.links.charAt(column)] ?? [];
+                const says = `${from.name} sees ${to.name}: ${text}`;
+                // The keyboard skips the healthy links of a large cluster.
+                const tabIndex = isFew || look === 'warn' || look === 'alarm' ? 0 : -1;
+                const link = href({ machine: 'node:peer', key: to.id, node: from.id });
+                return (
+                  <td key={to.id}>
+                    {look && (
+                      <a
+                        class={look}
+                        href={link}
+                        title={says}
+                        aria-label={says}
+                        tabIndex={tabIndex}
+                      >
+                        {isFew ? text : look === 'warn' ? '!' : look === 'alarm' && '×'}
+                      </a>
+                    )}
+                  </td>
+                );
+              })}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </Scroller>
+  );
+}
+
+function NewsItem({ type, text, nodes, at, times }: Headline) {
+  const reporters = nodes.length > 3 ? `${nodes.length} nodes` : nodes.join(', ');
+  return (
+    <li class={ROUTINE.test(type) ? '' : 'notable'}>
+      <div>
+        <p title={text}>{text}</p>
+        <small>{`${times > 1 ? `${number(times)} like this, ` : ''}reported by ${reporters}`}</small>
+      </div>
+      <Age since={at} />
+    </li>
+  );
+}

@@ -1,0 +1,142 @@
+/** The filters and the order of a machine's table. They are part of the address. */
+import { useState } from 'preact/hooks';
+import { kindOf, type Place } from '../../protocol/place.ts';
+import type { MachineView } from '../../protocol/views.ts';
+import { go, href } from '../parts/navigation.ts';
+import { span } from '../parts/words.ts';
+
+type Choice = readonly [value: string, label: string];
+
+const STATUSES: readonly Choice[] = [
+  ['', 'All'],
+  ['active', 'Active'],
+  ['halted', 'Halted'],
+  ['done', 'Finished'],
+];
+const AGES_MS = [60_000, 600_000, 3_600_000, 86_400_000, 604_800_000];
+
+export function Filters({ view, place }: { view: MachineView; place: Place }) {
+  const changed = (changes: Place): Place => ({ ...place, after: undefined, ...changes });
+  const [field, setField] = useState(place.field ?? view.fields[0]);
+  const isStored = kindOf(view.machine) !== undefined;
+  const ages = [...new Set([...AGES_MS, Number(place.older ?? AGES_MS[0])])];
+  const states = view.states.map(({ id, path }): Choice => [id, path]);
+  const order = 'sort' in view.page ? view.page.sort : (place.sort ?? '@key');
+  return (
+    <div class="filters">
+      {isStored && (
+        <div class="segments">
+          {STATUSES.map(([status, label]) => (
+            <a
+              key={status}
+              href={href(changed({ status, cause: undefined }))}
+              aria-current={status === (place.status ?? '')}
+            >
+              {label}
+            </a>
+          ))}
+        </div>
+      )}
+      <Select
+        label="State"
+        value={place.state}
+        choices={[['', 'Any state'], ...states]}
+        choose={(state) => go(changed({ state }))}
+      />
+      <Select
+        label="Time in state"
+        value={place.older}
+        choices={[['', 'Any age'], ...ages.map((ms): Choice => [`${ms}`, `Over ${span(ms)}`])]}
+        choose={(older) => go(changed({ older }))}
+      />
+      {isStored && (
+        <Select
+          label="Order"
+          value={`${place.descending && order !== '@age' ? '-' : '+'}${order}`}
+          choices={ordersOf(view, place)}
+          choose={(value) =>
+            go(changed({ sort: value.slice(1), descending: value[0] === '-' ? '1' : undefined }))
+          }
+        />
+      )}
+      {view.fields.length > 0 && (
+        <form
+          key={`${place.field} ${place.value}`}
+          class="where"
+          onSubmit={(event) => {
+            event.preventDefault();
+            const data = new FormData(event.currentTarget);
+            const value = String(data.get('value'));
+            go(changed({ field: value && field, value, sort: undefined }));
+          }}
+        >
+          <select
+            name="field"
+            aria-label="Indexed field"
+            value={field}
+            onChange={(event) => setField(event.currentTarget.value)}
+          >
+            {view.fields.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+          <input
+            name="value"
+            defaultValue={place.value ?? ''}
+            aria-label="Value of the indexed field"
+            placeholder="equals …"
+            autocomplete="off"
+            spellcheck={false}
+          />
+          <button type="submit" class="button">
+            Filter
+          </button>
+        </form>
+      )}
+      {place.cause && (
+        <p class="chip">
+          <span title={place.cause}>Error: {place.cause}</span>
+          <a href={href(changed({ cause: undefined }))} aria-label="Remove the filter by error">
+            ×
+          </a>
+        </p>
+      )}
+    </div>
+  );
+}
+
+function ordersOf({ sorts }: MachineView, { field, status = 'halted' }: Place): readonly Choice[] {
+  const usable = sorts.filter(({ within }) => within === null || within === field);
+  // The store orders by age only without an index and for these statuses.
+  const byAge: readonly Choice[] = !field && status === 'halted' ? [['+@age', 'Oldest first']] : [];
+  return [
+    ...byAge,
+    ...['@key', ...usable.map(({ name }) => name)].flatMap((name): Choice[] => [
+      [`+${name}`, `By ${name.replace('@', '')} ↑`],
+      [`-${name}`, `By ${name.replace('@', '')} ↓`],
+    ]),
+  ];
+}
+
+interface SelectProps {
+  label: string;
+  value: string | undefined;
+  choices: readonly Choice[];
+  choose(value: string): void;
+}
+
+function Select({ label, value = '', choices, choose }: SelectProps) {
+  return (
+    <select
+      aria-label={label}
+      value={value}
+      onChange={(event) => choose(event.currentTarget.value)}
+    >
+      {choices.map(([each, text]) => (
+        <option key={each} value={each}>
+          {text}
+        </option>
+      ))}
+    </select>
+  );
+}

@@ -1,0 +1,181 @@
+/** One entity or actor: why it waits, its path on the chart, its timeline and its context. */
+import { useState } from 'preact/hooks';
+import { kindOf } from '../../protocol/place.ts';
+import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { type Entity, ForgetDialog, RetryDialog, SendDialog } from '../actions/entity-dialogs.tsx';
+import { RepairDialog } from '../actions/repair-dialog.tsx';
+import { PathChart } from '../chart/path-chart.tsx';
+import { Age, Badge, Card, EntityLink, Heading, Icon, type Tone } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+import { get } from '../parts/requests.ts';
+import { useSession } from '../parts/session.ts';
+import { Tree } from '../parts/tree.tsx';
+import { commandFor, duration, messageOf, titleOf } from '../parts/words.ts';
+import { Letters } from './letters.tsx';
+import { TimelineCard, useTimeline } from './timeline.tsx';
+import { WaitingCard } from './waiting.tsx';
+
+const BADGES: Readonly<Record<Status | 'blocked', readonly [Tone, string]>> = {
+  active: ['live', 'Active'],
+  blocked: ['warn', 'Blocked'],
+  done: ['plain', 'Finished'],
+  halted: ['alarm', 'Halted'],
+  unreadable: ['alarm', 'Unreadable'],
+  error: ['alarm', 'Failed'],
+  stopped: ['plain', 'Stopped'],
+};
+
+export function InstancePage({ view }: { view: InstanceView }) {
+  const { machine, key, status, parent, letters } = view;
+  const kind = kindOf(machine);
+  const entity = kind === undefined ? null : { kind, key };
+  const timeline = useTimeline(view);
+  const [marked, setMarked] = useState<number>();
+  const [tone, label] = BADGES[view.blocker && status === 'active' ? 'blocked' : status];
+  const command = useSession().showsCommands && commandFor(view);
+  return (
+    <>
+      <Heading
+        title={view.title}
+        above={<a href={href({ machine })}>{titleOf(machine)}</a>}
+        badge={<Badge tone={tone}>{label}</Badge>}
+        actions={entity && <Actions view={view} entity={entity} />}
+      >
+        <span>
+          <b>{view.state}</b> {status === 'done' ? 'reached' : 'for'} <Age since={view.since} />
+          {status === 'done' && ' ago'}
+          {view.expectedMs !== null && `, expected within ${duration(view.expectedMs)}`}
+        </span>
+        {parent && (
+          <span>
+            child of <EntityLink link={parent} />
+          </span>
+        )}
+        {view.oldVersion !== null && <span>stored with the old version {view.oldVersion}</span>}
+        {view.nodeName && <span>on {view.nodeName}</span>}
+      </Heading>
+      <Verdict view={view} entity={entity} />
+      <div class="columns instance">
+        <Card title="Path" class="chart" aside={<Legend isOpen={status === 'active'} />}>
+          <PathChart
+            view={view}
+            transitions={timeline.transitions}
+            marked={timeline.transitions.find(({ seq }) => seq === marked)}
+          />
+        </Card>
+        <div class="stack">
+          <WaitingCard view={view} entity={entity} />
+          <TimelineCard view={view} timeline={timeline} mark={setMarked} />
+          <Data view={view} isEntity={entity !== null} />
+          {letters.length > 0 && (
+            <Card title="Dead letters">
+              <Letters machine={machine} letters={letters} showsEntity={false} />
+            </Card>
+          )}
+          {command && (
+            <Card title="Command line">
+              <code class="copyable">{command}</code>
+            </Card>
+          )}
+        </div>
+      </div>
+    </>
+  );
+}
+
+function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
+  const { may } = useSession();
+  const isHalted = view.status === 'halted';
+  const types = view.events.map(({ type }) => type);
+  return (
+    <>
+      {(view.status === 'active' || (isHalted && may('retry'))) && (
+        <ActionButton right="send" dialog={<SendDialog {...{ entity, types, isHalted }} />}>
+          Send event
+        </ActionButton>
+      )}
+      {view.halted !== null && (
+        <ActionButton right="repair" dialog={<RepairDialog entity={entity} />}>
+          Repair
+        </ActionButton>
+      )}
+      <ActionButton right="forget" look="danger" dialog={<ForgetDialog entity={entity} />}>
+        Forget
+      </ActionButton>
+    </>
+  );
+}
+
+/** The first line for support: why the entity does not advance. */
+function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }) {
+  const { halted, blocker, status } = view;
+  const cause = halted === null ? blocker : entity && { ...entity, error: halted };
+  if (!cause) return null;
+  return (
+    <div class={`verdict ${halted === null ? 'warn' : 'alarm'}`}>
+      <Icon name="alert" />
+      <p>
+        {halted === null ? (
+          <>
+            Waiting for <EntityLink link={cause} />, which is halted:{' '}
+          </>
+        ) : status === 'unreadable' ? (
+          'Its stored record does not fit the machine: '
+        ) : (
+          'Halted after an error: '
+        )}
+        <bdi class="error">{cause.error}</bdi>
+      </p>
+      {status !== 'unreadable' && (
+        <ActionButton
+          right="retry"
+          look="primary"
+          dialog={<RetryDialog entity={cause} error={cause.error} />}
+        >
+          Retry
+        </ActionButton>
+      )}
+    </div>
+  );
+}
+
+function Legend({ isOpen }: { isOpen: boolean }) {
+  return (
+    <p class="legend">
+      <span class="taken">taken</span>
+      {isOpen && <span class="possible">possible next</span>}
+    </p>
+  );
+}
+
+function Data({ view, isEntity }: { view: InstanceView; isEntity: boolean }) {
+  const { may, notify } = useSession();
+  const [revealed, setRevealed] = useState<Revealed>();
+  const { context, output } = revealed ?? view;
+  const toggle = () => {
+    if (revealed) return setRevealed(undefined);
+    const { machine, key } = view;
+    get<Revealed>('reveal', { machine, key }).then(setRevealed, (error) =>
+      notify(messageOf(error)),
+    );
+  };
+  const hasHidden = JSON.stringify([view.context, view.output]).includes('[hidden]');
+  const button = isEntity && may('reveal') && hasHidden && (
+    <button type="button" class="button small" onClick={toggle}>
+      {revealed ? 'Hide values, and resume updates' : 'Reveal hidden values'}
+    </button>
+  );
+  return (
+    <>
+      {output !== undefined && (
+        <Card title="Output">
+          <Tree value={output} />
+        </Card>
+      )}
+      <Card title="Context" aside={button}>
+        <Tree value={context} />
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,162 @@
+/** A kind, or another machine: its chart with counts, and a table of its instances. */
+import { kindOf, type Place } from '../../protocol/place.ts';
+import type { Insight, MachineView, StateTotal } from '../../protocol/views.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { ForgetAllDialog, RetryAllDialog, SendAllDialog } from '../actions/bulk-actions.tsx';
+import { CountsChart } from '../chart/counts-chart.tsx';
+import { Age, Card, Empty, Heading } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+import { counted, duration, number, titleOf } from '../parts/words.ts';
+import { Filters } from './filters.tsx';
+import { Pager } from './pager.tsx';
+import { Problems } from './problems.tsx';
+import { Rows } from './rows.tsx';
+
+export function MachinePage({ view, place }: { view: MachineView; place: Place }) {
+  const { machine, total, nodes, halted, oldVersions, page } = view;
+  const isStored = kindOf(machine) !== undefined;
+  const [, owner] = /^(entity:[^/]+)\//.exec(machine) ?? [];
+  const state = view.states.find(({ id }) => id === place.state);
+  const size = isStored ? counted(total, 'entity', 'entities') : `${number(total)} running`;
+  return (
+    <>
+      <Heading
+        title={titleOf(machine)}
+        above={machine.startsWith('node:') && <a href={href({ view: 'cluster' })}>Cluster</a>}
+      >
+        <span>{`${size} on ${counted(nodes, 'node')}`}</span>
+        {halted > 0 && <span>{`${number(halted)} halted`}</span>}
+        {oldVersions > 0 && <span>{`${number(oldVersions)} of an older version`}</span>}
+      </Heading>
+      {owner && (
+        <p class="callout">
+          This child machine is stored inside its entity, so only entities in memory are counted
+          here. The page of each of the{' '}
+          <a class="link" href={href({ machine: owner })}>
+            {titleOf(owner)}
+          </a>{' '}
+          shows its child machines, also while it sleeps.
+        </p>
+      )}
+      <Problems problems={view.problems} />
+      <div class="columns">
+        <Card
+          title="Chart"
+          class="chart"
+          aside={<span class="soft">Select a state to filter</span>}
+        >
+          <CountsChart view={view} place={place} />
+        </Card>
+        <div class="stack">
+          {state && state.count > 0 && !state.isFinal && (
+            <StateFacts state={state} insight={view.insight} />
+          )}
+          <Card
+            title={isStored ? 'Entities' : 'Instances'}
+            aside={isStored && 'rows' in page && <BulkButtons view={view} place={place} />}
+          >
+            <Filters view={view} place={place} />
+            <Table view={view} place={place} />
+          </Card>
+        </div>
+      </div>
+    </>
+  );
+}
+
+function BulkButtons({ view, place }: { view: MachineView; place: Place }) {
+  const filter = { ...place, after: undefined, sort: undefined, descending: undefined };
+  const { state, status, older, value } = place;
+  // As with the commands, only a filter selects many: one click must not reach a whole kind.
+  if (!(state || status || older || value)) return null;
+  return (
+    <div class="buttons">
+      {view.halted > 0 && (status ?? 'halted') === 'halted' && (
+        <ActionButton right="retry" look="small" dialog={<RetryAllDialog place={filter} />}>
+          Retry all
+        </ActionButton>
+      )}
+      {(status ?? 'active') === 'active' && (
+        <ActionButton right="send" look="small" dialog={<SendAllDialog place={filter} />}>
+          Send to all
+        </ActionButton>
+      )}
+      <ActionButton right="forget" look="small danger" dialog={<ForgetAllDialog place={filter} />}>
+        Forget all
+      </ActionButton>
+    </div>
+  );
+}
+
+function Table({ view: { page }, place }: { view: MachineView; place: Place }) {
+  if ('failure' in page) {
+    return (
+      <Empty icon="alert" title="The list cannot be read">
+        {page.failure}
+      </Empty>
+    );
+  }
+  const none = page.next === null ? 'Nothing matches' : 'No match on this page';
+  return (
+    <>
+      {page.rows.length > 0 ? <Rows rows={page.rows} /> : <Empty icon="search" title={none} />}
+      <Pager place={place} next={page.next} />
+    </>
+  );
+}
+
+function StateFacts({ state, insight }: { state: StateTotal; insight: Insight | null }) {
+  const { path, count, oldest, stuck, isAtLeast, usualMs, declaredMs } = state;
+  const expectedMs = declaredMs ?? usualMs;
+  return (
+    <Card title={path} class="state-facts">
+      <dl class="figures">
+        <div>
+          <dt>In this state</dt>
+          <dd>{number(count)}</dd>
+        </div>
+        <div>
+          <dt>Oldest</dt>
+          <dd>{oldest !== null && <Age since={oldest} />}</dd>
+        </div>
+        {expectedMs !== null && (
+          <div>
+            <dt>{declaredMs === null ? '90% leave within' : 'Should take'}</dt>
+            <dd>{duration(expectedMs)}</dd>
+          </div>
+        )}
+        {stuck > 0 && (
+          <div class="warn">
+            <dt>Stuck</dt>
+            <dd>{`${number(stuck)}${isAtLeast ? '+' : ''}`}</dd>
+          </div>
+        )}
+      </dl>
+      {insight?.shared.map(({ field, value, stuck: [same, all], others }) => (
+        <p key={field} class="callout warn">
+          In common: <b>{`${field} ${value}`}</b>, in{' '}
+          {`${same} of ${all} sampled stuck instances, and in ${others[0]} of ${others[1]} others.`}
+        </p>
+      ))}
+      {insight?.came && <Arrivals {...insight.came} />}
+    </Card>
+  );
+}
+
+function Arrivals({ first, counts }: NonNullable<Insight['came']>) {
+  const most = Math.max(...counts);
+  const bars = counts.map((count, at) => `M${at * 10},40v${(-40 * count) / most}h8.5V40z`);
+  return (
+    <figure class="arrivals">
+      <svg viewBox={`0 0 ${counts.length * 10} 40`} preserveAspectRatio="none" aria-hidden="true">
+        <path d={bars.join('')} />
+      </svg>
+      <figcaption>
+        <span>
+          entered <Age since={first} /> ago
+        </span>
+        <span>now</span>
+      </figcaption>
+    </figure>
+  );
+}

@@ -1,0 +1,89 @@
+/** The first view: what is broken, and what each kind is doing. */
+import type { MachineSummary, Overview } from '../../protocol/views.ts';
+import { Badge, Empty, Heading } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+import { counted, number, titleOf } from '../parts/words.ts';
+import { Problems } from './problems.tsx';
+
+const MAX_STATES = 6;
+
+export const summaryOf = (problems: number): string =>
+  problems === 0 ? 'No problems' : counted(problems, 'problem');
+
+export function OverviewPage({ view: { problems, machines } }: { view: Overview }) {
+  return (
+    <>
+      <Heading
+        title="Overview"
+        badge={
+          <Badge tone={problems.length > 0 ? 'alarm' : 'good'}>{summaryOf(problems.length)}</Badge>
+        }
+      />
+      <Problems problems={problems} />
+      {machines.length === 0 && (
+        <div class="card">
+          <Empty icon="chart" title="No entities or actors yet">
+            A kind appears here as soon as a node serves it.
+          </Empty>
+        </div>
+      )}
+      <div class="tiles">
+        {machines.map((summary) => (
+          <Tile key={summary.machine} {...summary} />
+        ))}
+      </div>
+    </>
+  );
+}
+
+function Tile({ machine, total, halted, states }: MachineSummary) {
+  const occupied = states.filter(({ count }) => count > 0);
+  const ends = occupied.filter(({ isTop, isFinal }) => isTop && isFinal);
+  const finished = ends.reduce((sum, { count }) => sum + count, 0);
+  const open = occupied.filter((state) => state.isLeaf && !ends.includes(state));
+  const most = Math.max(1, ...open.map(({ count }) => count));
+  const largest = open.toSorted((a, b) => b.count - a.count).slice(0, MAX_STATES);
+  return (
+    <section class="card tile" aria-label={titleOf(machine)}>
+      <div class="card-head">
+        <h2>
+          <a href={href({ machine })}>{titleOf(machine)}</a>
+        </h2>
+        {halted > 0 && (
+          <a href={href({ machine, status: 'halted' })}>
+            <Badge tone="alarm">{`${number(halted)} halted`}</Badge>
+          </a>
+        )}
+      </div>
+      <p class="figure">
+        <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}
+      </p>
+      <ul class="bars">
+        {open
+          .filter((state) => largest.includes(state))
+          .map(({ id, path, count, stuck }) => (
+            <li key={id}>
+              <a href={href({ machine, state: id })}>
+                <span>{path}</span>
+                <span class={stuck > 0 ? 'bar stuck' : 'bar'}>
+                  <i style={{ width: `${(100 * count) / most}%` }} />
+                </span>
+                <span>{number(count)}</span>
+              </a>
+            </li>
+          ))}
+        {open.length > largest.length && (
+          <li class="soft">and {counted(open.length - largest.length, 'more state')}</li>
+        )}
+      </ul>
+      <p class="ends">
+        {ends.length === 0 && 'None finished'}
+        {ends.map(({ id, path, count }) => (
+          <a key={id} href={href({ machine, state: id })}>
+            <b>{number(count)}</b> {path}
+          </a>
+        ))}
+      </p>
+    </section>
+  );
+}

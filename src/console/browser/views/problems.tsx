@@ -1,0 +1,42 @@
+/** A list of problems, each with its link and its action. */
+import type { Problem } from '../../protocol/views.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { RetryAllDialog } from '../actions/bulk-actions.tsx';
+import { Age, Icon } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+
+/** Work has stopped, and does not resume by itself. */
+const SEVERE: readonly Problem['kind'][] = ['halted', 'unreadable', 'unserved', 'lost', 'cut'];
+
+export function Problems({ problems }: { problems: readonly Problem[] }) {
+  if (problems.length === 0) return null;
+  return (
+    <ul class="card problems" aria-label="Problems">
+      {problems.map(({ kind, title, detail, since, place }) => (
+        <li key={`${kind} ${title.replace(/[\d,]+/, '')} ${place.cause}`}>
+          <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
+            <Icon name="alert" />
+          </span>
+          <div>
+            <strong>
+              {place.machine || place.view ? <a href={href(place)}>{title}</a> : title}
+            </strong>
+            <p>{detail}</p>
+          </div>
+          {since !== null && (
+            <span class="when">
+              {kind !== 'refused' && 'for '}
+              <Age since={since} />
+              {kind === 'refused' && ' ago'}
+            </span>
+          )}
+          {kind === 'halted' && place.cause && (
+            <ActionButton right="retry" dialog={<RetryAllDialog place={place} />}>
+              Retry all
+            </ActionButton>
+          )}
+        </li>
+      ))}
+    </ul>
+  );
+}

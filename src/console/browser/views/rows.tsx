@@ -1,0 +1,56 @@
+/** A table of instances. */
+import { kindOf } from '../../protocol/place.ts';
+import type { Row } from '../../protocol/views.ts';
+import { Age, Badge } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+
+export function placeOfRow({ machine, key, node }: Row) {
+  // An entity may move, so its address has no node.
+  return { machine, key, node: kindOf(machine) === undefined ? (node ?? undefined) : undefined };
+}
+
+export function Rows({ rows }: { rows: readonly Row[] }) {
+  const hasNodes = rows.some(({ machine }) => machine.startsWith('actor:'));
+  return (
+    <table class="rows">
+      <thead>
+        <tr>
+          <th>Key</th>
+          <th>State</th>
+          {hasNodes && <th>Node</th>}
+          <th class="numeric">For</th>
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row) => (
+          <tr key={`${row.key} ${placeOfRow(row).node}`}>
+            <td>
+              <a class="link key" href={href(placeOfRow(row))} title={row.title}>
+                <bdi>{row.title}</bdi>
+              </a>
+            </td>
+            <td>
+              <span class={row.isFinished ? 'soft' : ''}>{row.state}</span>{' '}
+              {row.halted !== null && <Badge tone="alarm">halted</Badge>}
+              {row.blocker && <Badge tone="warn">blocked</Badge>}
+              <Cause row={row} />
+            </td>
+            {hasNodes && <td class="soft">{row.nodeName}</td>}
+            <td class="numeric soft">
+              <Age since={row.since} />
+            </td>
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function Cause({ row: { halted, blocker } }: { row: Row }) {
+  const text = halted ?? (blocker && `${blocker.kind}: ${blocker.error}`);
+  return text ? (
+    <small class="cause" title={text}>
+      {text}
+    </small>
+  ) : null;
+}

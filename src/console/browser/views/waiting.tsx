@@ -1,0 +1,127 @@
+/** What an instance waits for: steps, other entities, child machines, delays and events. */
+import type { ComponentChildren } from 'preact';
+import type { InstanceView, Work } from '../../protocol/views.ts';
+import { ActionButton } from '../actions/action-button.tsx';
+import { type Entity, ResolveDialog } from '../actions/entity-dialogs.tsx';
+import { Age, Badge, Card, EntityLink, Icon, type IconName } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
+import { now } from '../parts/platform.ts';
+import { Tree } from '../parts/tree.tsx';
+import { countdown, OVERDUE_MS } from '../parts/words.ts';
+
+export function WaitingCard({ view, entity }: { view: InstanceView; entity: Entity | null }) {
+  const { work, childMachines, delays, deferred } = view;
+  const isHalted = view.halted !== null;
+  // A halted entity refuses events until it is resumed.
+  const events = view.status === 'active' ? view.events : [];
+  if ([work, childMachines, delays, deferred, events].every(({ length }) => length === 0)) {
+    return null;
+  }
+  return (
+    <Card title="Waiting for">
+      <ul class="waits">
+        {work.map((each) => (
+          <WorkItem key={each.id} work={each} entity={entity} isHalted={isHalted} />
+        ))}
+        {childMachines.map(({ id, machine, state }) => (
+          <Item key={id} icon="chart" aside={state}>
+            <a class="link" href={href({ machine })}>
+              {id}
+            </a>{' '}
+            <span class="soft">child machine</span>
+          </Item>
+        ))}
+        {delays.map(({ event, label, due, target }) => (
+          <Item
+            key={`${event} ${due}`}
+            icon="clock"
+            aside={
+              <time class={now() - due > OVERDUE_MS ? 'late' : ''}>
+                {isHalted ? 'held up' : countdown(due - now())}
+              </time>
+            }
+          >
+            <b>{label}</b> <Target target={target} />
+          </Item>
+        ))}
+        {events.length > 0 && (
+          <Item icon="event">
+            <ul class="events" aria-label="Events">
+              {events.map(({ type, target }) => (
+                <li key={type}>
+                  <b>{type}</b> <Target target={target} />
+                </li>
+              ))}
+            </ul>
+          </Item>
+        )}
+        {deferred.map(({ event, at }) => (
+          <Item key={`${event} ${at}`} icon="letter" aside={<Age since={at} />}>
+            <b>{event}</b> <span class="soft">is deferred</span>
+          </Item>
+        ))}
+      </ul>
+    </Card>
+  );
+}
+
+function Target({ target }: { target: string }) {
+  return target === '' ? null : <span class="soft">→ {target}</span>;
+}
+
+function Item(props: { icon: IconName; aside?: ComponentChildren; children: ComponentChildren }) {
+  return (
+    <li>
+      <Icon name={props.icon} />
+      <div>{props.children}</div>
+      {props.aside && <div class="aside">{props.aside}</div>}
+    </li>
+  );
+}
+
+interface WorkProps {
+  work: Work;
+  entity: Entity | null;
+  isHalted: boolean;
+}
+
+function WorkItem({ work, entity, isHalted }: WorkProps) {
+  const { name, awaited, lastError, progress, idempotencyKey, status } = work;
+  // A running attempt cannot be resolved. For a child that is halted, resolve the child's own step.
+  const isResolvable = awaited ? isHalted : idempotencyKey && (isHalted || status !== 'running');
+  const resolve = entity && isResolvable && (
+    <ActionButton right="resolve" look="small" dialog={<ResolveDialog {...{ entity, work }} />}>
+      Resolve
+    </ActionButton>
+  );
+  if (awaited) {
+    const { link, state, halted, blocker } = awaited;
+    const aside = (
+      <>
+        {state}
+        {halted !== null && <Badge tone="alarm">halted</Badge>}
+        {blocker && <Badge tone="warn">blocked</Badge>}
+        {resolve}
+      </>
+    );
+    return (
+      <Item icon="chart" aside={aside}>
+        <EntityLink link={link} />
+      </Item>
+    );
+  }
+  return (
+    <Item icon="step" aside={resolve}>
+      <b>{name}</b> <span class="soft">{attemptOf(work, isHalted)}</span>
+      {lastError !== null && !isHalted && <small class="cause">{lastError}</small>}
+      {progress !== undefined && <Tree value={{ progress }} />}
+    </Item>
+  );
+}
+
+function attemptOf({ status, attempt, retryAt }: Work, isHalted: boolean): string {
+  if (isHalted) return attempt > 0 ? `stopped after attempt ${attempt}` : 'runs after a retry';
+  if (status === 'running') return attempt > 1 ? `attempt ${attempt} is running` : 'is running';
+  if (retryAt === null) return 'waits for a permit';
+  return `attempt ${attempt + 1} ${countdown(retryAt - now())}`;
+}

@@ -1,0 +1,75 @@
+/** Finds a good drawing of a chart with `elkjs`, which the project of the user may lack. */
+import type { ElkNode } from 'elkjs/lib/elk-api.js';
+import type { Chart } from '../../inventory/chart.ts';
+import { ChartGraph, type Drawing, type Style } from './graph.ts';
+
+/** Beyond this width the page shrinks the letters. */
+const WIDTH = { wide: 640, narrow: 380 };
+
+/** ELK's drawings of one chart differ by up to a third in their width: several are tried. */
+const STYLES = {
+  wide: [1, 2, 3, 4, 5, 6, 7, 8].flatMap((seed) =>
+    [130, 80].map((labelWidth): Style => ({ isNarrow: false, labelWidth, seed })),
+  ),
+  narrow: [1, 2, 3, 4, 5, 6, 7, 8].map((seed): Style => ({ isNarrow: true, labelWidth: 70, seed })),
+};
+
+/** For drawings that would scroll sideways on a phone, although the letters have shrunk. */
+const SHORT = STYLES.narrow.map((style): Style => ({ ...style, isShort: true }));
+const MAX_NARROW = 510;
+
+export type Width = keyof typeof WIDTH;
+
+export interface Layout {
+  readonly drawing: Drawing;
+  readonly style: Style;
+}
+
+export interface Elk {
+  layout(graph: ElkNode): Promise<ElkNode>;
+}
+
+export async function layout(elk: Elk, chart: Chart, style: Style): Promise<Drawing> {
+  const graph = new ChartGraph(chart, style);
+  return graph.drawing(await elk.layout(graph.root));
+}
+
+export async function bestLayout(elk: Elk, chart: Chart, width: Width): Promise<Layout> {
+  const best = await bestOf(STYLES[width], elk, chart, WIDTH[width]);
+  const isTooWide = width === 'narrow' && best.drawing.width > MAX_NARROW;
+  return isTooWide ? bestOf(SHORT, elk, chart, WIDTH[width]) : best;
+}
+
+async function bestOf(
+  styles: readonly Style[],
+  elk: Elk,
+  chart: Chart,
+  room: number,
+): Promise<Layout> {
+  let best: (Layout & { readonly cost: number }) | undefined;
+  for (const style of styles) {
+    const drawing = await layout(elk, chart, style);
+    const cost = costOf(drawing, room, chart.states[0]?.initial ?? '');
+    if (!best || cost < best.cost) best = { drawing, style, cost };
+  }
+  if (!best) throw new Error('no style was tried');
+  return { drawing: best.drawing, style: best.style };
+}
+
+/**
+ * Width counts most, then height, then long lines with many bends. Readers begin at the top left.
+ */
+function costOf({ width, height, lines, boxes }: Drawing, room: number, initial: string): number {
+  const length = lines.reduce(
+    (sum, { points }) =>
+      sum +
+      points.slice(1).reduce((all, [x, y], index) => {
+        const [left, top] = points[index] ?? [x, y];
+        return all + Math.abs(x - left) + Math.abs(y - top);
+      }, 0),
+    0,
+  );
+  const bends = lines.reduce((sum, { points }) => sum + points.length, 0);
+  const [left = 0] = boxes[initial] ?? [];
+  return Math.max(0, width - room) * 6 + height + length / 25 + bends * 2 + left / 2;
+}

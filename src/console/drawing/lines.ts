@@ -1,0 +1,85 @@
+/** From the edges of a chart to the lines of its drawing. */
+import type { Chart, ChartEdge, ChartState } from '../../inventory/chart.ts';
+
+export interface Label {
+  readonly text: string;
+  /** The event of its delay: the page shows the remaining time instead of the text. */
+  readonly delay: string | null;
+  /** Its index in `Chart.edges`. */
+  readonly edge: number;
+}
+
+/** All edges from one state to another. */
+export interface Line {
+  readonly id: string;
+  readonly from: string;
+  readonly to: string;
+  /** Indexes in `Chart.edges`. */
+  readonly edges: readonly number[];
+  readonly labels: readonly Label[];
+}
+
+/** Leaves out edges without another state as their target: loops make a drawing hard to read. */
+export function linesOf({ states, edges }: Chart): readonly Line[] {
+  const lines = new Map<string, { -readonly [K in keyof Line]: Line[K] }>();
+  const parents = new Map(states.map(({ id, parent }) => [id, parent]));
+  for (const [index, edge] of edges.entries()) {
+    const text = `${edge.label}${conditionOf(edge, edges.slice(0, index))}`;
+    const label = { text, delay: edge.delay === null ? null : edge.event, edge: index };
+    for (const to of targetsOf(edge, parents)) {
+      if (to === edge.from) continue;
+      const id = `${edge.from}>${to}`;
+      const line = lines.get(id) ?? { id, from: edge.from, to, edges: [], labels: [] };
+      lines.set(id, line);
+      line.edges = [...line.edges, index];
+      if (!line.labels.some((known) => known.text === text)) line.labels = [...line.labels, label];
+    }
+  }
+  return [...lines.values()];
+}
+
+function conditionOf({ from, event, guard }: ChartEdge, earlier: readonly ChartEdge[]): string {
+  if (guard !== null) return ` [${guard}]`;
+  const isElse = earlier.some((edge) => edge.from === from && edge.event === event && edge.guard);
+  return isElse ? ' [else]' : '';
+}
+
+/** An edge into several regions leads to the state around them. */
+function targetsOf(
+  { from, to }: ChartEdge,
+  parents: ReadonlyMap<string, string | null>,
+): readonly string[] {
+  const [first] = to;
+  if (first === undefined || to.length === 1) return to;
+  const around = (id: string) => {
+    const found: string[] = [];
+    for (let at: string | null | undefined = id; at; at = parents.get(at)) found.push(at);
+    return found;
+  };
+  const others = to.map(around);
+  const common = around(first).find((id) => others.every((each) => each.includes(id)));
+  return common === undefined || around(from).includes(common) ? to : [common];
+}
+
+/**
+ * The states inside another one as a reader meets them: each before the states that it leads to, as
+ * far as loops allow.
+ */
+export function readingOrder(
+  parent: ChartState,
+  children: readonly ChartState[],
+  lines: readonly Line[],
+  isWithin: (id: string, outer: string) => boolean,
+): readonly ChartState[] {
+  const childAt = (id: string) => children.find((child) => isWithin(id, child.id));
+  const seen = new Set<ChartState>();
+  const order: ChartState[] = [];
+  const visit = (state: ChartState | undefined) => {
+    if (!state || seen.has(state)) return;
+    seen.add(state);
+    for (const { from, to } of lines.toReversed()) if (childAt(from) === state) visit(childAt(to));
+    order.unshift(state);
+  };
+  visit(children.find(({ id }) => id === parent.initial));
+  return [...order, ...children.filter((child) => !seen.has(child))];
+}

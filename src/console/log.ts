@@ -1,0 +1,62 @@
+/** The audit log: who has used a right, on what, and with which outcome. */
+import { fieldsOf } from '../fields.ts';
+import type { Logger as FullLogger } from '../ports.ts';
+import { printToStderr } from '../system/stderr.ts';
+import type { Place } from './protocol/place.ts';
+
+type Logger = Pick<FullLogger, 'info' | 'error'>;
+
+/** JSON keeps a key with a line break in one line. Terminals also obey the characters of C1. */
+function print(fields: object, message: string): void {
+  const escaped = (char: string) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  const json = JSON.stringify(fields).replace(/[\p{Cc}\p{Bidi_Control}\u2028\u2029]/gu, escaped);
+  printToStderr(`chartmesh: ${message} ${json}`);
+}
+
+export interface Use {
+  readonly user: string;
+  readonly action: string;
+  readonly place: Place;
+  readonly body: unknown;
+}
+
+export class ConsoleLog {
+  readonly #logger: Logger;
+
+  constructor(logger: Logger = { info: print, error: print }) {
+    this.#logger = logger;
+  }
+
+  succeeded(use: Use, result: object): void {
+    const { noEffect, done, failed } = fieldsOf(result);
+    const outcome = typeof noEffect === 'string' ? 'no effect' : 'done';
+    this.#action(use, { outcome, ...(done !== undefined && { done, failed }) });
+  }
+
+  failed(use: Use, error: string): void {
+    this.#action(use, { outcome: 'failed', error });
+  }
+
+  /** `error` is redacted. */
+  loginFailed(error: string): void {
+    this.#write('error', { type: 'console.failed', error }, 'the console cannot identify a user');
+  }
+
+  #action({ user, action, place, body }: Use, outcome: object): void {
+    const { keys, step, event } = fieldsOf(body);
+    const { machine, key, value: _, ...filter } = place;
+    const target = { kind: machine?.replace(/^entity:/, ''), key, ...filter, keys, step };
+    const fields = { user, action, ...target, event: fieldsOf(event).type, ...outcome };
+    const given = Object.entries(fields).filter(([, value]) => value !== undefined);
+    this.#write('info', { type: 'console.action', ...Object.fromEntries(given) }, 'console action');
+  }
+
+  #write(level: keyof Logger, fields: object, message: string): void {
+    try {
+      this.#logger[level](fields, message);
+    } catch {
+      // The action has happened, so its record must not be lost, nor its response.
+      print(fields, message);
+    }
+  }
+}

@@ -1,0 +1,53 @@
+/** The options of `consoleHandler`, and their checks. */
+import { InvalidConsoleOptionError } from '../errors/console.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { fieldsOf } from '../fields.ts';
+import type { Logger } from '../ports.ts';
+import type { ConsoleUser } from './access/user.ts';
+
+type Login = ConsoleUser | null | undefined;
+
+/** The options of `consoleHandler`. */
+export interface ConsoleOptions<TExtra = unknown> {
+  /**
+   * The path at which the console is mounted, such as `/ops`. The browser and the handler must see
+   * the same path, so a proxy must not strip it.
+   */
+  readonly basePath: string;
+  /**
+   * Authenticates each request, which is about one a second for each visible tab. Without a user,
+   * the response is 401 and has no data. If the function throws, or takes over 10 s, the response
+   * is 500 and the error is logged.
+   */
+  user(request: Request, extra: TExtra): Login | Promise<Login>;
+  /** Shown in the navigation, to tell clusters apart, such as `staging`. Default: `Console`. */
+  readonly title?: string | undefined;
+  /**
+   * Gets a record for each action and each `reveal`, with the user, the target and the outcome, and
+   * the errors of `user`. Events and other values are not logged. Default: lines on standard error.
+   */
+  readonly logger?: Pick<Logger, 'info' | 'error'> | undefined;
+}
+
+/** These characters need no escaping in a URL or in HTML. */
+const BASE_PATH = /^(?:\/(?!\.\.?(?:\/|$))[\w.~-]+)*\/?$/;
+
+/** @throws InvalidConsoleOptionError */
+export function checkOptions(options: unknown): void {
+  const fields = fieldsOf(options);
+  const problem = unknownName(Object.keys(fields), ['basePath', 'user', 'title', 'logger']);
+  if (problem !== null) throw new InvalidConsoleOptionError(problem);
+  const { basePath, user, title = '', logger } = fields;
+  const must = (name: string, rule: string) =>
+    new InvalidConsoleOptionError(`\`${name}\` must be ${rule}, got ${preview(fields[name])}`);
+  if (typeof basePath !== 'string' || !BASE_PATH.test(basePath)) {
+    throw must('basePath', "a path such as '/ops', of letters, digits and . _ ~ -");
+  }
+  if (typeof user !== 'function') throw must('user', 'a function that returns the user, or null');
+  if (typeof title !== 'string') throw must('title', 'a string');
+  const { info, error } = fieldsOf(logger);
+  if (logger !== undefined && (typeof info !== 'function' || typeof error !== 'function')) {
+    throw must('logger', 'an object with the methods info and error');
+  }
+}

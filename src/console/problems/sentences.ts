@@ -1,0 +1,12 @@
+/** The words that the titles of all problems share. */
+
+export const titleOf = (machine: string): string => machine.slice(machine.indexOf(':') + 1);
+
+export const several = (count: number, one: string, more = `${one}s`): string =>
+  `${count.toLocaleString('en')} ${count === 1 ? one : more}`;
+
+/** Most kinds of entities have a plural as their name. */
+export function instances(count: number, machine: string): string {
+  const title = titleOf(machine);
+  return several(count, `instance of ${title}`, title.endsWith('s') ? title : `${title}s`);
+}

@@ -1,0 +1,50 @@
+/** The replies to actions, as the handler sends them to the browser. */
+
+/** Entities or dead letters that were counted together, and that one request acts on. */
+export interface Batch {
+  /** The cursor at which they were listed; null for the first batch. */
+  readonly after: string | null;
+  readonly keys: readonly string[];
+  readonly next: string | null;
+}
+
+export interface BatchResult {
+  readonly done: number;
+  readonly noEffect: number;
+  readonly failed: number;
+  /** Those that were counted, and no longer matched when their turn came. */
+  readonly unmatched: number;
+  readonly causes: readonly {
+    readonly cause: string;
+    readonly count: number;
+    readonly ids: readonly string[];
+  }[];
+}
+
+export interface Outcome {
+  /** Why the action changed nothing. Missing if it had an effect. */
+  readonly noEffect?: string;
+}
+
+interface Difference {
+  readonly path: string;
+  readonly from: unknown;
+  readonly to: unknown;
+  readonly lostTypes?: readonly string[];
+}
+
+/** The part of a `RepairPlan` that the browser shows. */
+export interface Plan {
+  readonly stamp: string;
+  readonly differences: readonly Difference[];
+  readonly migration?: readonly Difference[];
+  readonly invocations: readonly {
+    readonly name: string;
+    readonly part: string;
+    readonly value: unknown;
+    readonly isChanged: boolean;
+    readonly doubt: string | null;
+    readonly key: { readonly value: string; readonly isNew: boolean } | null;
+  }[];
+  readonly moreEvents: number;
+}

@@ -1,0 +1,83 @@
+/** The addresses of the console. This module also runs in the browser. */
+
+const VIEWS = ['dead-letters', 'feeds', 'cluster', 'search'] as const;
+
+/** The parts of a place that filter or order a list. */
+const LIST_PARTS = [
+  ...(['state', 'status', 'cause', 'older', 'field', 'value'] as const),
+  ...(['sort', 'descending', 'after'] as const),
+];
+const PARTS = ['machine', 'key', 'node', 'q', ...LIST_PARTS] as const;
+
+/**
+ * A view and its parameters. Without `view`, it is the overview, a machine such as `entity:orders`,
+ * or one instance of that machine.
+ */
+export type Place = { readonly view?: (typeof VIEWS)[number] | undefined } & {
+  readonly [Part in (typeof PARTS)[number]]?: string | undefined;
+};
+
+/** A node's lifecycle has no key, so `node` alone also names an instance. */
+export function isInstance({ view, key, node }: Place): boolean {
+  return view === undefined && (key ?? node) !== undefined;
+}
+
+/** Undefined for an actor, a node's own chart, and a child machine inside an entity. */
+export function kindOf(machine = ''): string | undefined {
+  return /^entity:([^/]+)$/.exec(machine)?.[1];
+}
+
+export function queryOf(place: Place): URLSearchParams {
+  const parts = PARTS.map((part): [string, string] => [part, place[part] ?? '']);
+  return new URLSearchParams(parts.filter(([, value]) => value !== ''));
+}
+
+export function placeInQuery(query: URLSearchParams): Place {
+  return Object.fromEntries(
+    PARTS.flatMap((part) => (query.get(part) ? [[part, query.get(part)]] : [])),
+  );
+}
+
+/** The address of a place, relative to `basePath`. */
+export function addressOf(place: Place): string {
+  const { view, machine, key } = place;
+  const query = queryOf(place);
+  const kind = kindOf(machine);
+  const segments: string[] = [];
+  if (view !== undefined) segments.push(view);
+  else if (machine !== undefined) {
+    segments.push(...(kind === undefined ? ['machines', machine] : ['entities', kind]));
+    query.delete('machine');
+    // URLs resolve the segments `.` and `..`, so such a key stays in the query.
+    if (kind !== undefined && key && !/^\.\.?$/.test(key)) {
+      segments.push(key);
+      query.delete('key');
+    }
+  }
+  const path = segments.map((each) => encodeURIComponent(each).replaceAll('%3A', ':')).join('/');
+  const search = query.toString();
+  return `/${path}${search && `?${search}`}`;
+}
+
+/** The place at a path below `basePath`. Undefined if the console has no such page. */
+export function placeAt(path: string, query: URLSearchParams): Place | undefined {
+  const segments = decoded(path.replace(/^\/|\/$/g, '').split('/'));
+  if (segments === undefined) return undefined;
+  const [first = '', name, ...rest] = segments;
+  const place = placeInQuery(query);
+  if (name === undefined) {
+    const view = VIEWS.find((each) => each === first);
+    return view ? { ...place, view } : first === '' ? {} : undefined;
+  }
+  if (first === 'machines') return { ...place, machine: [name, ...rest].join('/') };
+  if (first !== 'entities') return undefined;
+  return { ...place, machine: `entity:${name}`, ...(rest.length > 0 && { key: rest.join('/') }) };
+}
+
+function decoded(segments: readonly string[]): readonly string[] | undefined {
+  try {
+    return segments.map(decodeURIComponent);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,321 @@
+/**
+ * The data of each view, as the handler sends it to the browser. Times are milliseconds since 1970
+ * on the handler's clock, and all values are already redacted.
+ */
+import type { Place } from './place.ts';
+
+/** The response header with the handler's time, from which the browser computes ages. */
+export const NOW_HEADER = 'chartmesh-now';
+
+/** What a user of the console may do besides reading. */
+export const RIGHTS = [
+  'retry',
+  'resolve',
+  'repair',
+  'send',
+  'forget',
+  'deadLetters',
+  'reveal',
+] as const;
+
+/**
+ * A right of a console user. `deadLetters` allows resending and discarding them, and `reveal`
+ * allows reading the redacted values of an entity. Each other right allows the action of its name.
+ */
+export type ConsoleRight = (typeof RIGHTS)[number];
+
+/** The body of every response with an error status. */
+export interface Failure {
+  readonly error: { readonly message: string; readonly hint?: string | undefined };
+}
+
+/** The navigation, which comes with every view. */
+export interface Frame {
+  readonly title: string;
+  readonly user: string;
+  readonly may: readonly ConsoleRight[];
+  /** True under `chartmesh page`, whose user has a shell. */
+  readonly showsCommands: boolean;
+  readonly problems: number;
+  readonly deadLetters: number;
+  readonly feeds: number;
+  /** Null for a user with `kinds`, who may not see the cluster. */
+  readonly nodes: number | null;
+  readonly machines: readonly {
+    readonly machine: string;
+    readonly count: number;
+    readonly hasProblems: boolean;
+  }[];
+}
+
+/** If the view cannot be read, `failure` says why, and the browser keeps what it has. */
+export interface Live<TView> {
+  readonly frame: Frame;
+  readonly view?: TView;
+  readonly failure?: string;
+}
+
+export interface Problem {
+  readonly kind:
+    | ('halted' | 'unreadable' | 'unserved' | 'dead' | 'failing' | 'late' | 'feed' | 'pile')
+    | ('silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed');
+  readonly title: string;
+  readonly detail: string;
+  /** When it began; null if that is not known. */
+  readonly since: number | null;
+  readonly place: Place;
+}
+
+export interface StateTotal {
+  readonly id: string;
+  /** The names of the state and its ancestors, such as `paying.card`. */
+  readonly path: string;
+  readonly isTop: boolean;
+  readonly isLeaf: boolean;
+  readonly isFinal: boolean;
+  readonly count: number;
+  readonly oldest: number | null;
+  readonly stuck: number;
+  /** True if counting the stuck instances ended at a limit. */
+  readonly isAtLeast: boolean;
+  readonly usualMs: number | null;
+  readonly declaredMs: number | null;
+}
+
+export interface MachineSummary {
+  readonly machine: string;
+  readonly total: number;
+  readonly halted: number;
+  readonly states: readonly StateTotal[];
+}
+
+export interface Overview {
+  readonly problems: readonly Problem[];
+  readonly machines: readonly MachineSummary[];
+}
+
+/** An entity that another one refers to. Its `kind` is null if the user may not see that kind. */
+export type Link = { readonly kind: string; readonly key: string } | { readonly kind: null };
+
+export type Status = 'active' | 'done' | 'halted' | 'unreadable' | 'error' | 'stopped';
+
+/** The halted entity that another one waits for, directly or through further entities. */
+export interface Blocker {
+  readonly kind: string;
+  readonly key: string;
+  readonly error: string;
+}
+
+export interface Row {
+  readonly machine: string;
+  readonly key: string;
+  readonly title: string;
+  readonly node: string | null;
+  readonly nodeName: string | null;
+  readonly state: string;
+  readonly since: number;
+  readonly isFinished: boolean;
+  readonly halted: string | null;
+  readonly blocker: Blocker | null;
+}
+
+export interface RowPage {
+  readonly rows: readonly Row[];
+  readonly next: string | null;
+  /** `@age`, `@key`, or one of the kind's sorts. */
+  readonly sort: string;
+}
+
+/** A value that the stuck instances of a state have, and most others do not. */
+export interface Shared {
+  /** Names of fields, joined by dots. */
+  readonly field: string;
+  readonly value: string;
+  /** How many of the sampled stuck instances, and how many of the others, have the value. */
+  readonly stuck: readonly [same: number, all: number];
+  readonly others: readonly [same: number, all: number];
+}
+
+export interface Insight {
+  readonly shared: readonly Shared[];
+  /** A histogram of when the instances that are still in the state entered it. */
+  readonly came: { readonly first: number; readonly counts: readonly number[] } | null;
+}
+
+/** All nodes have answered, and none has the machine or the instance. */
+export interface Missing {
+  readonly isMissing: true;
+}
+
+export interface MachineView extends MachineSummary {
+  readonly chart: string;
+  readonly nodes: number;
+  readonly oldVersions: number;
+  /** How often each edge of the chart was taken since the nodes started. */
+  readonly edges: Readonly<Record<number, number>>;
+  readonly fields: readonly string[];
+  readonly sorts: readonly { readonly name: string; readonly within: string | null }[];
+  readonly problems: readonly Problem[];
+  readonly insight: Insight | null;
+  readonly page: RowPage | { readonly failure: string };
+}
+
+/** The sender of an event: an entity, or the text of the option `by`. */
+export type Sender = Link | string | null;
+
+/** A halt, retry or resolution between two transitions. */
+export interface Note {
+  readonly type: string;
+  readonly at: number;
+  readonly by: Sender;
+  readonly step: string | null;
+  readonly error: string | null;
+}
+
+export interface Transition {
+  readonly seq: number;
+  readonly at: number;
+  readonly label: string;
+  readonly isFailure: boolean;
+  readonly by: Sender;
+  readonly state: string;
+  /** The ids of all states that were active afterwards. */
+  readonly active: readonly string[];
+  /** Indexes in the chart's edges. */
+  readonly edges: readonly number[];
+  readonly guards: readonly string[];
+  /** The event's fields, and what the machine emitted. Missing if there are none. */
+  readonly data?: unknown;
+  readonly omitted?: string | undefined;
+  /** What happened between the previous transition and this one. */
+  readonly notes: readonly Note[];
+}
+
+export interface Timeline {
+  /** Oldest first. */
+  readonly transitions: readonly Transition[];
+  readonly hasEarlier: boolean;
+}
+
+export interface Work {
+  /** The invocation's id, which `resolve` takes. */
+  readonly id: string;
+  readonly name: string;
+  readonly status: string;
+  readonly attempt: number;
+  readonly lastError: string | null;
+  readonly retryAt: number | null;
+  readonly idempotencyKey: string | null;
+  readonly progress?: unknown;
+  readonly awaited?: Awaited;
+}
+
+export interface Awaited {
+  readonly link: Link;
+  /** Null if the entity is hidden, missing, or cannot be read now. */
+  readonly state: string | null;
+  readonly halted: string | null;
+  readonly blocker: Blocker | null;
+}
+
+export interface Letter {
+  readonly id: string;
+  readonly key: string;
+  readonly at: number;
+  readonly reason: string;
+  readonly error: string;
+  readonly by: Sender;
+  readonly event: unknown;
+}
+
+export interface InstanceView extends Omit<Row, 'isFinished'> {
+  readonly status: Status;
+  readonly chart: string;
+  readonly oldVersion: number | null;
+  /** When each active state was entered, by its id. */
+  readonly states: Readonly<Record<string, number>>;
+  /** How long its state should take, if it has taken longer. */
+  readonly expectedMs: number | null;
+  readonly context: unknown;
+  readonly output?: unknown;
+  readonly parent: Link | null;
+  readonly work: readonly Work[];
+  readonly childMachines: readonly {
+    readonly id: string;
+    readonly machine: string;
+    readonly state: string | null;
+  }[];
+  readonly delays: readonly {
+    readonly event: string;
+    readonly label: string;
+    readonly due: number;
+    readonly target: string;
+  }[];
+  readonly events: readonly { readonly type: string; readonly target: string }[];
+  readonly deferred: readonly { readonly event: string; readonly at: number }[];
+  readonly letters: readonly Letter[];
+  /** False if the timeline has only the last transitions that a node keeps in memory. */
+  readonly hasHistory: boolean;
+  readonly timeline: Timeline;
+  /** What has happened since the last transition. */
+  readonly notes: readonly Note[];
+}
+
+export interface Revealed {
+  readonly context: unknown;
+  readonly output?: unknown;
+}
+
+export interface SearchView {
+  readonly groups: readonly {
+    readonly machine: string;
+    /** The indexed field that matched; null for the key. */
+    readonly field: string | null;
+    readonly rows: readonly Row[];
+    readonly hasMore: boolean;
+  }[];
+  /** Why parts of the search have failed. */
+  readonly failures: readonly string[];
+}
+
+export interface LettersView {
+  readonly kinds: readonly { readonly machine: string; readonly count: number }[];
+  /** The kind whose dead letters are listed. Null if no kind has any. */
+  readonly machine: string | null;
+  readonly letters: readonly Letter[];
+  readonly next: string | null;
+}
+
+export interface FeedsView {
+  readonly feeds: readonly {
+    readonly machine: string;
+    readonly name: string;
+    readonly waiting: number;
+    readonly heldUp: number;
+    readonly since: number | null;
+    readonly isLagging: boolean;
+  }[];
+}
+
+export interface Headline {
+  readonly type: string;
+  readonly text: string;
+  readonly at: number;
+  /** Names of the nodes that report it. */
+  readonly nodes: readonly string[];
+  readonly times: number;
+}
+
+export interface ClusterView {
+  readonly nodes: readonly {
+    readonly id: string;
+    readonly name: string;
+    readonly upSince: number | null;
+    /** The entities and actors in its memory. Null if the node does not answer. */
+    readonly instances: number | null;
+    /** One letter for its link to each node, as in `Mesh.rows`. */
+    readonly links: string;
+  }[];
+  readonly problems: readonly Problem[];
+  readonly news: readonly Headline[];
+}

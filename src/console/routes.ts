@@ -1,0 +1,65 @@
+/** Every route below `api/`, with the right that it needs. The handler enforces this table. */
+import { forgetMany, keys, letterIds, retryMany, sendMany, takeLetters } from './actions/many.ts';
+import { forget, repair, repairPlan, resolve, retry, send } from './actions/single.ts';
+import type { Drawings } from './drawing/drawings.ts';
+import type { ConsoleRight } from './protocol/views.ts';
+import { type Call, chartOf, totalOf } from './views/call.ts';
+import { instance, reveal } from './views/instance.ts';
+import { deadLetters } from './views/letters.ts';
+import { machine } from './views/machine.ts';
+import { cluster, feeds, overview } from './views/overview.ts';
+import { search } from './views/search.ts';
+import { history } from './views/timeline.ts';
+
+export interface RouteCall extends Call {
+  readonly drawings: Drawings;
+  readonly query: URLSearchParams;
+}
+
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  /** Every use of a route with a right is logged. Null: any user may read it. */
+  readonly right: ConsoleRight | null;
+  /** The browser polls a view, and gets the navigation with it. */
+  readonly isView?: true;
+  /** A user with `kinds` is refused. */
+  readonly isClusterWide?: true;
+  run(call: RouteCall, body: unknown): Promise<object>;
+}
+
+const read = (run: Route['run']): Route => ({ method: 'GET', right: null, run });
+const view = (run: Route['run']): Route => ({ ...read(run), isView: true });
+const action = (right: ConsoleRight, run: Route['run']): Route => ({ method: 'POST', right, run });
+
+export const ROUTES = {
+  overview: view(overview),
+  machine: view(machine),
+  instance: view(instance),
+  search: view(search),
+  'dead-letters': view(deadLetters),
+  feeds: view(feeds),
+  cluster: { ...view(cluster), isClusterWide: true },
+  chart: read(drawnChart),
+  history: read(history),
+  keys: read(keys),
+  'letter-ids': read(letterIds),
+  reveal: { ...read(reveal), right: 'reveal' },
+  retry: action('retry', retry),
+  resolve: action('resolve', resolve),
+  'repair-plan': action('repair', repairPlan),
+  repair: action('repair', repair),
+  send: action('send', send),
+  forget: action('forget', forget),
+  'retry-many': action('retry', retryMany),
+  'send-many': action('send', sendMany),
+  'forget-many': action('forget', forgetMany),
+  resend: action('deadLetters', takeLetters('resend')),
+  discard: action('deadLetters', takeLetters('discard')),
+} satisfies Record<string, Route>;
+
+async function drawnChart(call: RouteCall) {
+  const total = totalOf(call, call.place.machine);
+  if (!total) throw new Error('no node runs this machine');
+  const width = call.query.get('width') === 'narrow' ? 'narrow' : 'wide';
+  return call.drawings.of(await chartOf(call, total), width);
+}

@@ -1,0 +1,61 @@
+/** What a view or an action gets of its request. */
+import type { Chart } from '../../inventory/chart.ts';
+import { NotKnownError } from '../../operations/inventory/not-known.ts';
+import { silentIn } from '../../operations/inventory/totals.ts';
+import { Refusal } from '../../web/refusal.ts';
+import { type ConsoleUser, senderOf } from '../access/user.ts';
+import type { MachineTotal } from '../problems/source.ts';
+import { kindOf, type Place } from '../protocol/place.ts';
+import type { Missing, Sender } from '../protocol/views.ts';
+import type { Blockers } from './blockers.ts';
+import type { Scene, World } from './world.ts';
+
+export interface Call {
+  readonly world: World;
+  readonly blockers: Blockers;
+  readonly scene: Scene;
+  readonly user: ConsoleUser;
+  /** The handler has checked that the user may see its `machine`. */
+  readonly place: Place;
+}
+
+/** For the lists and counts of a store, which take longer than what a node has in memory. */
+export const PATIENTLY = { timeoutMs: 10_000 };
+
+export function totalOf({ scene }: Call, machine: string | undefined): MachineTotal | undefined {
+  return scene.counts.machines.find((each) => each.machine === machine);
+}
+
+/** @throws NotKnownError if none of the machine's nodes answers */
+export async function chartOf({ world }: Call, total: MachineTotal): Promise<Chart> {
+  const chart = await world.source.chart(total);
+  if (chart) return chart;
+  throw new NotKnownError(`the chart of ${total.machine}`, total.nodes);
+}
+
+/** The kind that the place names, and its public API. @throws Refusal if no node serves it */
+export async function kindIn(call: Call) {
+  const kind = kindOf(call.place.machine);
+  const total = totalOf(call, call.place.machine);
+  if (kind === undefined) throw new Refusal('bad_request');
+  if (!total) throw new Error(`no node serves the kind ${kind}`);
+  return { kind, total, handle: await call.world.handleOf(kind) };
+}
+
+/** Like `kindIn`, for a place that names one entity. */
+export async function entityIn(call: Call) {
+  const { key } = call.place;
+  if (key === undefined) throw new Refusal('bad_request');
+  return { ...(await kindIn(call)), key };
+}
+
+/** For a machine that the scene lacks. @throws NotKnownError if a silent node may have it */
+export function missingMachine({ scene, place }: Call): Missing {
+  const silent = silentIn(scene.counts.nodes);
+  if (silent.length > 0) throw new NotKnownError(place.machine ?? '', silent);
+  return { isMissing: true };
+}
+
+export function senderIn(call: Call, by: string | null | undefined): Sender {
+  return senderOf(call.user, by, (kind) => totalOf(call, `entity:${kind}`) !== undefined);
+}

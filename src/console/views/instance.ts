@@ -1,0 +1,134 @@
+/** The view of one entity or actor. Reading it does not wake an entity. */
+import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
+import { fieldsOf } from '../../fields.ts';
+import type { FollowedWork } from '../../inventory/awaited.ts';
+import type { Chart } from '../../inventory/chart.ts';
+import { shown } from '../../inventory/redaction.ts';
+import { stuckAfterMs } from '../../inventory/stuck-rule.ts';
+import { NodeId } from '../../membership/node-id.ts';
+import { type ConsoleUser, linkTo } from '../access/user.ts';
+import type { FoundView, MachineTotal } from '../problems/source.ts';
+import { kindOf } from '../protocol/place.ts';
+import type { InstanceView, Missing, Revealed, Status, Work } from '../protocol/views.ts';
+import { firstBlocker } from './blockers.ts';
+import { type Call, chartOf, entityIn, missingMachine, totalOf } from './call.ts';
+import { lettersOf } from './letters.ts';
+import { rowOf } from './rows.ts';
+import { pathOf, pathsById } from './states.ts';
+import { history, labelOf, noteOf, recentTimeline } from './timeline.ts';
+import { QUICKLY } from './world.ts';
+
+const MAX_LETTERS = 10;
+
+export async function instance(call: Call): Promise<InstanceView | Missing> {
+  const { world, place, user, blockers } = call;
+  const total = totalOf(call, place.machine);
+  if (!total) return missingMachine(call);
+  const { machine } = total;
+  const kind = kindOf(machine);
+  const isEntity = kind !== undefined;
+  // An entity may have moved since the link was made.
+  const node = isEntity ? null : NodeId.tryParse(place.node);
+  const asked = { machine, key: place.key ?? '', ...(node && { node }) };
+  const view = await world.source.show(asked);
+  if (!view) return { isMissing: true };
+  const chart = await chartOf(call, total);
+  const [stored, timeline, followed] = await Promise.all([
+    isEntity ? storedPartsOf(call, view, total) : null,
+    view.history ? history({ ...call, place: asked }) : recentTimeline(chart, view),
+    blockers.follow(user, `${kind}/${view.key}`, view),
+  ]);
+  const { isFinished: _, ...row } = rowOf(call, chart, view);
+  return {
+    ...row,
+    ...waitsOf(chart, view),
+    blocker: firstBlocker(user, followed),
+    status: statusOf(view),
+    chart: total.chart,
+    oldVersion: view.oldVersion ?? null,
+    states: view.states,
+    expectedMs: exceededMs(call, total, view),
+    context: view.context,
+    output: stored?.output,
+    parent: view.parent ? linkTo(user, view.parent) : null,
+    work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
+    letters: stored?.letters ?? [],
+    hasHistory: view.history !== undefined,
+    timeline,
+    notes: (view.notes ?? []).map((note) => noteOf(call, note)),
+  };
+}
+
+function statusOf({ status, halted, isUnreadable }: FoundView): Status {
+  if (halted !== null) return isUnreadable ? 'unreadable' : 'halted';
+  return status === 'done' || status === 'error' || status === 'stopped' ? status : 'active';
+}
+
+/** What the inventory's view of an entity lacks: its output and its dead letters. */
+async function storedPartsOf(call: Call, view: FoundView, { trouble }: MachineTotal) {
+  const { handle, key } = await entityIn(call);
+  const [state, letters] = await Promise.all([
+    statusOf(view) === 'done' ? handle.get(key).snapshot(QUICKLY) : undefined,
+    trouble?.deadLetters ? lettersOf(call, handle, { key, limit: MAX_LETTERS }) : [],
+  ]);
+  return { letters, output: shown(fieldsOf(state).output, call.world.isSecret) };
+}
+
+function workOf(user: ConsoleUser, work: FollowedWork): Work {
+  const { name, id = name, key = null, entity, status, attempt, lastError, retryAt } = work;
+  const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };
+  if (entity === null) return { ...own, progress: work.progress };
+  const found = work.awaited && 'work' in work.awaited ? work.awaited : undefined;
+  const { state = null, error: halted = null, work: further = [] } = found ?? {};
+  const blocker = firstBlocker(user, further);
+  return { ...own, awaited: { link: linkTo(user, entity), state, halted, blocker } };
+}
+
+/** Promises, callbacks and observables, of which only the name is known. */
+function plainWorkOf({ invocations }: FoundView): readonly Work[] {
+  const idle = { status: 'running', attempt: 0, lastError: null, retryAt: null };
+  return invocations
+    .filter(({ machine, work }) => machine === null && work === undefined)
+    .map(({ id, name }) => ({ ...idle, id, name, idempotencyKey: null }));
+}
+
+function waitsOf(chart: Chart, view: FoundView) {
+  const paths = pathsById(chart);
+  const sources = [chart.states[0]?.id, ...Object.keys(view.states)];
+  const targetOf = (event: string) => {
+    const edges = chart.edges.filter((edge) => edge.event === event && sources.includes(edge.from));
+    return [...new Set(edges.flatMap(({ to }) => to))].map((id) => pathOf(paths, id)).join(' or ');
+  };
+  return {
+    delays: view.delays.map(({ event, due }) => {
+      const label = event === ANSWERED ? 'the timeout of a request' : labelOf(chart, event);
+      return { event, due, label, target: targetOf(event) };
+    }),
+    events: view.events.map((type) => ({ type, target: targetOf(type) })),
+    deferred: view.deferred ?? [],
+    childMachines: view.invocations.flatMap(({ id, machine, state }) =>
+      machine === null ? [] : { id, machine, state: state ?? null },
+    ),
+  };
+}
+
+/** The time that an active state should take, if the instance is stuck in it. */
+function exceededMs({ scene }: Call, total: MachineTotal, view: FoundView): number | null {
+  if (view.status !== 'active' || view.halted !== null) return null;
+  for (const [id, since] of Object.entries(view.states)) {
+    const { usualMs = null, declaredMs, stuck = 0 } = total.states[id] ?? {};
+    // A state with a pending delay waits by design, unless it declares a time.
+    const isPlanned = declaredMs === undefined && view.delays.length > 0;
+    if (stuck > 0 && !isPlanned && scene.now - since > stuckAfterMs(usualMs, declaredMs)) {
+      return declaredMs ?? usualMs;
+    }
+  }
+  return null;
+}
+
+/** The context and the output of an entity, with the values of secret fields. */
+export async function reveal(call: Call): Promise<Revealed> {
+  const { handle, key } = await entityIn(call);
+  const { context, output } = fieldsOf(await handle.get(key).snapshot());
+  return { context: shown(context, () => false), output: shown(output, () => false) };
+}

@@ -1,0 +1,33 @@
+/** The dead letters of a kind, or of one entity. */
+import type { DeadLetterPage } from '../../durable/dead-letters.ts';
+import type { Handle } from '../../operations/handles.ts';
+import type { Letter, LettersView } from '../protocol/views.ts';
+import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
+
+const LISTED = 25;
+
+export async function deadLetters(call: Call): Promise<LettersView> {
+  const kinds = call.scene.counts.machines
+    .map(({ machine, trouble }) => ({ machine, count: trouble?.deadLetters ?? 0 }))
+    .filter(({ machine, count }) => count > 0 || machine === call.place.machine);
+  const { machine = kinds[0]?.machine, after } = call.place;
+  if (machine === undefined) return { kinds, machine: null, letters: [], next: null };
+  const { handle } = await kindIn({ ...call, place: { machine } });
+  const letters = await lettersOf(call, handle, { after, limit: LISTED });
+  return { kinds, machine, letters, next: letters[LISTED - 1]?.id ?? null };
+}
+
+/** The nodes have redacted the events and the errors. */
+export async function lettersOf(
+  call: Call,
+  handle: Handle,
+  page: DeadLetterPage,
+): Promise<readonly Letter[]> {
+  const letters = await handle.deadLetters(page, PATIENTLY);
+  return letters.map((letter) => ({
+    ...letter,
+    at: letter.at.getTime(),
+    error: call.world.hide(letter.error),
+    by: senderIn(call, letter.by),
+  }));
+}

@@ -1,0 +1,50 @@
+/** The view of a kind or another machine. */
+import type { Chart } from '../../inventory/chart.ts';
+import { MAX_ROWS } from '../../inventory/instances.ts';
+import { failureOf } from '../access/failure.ts';
+import { machineFindingsOf } from '../problems/findings.ts';
+import type { MachineView, Missing, RowPage } from '../protocol/views.ts';
+import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
+import { listRows, withBlockers } from './rows.ts';
+import { summaryOf } from './states.ts';
+
+const LISTED = 25;
+/** The further pages that are searched for halted entities with a rare cause. */
+const MAX_SEARCHED = 5;
+
+export async function machine(call: Call): Promise<MachineView | Missing> {
+  const { world, scene, place } = call;
+  const total = totalOf(call, place.machine);
+  if (!total) return missingMachine(call);
+  const chart = await chartOf(call, total);
+  const page = await pageOf(call, chart).then(
+    async (found) => ({ ...found, rows: await withBlockers(call, found.rows) }),
+    (error: unknown) => ({ failure: failureOf(error, world.hide).error.message }),
+  );
+  const summary = summaryOf(total, chart);
+  const state = summary.states.find(({ id, isFinal }) => id === place.state && !isFinal);
+  return {
+    ...summary,
+    chart: total.chart,
+    nodes: total.nodes.length,
+    oldVersions: total.trouble?.oldVersions ?? 0,
+    edges: total.edges,
+    fields: total.fields ?? [],
+    sorts: total.sorts ?? [],
+    problems: machineFindingsOf(total, scene),
+    insight: (state && world.insights.of(total.machine, state.id, scene.counts)) ?? null,
+    page,
+  };
+}
+
+/** The store cannot filter by cause, so a page may have no match although later ones do. */
+async function pageOf(call: Call, chart: Chart): Promise<RowPage> {
+  const { place } = call;
+  let page = await listRows(call, chart, place, LISTED);
+  for (let read = 0; place.cause && read < MAX_SEARCHED; read += 1) {
+    if (page.next === null || page.rows.length >= LISTED) break;
+    const more = await listRows(call, chart, { ...place, after: page.next }, MAX_ROWS);
+    page = { ...more, rows: [...page.rows, ...more.rows] };
+  }
+  return page;
+}

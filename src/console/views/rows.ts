@@ -1,0 +1,97 @@
+/** Lists the instances that the filters of a place select. */
+import type { Chart } from '../../inventory/chart.ts';
+import { positionText } from '../../inventory/machine-record.ts';
+import { hasCause, listIndexed, meaningsOf } from '../../operations/selection.ts';
+import { Refusal } from '../../web/refusal.ts';
+import { isOwn } from '../problems/findings.ts';
+import { titleOf } from '../problems/sentences.ts';
+import type { InstanceRow } from '../problems/source.ts';
+import { kindOf, type Place } from '../protocol/place.ts';
+import type { Row, RowPage } from '../protocol/views.ts';
+import { type Call, PATIENTLY } from './call.ts';
+import { pathOf, pathsById } from './states.ts';
+
+const BY_AGE = '@age';
+const BY_KEY = '@key';
+
+type Found = Pick<InstanceRow, 'machine' | 'key' | 'node' | 'state' | 'since' | 'halted'>;
+
+/** Reads one page, whose size bounds the work. With `cause`, it may be short and not the last. */
+export async function listRows(
+  call: Call,
+  chart: Chart,
+  place: Place,
+  limit: number,
+): Promise<RowPage> {
+  const { machine = '', state, cause, after } = place;
+  const status = cause === undefined ? place.status : 'halted';
+  const olderThanMs = Number(place.older ?? 0);
+  if (!(olderThanMs >= 0)) throw new Refusal('bad_request');
+  const sort = sortOf({ ...place, status });
+  const query = { machine, state, olderThanMs, isHalted: status === 'halted', after, limit };
+  const { rows, next } =
+    sort === BY_AGE
+      ? await call.world.source.list(query, PATIENTLY)
+      : await listByIndex(call, chart, { ...place, status, sort }, limit);
+  const matching = rows.filter(({ halted }) => !cause || hasCause(halted ?? '', cause));
+  return { rows: matching.map((row) => rowOf(call, chart, row)), next, sort };
+}
+
+/** Only the inventory orders by age, and it filters by neither an index nor another status. */
+function sortOf({ machine, state, status, older, field, sort }: Place): string {
+  if (kindOf(machine) === undefined) return BY_AGE;
+  const allowsAge = field === undefined && (status ?? 'halted') === 'halted';
+  // Unfiltered, the oldest entities are those that finished long ago.
+  const wanted = sort ?? (state || status || older ? BY_AGE : BY_KEY);
+  return wanted === BY_AGE && !allowsAge ? BY_KEY : wanted;
+}
+
+async function listByIndex({ world }: Call, chart: Chart, place: Place, limit: number) {
+  const { machine = '', state, status, older, field, value = '', sort, descending, after } = place;
+  const filter = {
+    ...(state && { in: pathOf(pathsById(chart), state) }),
+    ...(status && { status }),
+    ...(older && { olderThanMs: Number(older) }),
+    ...(sort !== BY_KEY && { sort }),
+    ...(descending && { descending: true }),
+  };
+  const searches = field ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
+  const handle = await world.handleOf(kindOf(machine) ?? '');
+  const page = await listIndexed(handle, { searches, filter, after, limit }, PATIENTLY);
+  const rows = page.entities.map(({ key, since, value: stored, halted }): Found => {
+    const error = halted === null ? null : world.hide(halted);
+    return { machine, key, since, node: null, state: positionText(stored), halted: error };
+  });
+  return { rows, next: page.next };
+}
+
+export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): Row {
+  const { machine, key, node, state, since, halted } = found;
+  const nodeName = node === null ? null : (names.get(node) ?? node);
+  const [root] = chart.states;
+  const isFinished = chart.states.some(
+    ({ type, parent, name }) => type === 'final' && parent === root?.id && name === state,
+  );
+  const title = titleFor(machine, key, names.get(key) ?? key, nodeName);
+  return { machine, key, title, node, nodeName, state, since, isFinished, halted, blocker: null };
+}
+
+/** A peer is named by both ends of its link. An actor of `spawn` has only a number. */
+function titleFor(machine: string, key: string, name: string, nodeName: string | null): string {
+  if (machine.startsWith('entity:')) return key;
+  if (/^\d+$/.test(key)) return `${titleOf(machine)} ${key}`;
+  if (!isOwn(machine) || nodeName === null) return name;
+  return key === '' ? nodeName : `${nodeName} → ${name}`;
+}
+
+/** Marks the rows that wait for a halted entity. While none is halted, this reads nothing. */
+export function withBlockers(call: Call, rows: readonly Row[]): Promise<readonly Row[]> {
+  const { scene, blockers, user } = call;
+  const isAnyHalted = scene.counts.machines.some(({ halted }) => halted > 0);
+  const marked = rows.map(async (row) => {
+    const kind = kindOf(row.machine);
+    if (!isAnyHalted || kind === undefined || row.isFinished || row.halted !== null) return row;
+    return { ...row, blocker: await blockers.of(user, kind, row.key) };
+  });
+  return Promise.all(marked);
+}

@@ -1,0 +1,73 @@
+/** Finds instances by a key, by an id such as `orders/o-17`, or by the value of an index. */
+import { isCalled, readNumbered } from '../../operations/inventory/ids.ts';
+import { failureOf } from '../access/failure.ts';
+import type { FoundView, MachineTotal } from '../problems/source.ts';
+import type { SearchView } from '../protocol/views.ts';
+import { type Call, chartOf, PATIENTLY, totalOf } from './call.ts';
+import { rowOf, withBlockers } from './rows.ts';
+
+type Groups = SearchView['groups'];
+
+const LISTED = 10;
+
+export async function search(call: Call): Promise<SearchView> {
+  const text = call.place.q?.trim() ?? '';
+  if (text === '') return { groups: [], failures: [] };
+  const searches = call.scene.counts.machines.flatMap((total) =>
+    (total.fields ?? []).map((field) => byField(call, total, field, text)),
+  );
+  const results = await Promise.allSettled([byKey(call, text), ...searches]);
+  const failures = results.flatMap((each) =>
+    each.status === 'rejected' ? failureOf(each.reason, call.world.hide).error.message : [],
+  );
+  return {
+    groups: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
+    failures: [...new Set(failures)],
+  };
+}
+
+async function byField(call: Call, total: MachineTotal, field: string, value: string) {
+  const { machine } = total;
+  const [chart, page] = await Promise.all([
+    chartOf(call, total),
+    call.world.source.where(machine, field, value, PATIENTLY),
+  ]);
+  const listed = page.rows.slice(0, LISTED).map((row) => rowOf(call, chart, row));
+  const hasMore = page.rows.length > LISTED || page.next !== null;
+  const rows = await withBlockers(call, listed);
+  return rows.length > 0 ? [{ machine, field, rows, hasMore }] : [];
+}
+
+async function byKey(call: Call, text: string): Promise<Groups> {
+  const views = await findViews(call, text);
+  const groups = [...new Set(views.map(({ machine }) => machine))].map(async (machine) => {
+    // The scene has only the machines that the user may see.
+    const total = totalOf(call, machine);
+    if (!total) return [];
+    const chart = await chartOf(call, total);
+    const own = views.filter((view) => view.machine === machine);
+    const rows = own.map((view) => rowOf(call, chart, view));
+    return [{ machine, field: null, rows: await withBlockers(call, rows), hasMore: false }];
+  });
+  return (await Promise.all(groups)).flat();
+}
+
+async function findViews({ world: { source } }: Call, text: string) {
+  const searches: Promise<readonly FoundView[]>[] = [source.find(text)];
+  // `cart 16`, as in lists, or `cart/16@web`, as in commands.
+  const actor = readNumbered(text.replace(/ (?=\d+(?:@|$))/, '/'));
+  if (actor) {
+    const found = source.find(actor.number, { machines: [`actor:${actor.kind}`] });
+    const isWanted = ({ node }: FoundView) => !actor.at || isCalled(node ?? '', actor.at);
+    searches.push(found.then((views) => views.filter(isWanted)));
+  }
+  const [, kind, key] = /^([^/]+)\/(.+)$/s.exec(text) ?? [];
+  if (key !== undefined) {
+    const types = actor ? ['entity'] : ['entity', 'actor', 'node'];
+    searches.push(source.find(key, { machines: types.map((type) => `${type}:${kind}`) }));
+  }
+  const results = await Promise.allSettled(searches);
+  const views = results.flatMap((each) => (each.status === 'fulfilled' ? each.value : []));
+  // Rejects if a node that has not answered may have the only instance.
+  return views.length > 0 ? views : (await Promise.all(searches)).flat();
+}

@@ -1,0 +1,104 @@
+/** Reads the state of the whole cluster. Concurrent requests share one reading. */
+import type { EntityCluster } from '../../durable/entities.ts';
+import { CachedResult } from '../../durable/support/cached-result.ts';
+import { redactedText } from '../../inventory/redacted-text.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
+import { type Handle, handleOf } from '../../operations/handles.ts';
+import type { ReadCluster } from '../../operations/inventory/reach.ts';
+import { InventoryReader } from '../../operations/inventory/reader.ts';
+import type { Clock } from '../../ports.ts';
+import { type ConsoleUser, seesMachine } from '../access/user.ts';
+import type { Around } from '../problems/findings.ts';
+import { Insights } from '../problems/insights.ts';
+import { readMesh, shortNames, withLosses } from '../problems/mesh.ts';
+import type { ClusterCounts, MachineTotal, Source } from '../problems/source.ts';
+
+/** `Cluster`, a cluster returned by `createCluster()`, or a guest. */
+export type ConsoleCluster = EntityCluster & ReadCluster;
+
+/** A frozen node must not hold up what the others report. */
+export const QUICKLY = { timeoutMs: 1_500 };
+/** Half of the browser's polling interval. */
+const CACHE = { leastMs: 500, mostMs: 500 };
+
+/** The cluster as one user may see it. */
+export type Scene = Around;
+
+export class World {
+  readonly source: Source;
+  readonly insights: Insights;
+  readonly clock: Clock;
+  readonly #cluster: ConsoleCluster;
+  readonly #reader: InventoryReader;
+  readonly #reading: CachedResult<Omit<Scene, 'commonIn'>>;
+  /** Only grows, so that a node that has left or is frozen still has its secrets hidden. */
+  readonly #secretNames = new Set<unknown>();
+  #knowsSecrets = false;
+
+  constructor(cluster: ConsoleCluster, clock: Clock) {
+    const reader = new InventoryReader(cluster);
+    this.#cluster = cluster;
+    this.#reader = reader;
+    this.clock = clock;
+    this.source = {
+      counts: () => reader.counts(QUICKLY),
+      chart: (total) => reader.chart(total, QUICKLY),
+      list: (query, options) => reader.list(query, options ?? QUICKLY),
+      show: (instance) => reader.show(instance, QUICKLY),
+      find: (key, where) => reader.find(key, { ...where, ...QUICKLY }),
+      where: (machine, field, value, options) => reader.where(machine, field, value, options),
+      news: () => reader.news(QUICKLY),
+    };
+    this.insights = new Insights(this.source, clock);
+    this.#reading = new CachedResult(clock, () => this.#read(), CACHE);
+  }
+
+  /** Whether any node hides fields of this name. It is complete once `sceneFor` has resolved. */
+  readonly isSecret = (name: string): boolean => isSecretName(name) || this.#secretNames.has(name);
+
+  readonly hide = (text: string): string => redactedText(text, this.isSecret);
+
+  async sceneFor(user: ConsoleUser): Promise<Scene> {
+    const all = await this.#reading.get();
+    const commonIn = (machine: string, state: string) =>
+      this.insights.commonIn(machine, state, all.counts);
+    if (user.kinds === undefined) return { ...all, commonIn };
+    const mesh = { nodes: [], rows: [], since: new Map() };
+    return { ...all, commonIn, mesh, news: [], counts: restricted(all.counts, user) };
+  }
+
+  async handleOf(kind: string): Promise<Handle> {
+    const handle = handleOf(this.#cluster, kind);
+    await handle.started;
+    return handle;
+  }
+
+  async #read(): Promise<Omit<Scene, 'commonIn'>> {
+    const { source } = this;
+    const reads = [source.counts(), source.news(), this.#learnSecrets()] as const;
+    const [counts, news] = await Promise.all(reads);
+    const mesh = withLosses(await readMesh(source, counts), news);
+    return { now: this.clock.wallNow(), counts, mesh, names: shortNames(mesh.nodes), news };
+  }
+
+  /** Rejects until a node has reported which fields are secret, so that nothing shows them. */
+  async #learnSecrets(): Promise<void> {
+    const answers = await this.#reader.secretNames(QUICKLY);
+    if (answers.length === 0) throw new Error('no node of the cluster is connected');
+    for (const name of answers.flat()) this.#secretNames.add(name);
+    this.#knowsSecrets ||= answers.some((names) => names !== null);
+    if (!this.#knowsSecrets) throw new Error('no node of the cluster answers');
+  }
+}
+
+function restricted({ machines, nodes }: ClusterCounts, user: ConsoleUser): ClusterCounts {
+  const isVisible = ({ machine }: { readonly machine: string }) => seesMachine(user, machine);
+  const visiblePart = ({ trouble, ...total }: MachineTotal): MachineTotal => {
+    const unserved = trouble?.unserved?.filter(({ kind }) => seesMachine(user, `entity:${kind}`));
+    return { ...total, trouble: trouble && { ...trouble, unserved } };
+  };
+  return {
+    machines: machines.filter(isVisible).map(visiblePart),
+    nodes: nodes.map((node) => ({ ...node, machines: node.machines?.filter(isVisible) ?? null })),
+  };
+}

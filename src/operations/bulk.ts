@@ -1,0 +1,94 @@
+/** Acts on many entities that an operator has counted and confirmed. */
+import { EntityError } from '../errors/durable.ts';
+import { explainedText, textOf } from '../errors/short-text.ts';
+import { FailureTally } from './failure-tally.ts';
+
+/** Enough to share the writes of the store, and few enough to leave room for the service. */
+const AT_ONCE = 32;
+
+export interface BulkAction {
+  readonly kind: string;
+  /** The entities that match the filter now. */
+  readonly pages: AsyncIterable<{ readonly rows: readonly { readonly key: string }[] }>;
+  /** Resolves to whether it had an effect. */
+  act(key: string): Promise<boolean>;
+  onProgress?(): void;
+}
+
+/** One action on the confirmed entities, with the counts of its outcomes. */
+export class Bulk {
+  /** The ids of the confirmed entities that have not had their turn. */
+  readonly #left: Set<string>;
+  readonly #counts: { matched: number; done: number; noEffect: number; failed: number };
+  readonly #hide: (text: string) => string;
+  readonly #failures = new FailureTally();
+  #unmatched = 0;
+
+  /** Takes over `ids`, each of them `kind/key`. `hide` redacts the text of an error. */
+  constructor(ids: Set<string>, hide: (text: string) => string) {
+    this.#left = ids;
+    this.#hide = hide;
+    this.#counts = { matched: ids.size, done: 0, noEffect: 0, failed: 0 };
+  }
+
+  /**
+   * The confirmation may have taken minutes. So each page is read just before its entities get
+   * their turn, and only those are taken that were counted and still match.
+   */
+  async run({ kind, pages, act, onProgress }: BulkAction): Promise<void> {
+    const actOn = async (key: string) => {
+      try {
+        const outcome = (await act(key)) ? 'done' : 'noEffect';
+        this.#counts[outcome] += 1;
+      } catch (error) {
+        // Each further entity would fail in the same way.
+        if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
+        this.#counts.failed += 1;
+        this.#failures.add(kind, key, this.#hide(causeOf(error)));
+      }
+      onProgress?.();
+    };
+    for await (const { rows } of pages) {
+      const keys = rows.map(({ key }) => key).filter((key) => this.#left.delete(`${kind}/${key}`));
+      await inTurns(keys, actOn);
+      if (this.#left.size === 0) break;
+    }
+  }
+
+  /** After the last `run`: the entities that are left no longer matched the filter. */
+  finish(): void {
+    this.#unmatched = this.#left.size;
+  }
+
+  get counts() {
+    return { ...this.#counts, unmatched: this.#unmatched };
+  }
+
+  result() {
+    return { ...this.counts, causes: this.#failures.groups() };
+  }
+}
+
+/** After a throw nothing further begins, and what is under way is awaited. */
+async function inTurns<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
+  const waiting = [...items];
+  const errors: unknown[] = [];
+  const worker = async () => {
+    for (
+      let item = waiting.shift();
+      item !== undefined && errors.length === 0;
+      item = waiting.shift()
+    ) {
+      await work(item).catch((error: unknown) => errors.push(error));
+    }
+  };
+  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  if (errors.length > 0) throw errors[0];
+}
+
+/** Without the key, so that equal failures are counted together. */
+function causeOf(error: unknown): string {
+  if (!(error instanceof EntityError)) return textOf(error);
+  const doubt = error.delivered === 'maybe' ? ', and may have arrived' : '';
+  return `${error.reason}${doubt}${error.cause === undefined ? '' : `: ${explainedText(error.cause)}`}`;
+}

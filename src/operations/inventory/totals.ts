@@ -1,0 +1,150 @@
+/** The counts of all nodes together. */
+import { mergedFailing } from '../../inventory/failing-steps.ts';
+import { MAX_ROWS } from '../../inventory/instances.ts';
+import type { MachineCounts, StateCounts } from '../../inventory/inventory.ts';
+import { isStored } from '../../inventory/machine-id.ts';
+import {
+  type StoredState,
+  type StoredTotals,
+  type StoredTrouble,
+  type Unserved,
+  unservedAmong,
+} from '../../inventory/stored.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+
+export interface NodeCounts {
+  readonly node: NodeId;
+  /** Null when the node has not answered. */
+  readonly machines: readonly MachineCounts[] | null;
+  readonly problem?: string;
+  /** The cluster goes on without the node. */
+  readonly isLost?: boolean;
+}
+
+/** Nodes out of reach: the totals lack their instances. */
+export function silentIn(nodes: readonly NodeCounts[]): readonly NodeId[] {
+  return nodes.flatMap(({ node, machines, isLost }) => (machines || isLost ? [] : [node]));
+}
+
+export interface MachineTotal extends MachineCounts {
+  /**
+   * The number of instances, sleeping entities included, as in `states`. Null without an answer of
+   * the store: `states` then has only awake entities.
+   */
+  readonly total: number | null;
+  readonly states: Readonly<Record<string, StateCounts & Pick<StoredState, 'isStuckCut'>>>;
+  /** Entities that stand still: halted or unreadable. */
+  readonly halted: number;
+  /** Only of entities, and only with an answer of their store through a node of this release. */
+  readonly trouble?: StoredTrouble | undefined;
+  /** The names of the indexed fields, in the same case. */
+  readonly fields?: readonly string[] | undefined;
+  readonly sorts?: StoredTotals['sorts'];
+  /** How many shards of these entities each node serves. */
+  readonly shards: Readonly<Record<string, number>>;
+  /** Those with the highest `version` come first. */
+  readonly nodes: readonly NodeId[];
+}
+
+/** `more`: from a store itself. A node may lack its link to the nodes of a kind that is served. */
+export function unservedOf(
+  machines: readonly MachineTotal[],
+  more: readonly Unserved[] = [],
+): readonly Unserved[] {
+  return unservedAmong([...machines.map(({ trouble }) => trouble), { unserved: more }]).filter(
+    ({ kind }) => machines.every(({ machine }) => machine !== `entity:${kind}`),
+  );
+}
+
+/** Whether more may be stuck: a store looks at a limited number, in released nodes at a page. */
+export function isAtLeast({ machine, states }: MachineTotal, state: string): boolean {
+  const { count = 0, stuck = 0, isStuckCut = stuck >= MAX_ROWS } = states[state] ?? {};
+  return isStored(machine) && isStuckCut && stuck < count;
+}
+
+const NOT_STORED = { halted: 0, shards: {} };
+
+/** Sorted by their names. During a deploy, a kind has the chart of its highest `version`. */
+export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] {
+  const totals = new Map<string, MachineTotal>();
+  for (const { node, counts } of newestFirst(nodes)) {
+    const present = totals.get(counts.machine);
+    const sum = present ? sumOf(present, counts) : counts;
+    const all = [...(present?.nodes ?? []), node];
+    totals.set(counts.machine, { ...sum, ...NOT_STORED, total: sum.running, nodes: all });
+  }
+  return [...totals.values()].sort((a, b) => (a.machine < b.machine ? -1 : 1));
+}
+
+/** The nodes that serve a kind with a lower `version` than another node does. */
+export function outdatedIn(nodes: readonly NodeCounts[], machine: string): readonly NodeId[] {
+  const serving = newestFirst(nodes).filter(({ counts }) => counts.machine === machine);
+  const highest = serving[0]?.counts.version;
+  return serving.filter(({ counts }) => counts.version !== highest).map(({ node }) => node);
+}
+
+/** A node of an earlier release reports no version, and comes last. */
+function newestFirst(nodes: readonly NodeCounts[]) {
+  return nodes
+    .flatMap(({ node, machines }) => (machines ?? []).map((counts) => ({ node, counts })))
+    .sort((a, b) => (b.counts.version ?? 0) - (a.counts.version ?? 0));
+}
+
+/** `stored`: null when the store has not answered. */
+export function withStored(machine: MachineTotal, stored: StoredTotals | null): MachineTotal {
+  if (stored === null) return { ...machine, total: null };
+  const states = Object.entries(stored.states).map(([id, state]) => {
+    const awake = machine.states[id];
+    const stuck = Math.max(state.stuck, awake?.stuck ?? 0);
+    return [id, { ...state, stuck, usualMs: awake?.usualMs ?? state.usualMs ?? null }];
+  });
+  const { total, halted, shards, trouble, fields, sorts } = stored;
+  return {
+    ...machine,
+    total,
+    halted,
+    shards,
+    ...(trouble && { trouble, fields }),
+    ...(sorts && { sorts }),
+    states: Object.fromEntries(states),
+  };
+}
+
+function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
+  const failing = mergedFailing([...(total.failing ?? []), ...(counts.failing ?? [])]);
+  return {
+    ...total,
+    ...(failing.length > 0 && { failing }),
+    running: total.running + counts.running,
+    ended: total.ended + counts.ended,
+    states: joined(total.states, counts.states, statesTogether),
+    // In another version of the machine other edges have these indexes.
+    edges:
+      total.chart === counts.chart
+        ? joined(total.edges, counts.edges, (a, b) => a + b)
+        : total.edges,
+  };
+}
+
+function statesTogether(a: StateCounts, b: StateCounts): StateCounts {
+  return {
+    ...a,
+    count: a.count + b.count,
+    oldest: Math.min(a.oldest, b.oldest),
+    usualMs: a.usualMs === null ? b.usualMs : Math.max(a.usualMs, b.usualMs ?? 0),
+    stuck: a.stuck + b.stuck,
+  };
+}
+
+function joined<T>(
+  all: Readonly<Record<string, T>>,
+  further: Readonly<Record<string, T>>,
+  together: (a: T, b: T) => T,
+): Readonly<Record<string, T>> {
+  const result = { ...all };
+  for (const [key, value] of Object.entries(further)) {
+    const present = result[key];
+    result[key] = present === undefined ? value : together(present, value);
+  }
+  return result;
+}

@@ -1,0 +1,70 @@
+/** The parts of selecting entities that the commands and the console share. */
+import type { StateValue } from 'xstate';
+import type { AskOptions } from '../actors/association/association.ts';
+import { fieldsOf } from '../fields.ts';
+import type { Handle } from './handles.ts';
+
+export type Where = Readonly<Record<string, unknown>>;
+
+/** Whether an error has a cause, whose parts around each `…` must occur in their order. */
+export function hasCause(error: string, cause: string): boolean {
+  let from = 0;
+  return cause.split('…').every((part) => {
+    const at = error.indexOf(part, from);
+    from = at + part.length;
+    return at >= 0;
+  });
+}
+
+/** The index values that a typed text may mean: `17` is the string, and the number. */
+export function meaningsOf(text: string): readonly unknown[] {
+  const isLiteral =
+    /^(true|false|null)$/.test(text) ||
+    (Number.isFinite(Number(text)) && String(Number(text)) === text);
+  return isLiteral ? [text, JSON.parse(text)] : [text];
+}
+
+export interface IndexQuery {
+  /** They are listed one after the other. No entity may match two of them. */
+  readonly searches: readonly Where[];
+  /** The other arguments of `list`. */
+  readonly filter: object;
+  readonly after: string | undefined;
+  readonly limit: number;
+}
+
+export interface IndexedEntity {
+  readonly key: string;
+  readonly since: number;
+  readonly value: StateValue;
+  /** Not redacted. */
+  readonly halted: string | null;
+}
+
+/** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
+export async function listIndexed(
+  handle: Handle,
+  { searches, filter, after: cursor = '[0,""]', limit }: IndexQuery,
+  options: AskOptions,
+): Promise<{ readonly entities: readonly IndexedEntity[]; readonly next: string | null }> {
+  const [first, after]: [number, string] = JSON.parse(cursor);
+  const entities: IndexedEntity[] = [];
+  for (const [index, where] of searches.entries()) {
+    if (index < first) continue;
+    const page = { after: index === first ? after : '', limit: limit - entities.length };
+    const items = await handle.list({ ...filter, where, ...page }, options);
+    for (const item of items) {
+      const { value, status, halted } = fieldsOf(item);
+      entities.push({
+        key: item.key,
+        since: item.since.getTime(),
+        // Logic without states has only a status.
+        value: (value ?? status) as StateValue,
+        halted: typeof halted === 'string' ? halted : null,
+      });
+    }
+    const last = items[page.limit - 1];
+    if (last) return { entities, next: JSON.stringify([index, fieldsOf(last).cursor ?? last.key]) };
+  }
+  return { entities, next: null };
+}

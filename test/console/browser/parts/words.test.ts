@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest';
+import { commandFor, countdown, parseObject } from '../../../../src/console/browser/parts/words.ts';
+
+test('an overdue delay is shown as late', () => {
+  expect([86_400_000, 65_000, -1_000, -120_000].map(countdown)).toEqual([
+    ...['in 1 d', 'in 1:05', 'in 0:00', '2 min late'],
+  ]);
+});
+
+test.each([
+  ['entity:orders', 'o-17', 'orders/o-17'],
+  ['entity:orders', 'a; echo $(id)', "'orders/a; echo $(id)'"],
+  ['entity:orders', "it's", "'orders/it'\\''s'"],
+  ['entity:orders', 'a\u202eb', "'orders/a'$'\\u202e''b'"],
+  ['actor:cart', '16', 'cart/16@web'],
+])('the command for %s %s has its target as a single shell word', (machine, key, target) => {
+  const command = commandFor({ machine, key, status: 'active', nodeName: 'web' });
+  expect(command).toBe(`npx chartmesh send ${target} EVENT`);
+});
+
+test.each([
+  ['{ id: 1 }', 'The changes cannot be read as JSON'],
+  ['{ "id": 12345678901234567890 }', 'a long integer would be rounded'],
+  ['[1]', 'The changes must be a JSON object'],
+])('the typed value %s is refused', (text, message) => {
+  expect(() => parseObject(text, 'The changes')).toThrow(message);
+});

@@ -1,0 +1,356 @@
+// @module-tag slow
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type ConsoleOptions, consoleHandler } from '../../src/console/index.ts';
+import type { Batch, Plan } from '../../src/console/protocol/actions.ts';
+import type { Place } from '../../src/console/protocol/place.ts';
+import type {
+  InstanceView,
+  MachineView,
+  Overview,
+  RowPage,
+  SearchView,
+  Timeline,
+} from '../../src/console/protocol/views.ts';
+import { memoryStore } from '../../src/durable/index.ts';
+import { createCluster, createGuest, type StoreClusterConfig } from '../../src/index.ts';
+import { ADMIN, consoleOf } from './client.ts';
+import { FRAUD_ERROR, openTeaShop, type TeaShop } from './tea-shop.ts';
+
+const [orders, charges] = [{ machine: 'entity:orders' }, { machine: 'entity:charges' }];
+
+async function ownShop(config: Partial<StoreClusterConfig> = {}): Promise<TeaShop> {
+  const shop = await openTeaShop(config);
+  onTestFinished(() => shop.cluster.stop());
+  return shop;
+}
+
+describe('reading', () => {
+  let shop: TeaShop;
+  let charge = '';
+  beforeAll(async () => {
+    shop = await openTeaShop();
+    charge = await shop.block('a', { customer: '42' });
+    await shop.place('b', { lines: [{ sku: 'cup', quantity: 1, cents: 99_000, isGift: false }] });
+    await (await shop.place('c', { lines: [] })).ask({ type: 'cancel' });
+  });
+  afterAll(() => shop.cluster.stop());
+
+  test('the overview groups halts by cause, and links to the entities with that cause', async () => {
+    const { problems } = await consoleOf(shop.cluster).view<Overview>('overview');
+    expect(problems).toMatchObject([
+      {
+        title: `1 instance of charges halted: ${FRAUD_ERROR}`,
+        place: { ...charges, status: 'halted', cause: FRAUD_ERROR },
+      },
+    ]);
+  });
+
+  test('an order names the halted child that blocks it, and the child names its parent', async () => {
+    const { view } = consoleOf(shop.cluster);
+    expect(await view('instance', { ...orders, key: 'a' })).toMatchObject({
+      status: 'active',
+      blocker: { kind: 'charges', key: charge, error: FRAUD_ERROR },
+      work: [{ id: 'charge', awaited: { state: 'capturing', halted: FRAUD_ERROR } }],
+      delays: [{ label: 'after 7 d', target: 'cancelled' }],
+      events: [{ type: 'cancel', target: 'cancelled' }],
+    });
+    expect(await view('instance', { ...charges, key: charge })).toMatchObject({
+      status: 'halted',
+      parent: { kind: 'orders', key: 'a' },
+      work: [{ id: 'capture', status: 'halted', idempotencyKey: expect.any(String) }],
+      notes: [{ type: 'halted', error: FRAUD_ERROR }],
+    });
+  });
+
+  test('for a user who may not see charges, the order waits for an entity without a name', async () => {
+    const user = { ...ADMIN, kinds: ['orders'] };
+    expect(
+      await consoleOf(shop.cluster).view('instance', { ...orders, key: 'a' }, user),
+    ).toMatchObject({
+      blocker: null,
+      work: [{ awaited: { link: { kind: null }, state: null, halted: null } }],
+    });
+  });
+
+  test.each<[Place, string]>([
+    [{}, 'a b c'],
+    [{ descending: '1' }, 'c b a'],
+    [{ sort: 'total' }, 'c a b'],
+    [{ sort: 'total', descending: '1', status: 'active' }, 'b a'],
+    [{ status: 'done' }, 'c'],
+    [{ state: 'order.payment' }, 'a b'],
+    [{ state: 'order.payment.open', sort: '@key' }, 'b'],
+    [{ field: 'customer', value: '42' }, 'a'],
+    [{ field: 'customer', value: 'grace', state: 'order.cancelled' }, 'c'],
+    [{ older: '3600000' }, ''],
+  ])('the filter %j lists %j', async (filter, keys) => {
+    const { page } = await consoleOf(shop.cluster).view<MachineView>('machine', {
+      ...orders,
+      ...filter,
+    });
+    expect((page as RowPage).rows.map(({ key }) => key).join(' ')).toBe(keys);
+  });
+
+  test('a filter that the kind refuses leaves the chart, and says why', async () => {
+    const place = { ...orders, field: 'colour', value: 'red' };
+    expect(await consoleOf(shop.cluster).view('machine', place)).toMatchObject({
+      ...{ total: 3, fields: ['customer'], sorts: [{ name: 'total', within: null }] },
+      page: { failure: expect.stringContaining('colour') },
+    });
+  });
+
+  test.each([
+    [' a ', ['entity:orders key a, blocked']],
+    ['orders/b', ['entity:orders key b']],
+    ['grace', ['entity:orders customer b', 'entity:orders customer c']],
+    ['nobody', []],
+  ])('the search for %j finds %j', async (q, expected) => {
+    const { groups, failures } = await consoleOf(shop.cluster).view<SearchView>('search', { q });
+    const found = groups.flatMap(({ machine, field, rows }) =>
+      rows.map(
+        ({ key, blocker }) => `${machine} ${field ?? 'key'} ${key}${blocker ? ', blocked' : ''}`,
+      ),
+    );
+    expect([found, failures]).toEqual([expected, []]);
+  });
+
+  test.each([
+    { ...orders, key: 'none' },
+    { machine: 'entity:none', key: 'a' },
+  ])('%j is missing', async (place) => {
+    const view = await consoleOf(shop.cluster).view('instance', place);
+    expect(view).toEqual({ isMissing: true });
+  });
+
+  test('a poll of an unchanged view has no body', async () => {
+    const { send } = consoleOf(shop.cluster);
+    const place = { ...orders, key: 'c' };
+    const etag = (await send('/api/instance', { place })).headers.get('etag') ?? '';
+    const again = await send('/api/instance', { place, headers: { 'if-none-match': etag } });
+    expect([again.status, await again.text()]).toEqual([304, '']);
+  });
+
+  test('a page loads only its own script and style', async () => {
+    const { send, handler } = consoleOf(shop.cluster);
+    const page = await send('/entities/orders/a', { headers: { 'sec-fetch-site': 'cross-site' } });
+    const policy = page.headers.get('content-security-policy');
+    expect(policy).toContain("default-src 'none'; script-src 'self'; style-src 'self'");
+    expect(policy).toContain("frame-ancestors 'none'");
+    expect(policy).not.toContain('unsafe');
+    const links = [...(await page.text()).matchAll(/(?:href|src)="(?!data:)([^"]+)"/g)];
+    const loaded = links.map(async ([, path]) => {
+      const { headers } = await handler(new Request(`http://shop.test${path}`), ADMIN);
+      return `${headers.get('content-type')}; ${headers.get('cache-control')}`;
+    });
+    expect(await Promise.all(loaded)).toEqual([
+      'text/css; charset=utf-8; private, max-age=31536000, immutable',
+      'text/javascript; charset=utf-8; private, max-age=31536000, immutable',
+    ]);
+  });
+
+  test.each(['/none', '/api/none', '/api/constructor', '/entities/%E0%A4%A', '/assets/x'])(
+    'there is no page %s',
+    async (path) => {
+      expect((await consoleOf(shop.cluster).send(path)).status).toBe(404);
+    },
+  );
+
+  test('a path outside basePath says so, as when a proxy strips it', async () => {
+    const response = await consoleOf(shop.cluster).handler(new Request('http://x/opsx'), ADMIN);
+    expect([response.status, await response.text()]).toEqual([
+      404,
+      'the console has the basePath /ops, and this path is outside it\n',
+    ]);
+  });
+});
+
+test('a long history is read in pages, with the edges of each transition', async () => {
+  const { cluster, shipments } = await ownShop();
+  const shipment = await shipments.create('s');
+  await shipment.ask({ type: 'dispatch' });
+  await Promise.all(Array.from({ length: 118 }, (_, hub) => shipment.ask({ type: 'scan', hub })));
+  const { view, api } = consoleOf(cluster);
+  const place = { machine: 'entity:shipments', key: 's' };
+  const { timeline } = await view<InstanceView>('instance', place);
+  expect([timeline.transitions.length, timeline.hasEarlier]).toEqual([50, true]);
+  expect(timeline.transitions.at(-1)).toMatchObject({
+    seq: 120,
+    label: 'scan',
+    data: { hub: 117 },
+  });
+  const earlier = await api<Timeline>('history', { ...place, after: '71' });
+  expect([earlier.transitions.length, earlier.hasEarlier]).toEqual([70, false]);
+  expect(earlier.transitions.slice(0, 2)).toMatchObject([
+    { label: 'created', active: ['shipment.packing'], edges: [] },
+    { label: 'dispatch', active: ['shipment.inTransit'], edges: [0] },
+  ]);
+});
+
+test('the table finds a rare cause behind many other halted entities', async () => {
+  const shop = await ownShop();
+  await shop.haltCharges(Array.from({ length: 30 }, (_, n) => `c-${n}`));
+  await shop.haltCharges(['rare'], 'leaks');
+  const place = { ...charges, cause: '401 for' };
+  expect(await consoleOf(shop.cluster).view('machine', place)).toMatchObject({
+    page: { rows: [{ key: 'rare' }], next: null },
+  });
+});
+
+test('reading wakes no entity', async () => {
+  const store = memoryStore();
+  const first = await openTeaShop({ store });
+  await first.place('asleep');
+  await first.cluster.stop();
+  const { cluster } = await ownShop({ store });
+  const { view } = consoleOf(cluster);
+  await view('machine', orders);
+  await view('search', { q: 'asleep' });
+  expect(await view('instance', { ...orders, key: 'asleep' })).toMatchObject({ status: 'active' });
+  expect(await consoleOf(cluster).view('cluster')).toMatchObject({ nodes: [{ instances: 0 }] });
+});
+
+describe('acting', () => {
+  test('an event that is submitted twice runs once, and the history names the user', async () => {
+    const shop = await ownShop();
+    const shipment = await shop.shipments.create('s');
+    await shipment.ask({ type: 'dispatch' });
+    const { api } = consoleOf(shop.cluster);
+    const sent = { body: { event: { type: 'scan' }, once: 'k' } };
+    for (const _ of [1, 2]) await api('send', { machine: 'entity:shipments', key: 's' }, sent);
+    expect((await shipment.history()).map(({ by }) => by)).toEqual([null, null, 'ada']);
+  });
+
+  test('a halted entity is cancelled by a retry with an event', async () => {
+    const shop = await ownShop();
+    await shop.haltCharges(['c']);
+    const body = { event: { type: 'cancel' } };
+    await consoleOf(shop.cluster).api('retry', { ...charges, key: 'c' }, { body });
+    expect((await shop.charges.get('c').snapshot())?.value).toBe('voided');
+  });
+
+  test('a step is resolved only under the idempotency key that the user has seen', async () => {
+    const shop = await ownShop();
+    await shop.haltCharges(['c']);
+    const body = { step: 'capture', idempotencyKey: 'another', output: { isPaid: true } };
+    expect(
+      await consoleOf(shop.cluster).api('resolve', { ...charges, key: 'c' }, { body }),
+    ).toEqual({
+      noEffect: 'The step with this idempotency key has already ended.',
+    });
+    expect((await shop.charges.get('c').snapshot())?.halted).toBe(FRAUD_ERROR);
+  });
+
+  test('a repair applies only the plan that the user has seen', async () => {
+    const shop = await ownShop();
+    await shop.haltCharges(['c']);
+    const { api } = consoleOf(shop.cluster);
+    const [place, changes] = [{ ...charges, key: 'c' }, { provider: 'up' }];
+    const plan = await api<Plan>('repair-plan', place, { body: { changes } });
+    expect(plan.differences[0]).toEqual({ path: 'context.provider', from: 'down', to: 'up' });
+    const repair = (stamp: string) =>
+      api('repair', place, { body: { changes, inputs: {}, newKeys: [], stamp } });
+    expect(await repair('older')).toEqual({
+      noEffect: 'The entity has changed since this plan was made, so it was left alone.',
+    });
+    expect(await repair(plan.stamp)).toEqual({});
+    expect(await shop.charges.get('c').result()).toEqual({ isPaid: true });
+  });
+
+  test('a batch acts only on entities that were counted and still match', async () => {
+    const shop = await ownShop();
+    await shop.haltCharges(['counted', 'recovered']);
+    await shop.haltCharges(['other cause'], 'leaks');
+    const { api, logged } = consoleOf(shop.cluster);
+    const place = { ...charges, cause: FRAUD_ERROR };
+    const { after, keys } = await api<Batch>('keys', place);
+    await shop.haltCharges(['late']);
+    await shop.charges.retry('recovered', { event: { type: 'cancel' } });
+    expect(await api('forget-many', place, { body: { after, keys } })).toMatchObject({
+      ...{ done: 1, unmatched: 1, failed: 0 },
+    });
+    const left = (await shop.charges.list()).map(({ key }) => key);
+    expect(left).toEqual(['late', 'other cause', 'recovered']);
+    expect(logged).toMatchObject([{ user: 'ada', kind: 'charges', keys, done: 1 }]);
+  });
+
+  test('a body of the wrong shape is refused by the name of its field', async () => {
+    const { api } = consoleOf((await ownShop()).cluster);
+    expect(
+      await api('send', { ...orders, key: 'a' }, { body: { event: 'pay', once: 'k' } }),
+    ).toEqual({
+      error: { message: 'the request has an invalid event' },
+    });
+  });
+
+  test('a guest reads and redacts, and is told what it needs in order to act', async () => {
+    const shop = await ownShop();
+    await shop.haltCharges(['c'], 'leaks');
+    const guest = await createGuest({ seeds: [shop.cluster.getLocalNodeId()] });
+    onTestFinished(() => guest.stop());
+    const { api, view } = consoleOf(guest);
+    expect(await view('machine', charges)).toMatchObject({
+      page: { rows: [{ key: 'c', halted: '401 for [hidden], gateCode=[hidden]' }] },
+    });
+    expect(await api('retry', { ...charges, key: 'c' }, { body: {} })).toMatchObject({
+      error: { hint: 'The console runs on a guest: start the nodes with guestsMayManage.' },
+    });
+  });
+});
+
+describe('the options', () => {
+  const valid = { basePath: '/ops', user: () => null };
+
+  test.each([
+    [{ user: undefined }, '`user` must be a function that returns the user, or null'],
+    [{ basePath: 'ops' }, "`basePath` must be a path such as '/ops'"],
+    [{ basePath: '/"><script>' }, "`basePath` must be a path such as '/ops'"],
+    [{ basePath: '//other.test' }, "`basePath` must be a path such as '/ops'"],
+    [{ logger: {} }, '`logger` must be an object with the methods info and error'],
+    [{ users: () => null }, 'users'],
+  ])('%j is refused', (changes, text) => {
+    const options = { ...valid, ...changes } as ConsoleOptions;
+    expect(() => consoleHandler(createCluster(), options)).toThrow(text);
+  });
+
+  test.each([
+    [() => true, 'an object whose id is a string'],
+    [() => ({ id: 'ada' }), '`may`, an array of rights'],
+    [() => ({ id: 'ada', may: ['all'] }), 'rights among retry, resolve'],
+    [() => ({ id: 'ada', may: [], kinds: 'orders' }), '`kinds` as an array'],
+    [() => ({ id: 'ada', may: [], kinds: null }), '`kinds` as an array'],
+    [() => Promise.reject(new Error('no session store')), 'no session store'],
+  ])('the user %s gets status 500, and only the log says why', async (user, text) => {
+    const error = vi.fn();
+    const options = { ...valid, user, logger: { info() {}, error } } as ConsoleOptions;
+    const response = await consoleHandler(createCluster(), options)(new Request('http://x/ops'));
+    expect([response.status, await response.text()]).toEqual([
+      500,
+      'the console cannot identify you: the log of the server says why\n',
+    ]);
+    expect(error.mock.calls[0]?.[0].error).toContain(text);
+  });
+
+  test('a handler works before its cluster has started, and says what is missing', async () => {
+    const response = await consoleOf(createCluster()).send('/api/overview');
+    expect([response.status, await response.json()]).toEqual([
+      503,
+      { error: { message: 'Cluster is not running: call Cluster.start() first' } },
+    ]);
+  });
+
+  test('without a logger, an action is one line on standard error, whatever its key', async () => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    const handler = consoleHandler(createCluster(), {
+      ...valid,
+      user: () => ({ id: 'bob', may: [] }),
+    });
+    const init = { method: 'POST', body: '{}', headers: { 'content-type': 'application/json' } };
+    await handler(
+      new Request('http://x/ops/api/forget?machine=entity:orders&key=a%0A%C2%9B', init),
+    );
+    expect(write.mock.calls.map(([line]) => line)).toEqual([
+      'chartmesh: console action {"type":"console.action","user":"bob","action":"forget","kind":"orders","key":"a\\n\\u009b","outcome":"failed","error":"you do not have the right \\"forget\\""}\n',
+    ]);
+  });
+});

@@ -1,0 +1,165 @@
+import { expect, test } from 'vitest';
+import { describe } from '../../../src/api/reports/log.ts';
+import { findingsOf } from '../../../src/console/problems/findings.ts';
+import { meshOf, shortNames } from '../../../src/console/problems/mesh.ts';
+import type { InstanceRow, MachineTotal } from '../../../src/console/problems/source.ts';
+import type { Problem } from '../../../src/console/protocol/views.ts';
+import type { ClusterEvent } from '../../../src/inspect/events.ts';
+import { A, B, C, countsOf, inState, machine, row } from './stand-in.ts';
+
+const peer = (node: typeof A, key: string, state: string, since = 5_000): InstanceRow =>
+  row({ machine: 'node:peer', node, key, state, since });
+
+/** Three nodes, all connected but for the given rows. */
+const meshed = (troubles: readonly InstanceRow[]) =>
+  [A, B, C].flatMap((node) =>
+    [A, B, C].flatMap((other) => {
+      if (node === other) return [];
+      const known = troubles.find((each) => each.node === node && each.key === other);
+      return [known ?? peer(node, other, 'connected.alive')];
+    }),
+  );
+
+function findings(
+  troubles: readonly InstanceRow[],
+  machines: readonly MachineTotal[] = [],
+): readonly Problem[] {
+  const counts = countsOf(machines, [A, B, C]);
+  const mesh = meshOf(counts, meshed(troubles), true);
+  const names = shortNames(mesh.nodes);
+  return findingsOf({ now: 10_000, counts, mesh, names, news: [], commonIn: () => undefined });
+}
+
+test('a healthy cluster has no findings', () => {
+  expect(findings([])).toEqual([]);
+});
+
+test('a silent node is one finding, not one for each connection', () => {
+  const silent = [peer(A, C, 'connected.suspect', 7_000), peer(B, C, 'connected.suspect', 6_000)];
+  expect(findings(silent)).toEqual([
+    {
+      ...{ kind: 'silent', title: 'c is silent', detail: '2 of 2 nodes receive nothing from it' },
+      ...{ since: 6_000, place: { machine: 'node:peer', state: 'peer.connected.suspect' } },
+    },
+  ]);
+  const lost = [peer(A, C, 'disconnected.waiting'), peer(B, C, 'connecting.dialing')];
+  expect(findings(lost)).toMatchObject([{ kind: 'lost', title: 'c is down' }]);
+});
+
+test('a broken connection names both ends', () => {
+  const mutual = [peer(A, B, 'disconnected.waiting'), peer(B, A, 'disconnected.waiting')];
+  expect(findings(mutual)).toMatchObject([
+    { kind: 'cut', title: 'a and b do not reach each other', place: { key: B, node: A } },
+  ]);
+  expect(findings([peer(A, B, 'connected.suspect')])).toMatchObject([
+    { kind: 'cut', title: 'a receives nothing from b' },
+  ]);
+});
+
+test('instances that stay too long are found in their innermost state', () => {
+  const stuck = inState(9, { stuck: 7, usualMs: 5_000, oldest: 2_000 });
+  const orders = machine('entity:orders', { 'order.paying': stuck, 'order.paying.card': stuck });
+  expect(findings([], [orders])).toEqual([
+    {
+      ...{ kind: 'pile', title: '7 orders are stuck in paying.card', since: 2_000 },
+      detail: '90% leave within 5 s',
+      place: { machine: 'entity:orders', state: 'order.paying.card' },
+    },
+  ]);
+  // A store stops counting at this number.
+  const many = machine('entity:orders', { 'order.open': inState(900, { stuck: 200 }) });
+  expect(findings([], [many])).toMatchObject([{ title: 'At least 200 orders are stuck in open' }]);
+  const few = machine('entity:orders', { 'order.open': inState(9, { stuck: 4, usualMs: 5_000 }) });
+  expect(findings([], [few])).toEqual([]);
+});
+
+test('halted entities and unresponsive seeds are findings', () => {
+  const orders = machine('entity:orders', {}, { halted: 1 });
+  const seeds = machine('node:seed', { 'seed.waiting': inState(2) });
+  expect(findings([], [orders, seeds]).map(({ title }) => title)).toEqual([
+    '1 instance of orders is halted',
+    '2 seeds cannot be reached',
+  ]);
+});
+
+const WELL = {
+  halted: 0,
+  unreadable: 0,
+  causes: [],
+  deadLetters: 0,
+  late: 0,
+  lateSince: null,
+  oldVersions: 3,
+  feeds: [],
+};
+const cause = (count: number, text: string, isUnreadable = false) => ({
+  count,
+  text,
+  isUnreadable,
+  keys: [],
+});
+
+test('an unserved kind is reported once, unless the page has found a node that serves it', () => {
+  const unserved = [
+    { kind: 'orders', count: 20_000 },
+    { kind: 'carts', count: 1 },
+    { kind: 'odrers', count: 0 },
+  ];
+  const kinds = ['bills', 'claims'].map((name) =>
+    machine(`entity:${name}`, {}, { trouble: { ...WELL, unserved } }),
+  );
+  expect(findings([], [...kinds, machine('entity:carts', {})]).map(({ title }) => title)).toEqual([
+    'No node serves 20,000 orders',
+    'Messages wait for odrers, which no node serves',
+  ]);
+});
+
+test('failures come first, by cause, regardless of the names of the kinds', () => {
+  const misfit = "The stored entity cannot be restored: '…' does not fit the machine: no currency";
+  const claims = machine(
+    'entity:claims',
+    { 'claim.review': inState(9, { stuck: 1, declaredMs: 600_000 }) },
+    { trouble: { ...WELL, unreadable: 7, causes: [cause(7, misfit, true)], deadLetters: 1 } },
+  );
+  const causes = [cause(522, '503 from the provider'), cause(3, 'b'), cause(2, 'c'), cause(2, 'd')];
+  const feeds = [
+    { name: 'mail', waiting: 40, heldUp: 0, since: -60_000 },
+    { name: 'busy', waiting: 40, heldUp: 0, since: 9_000 },
+    { name: 'bills', waiting: 2, heldUp: 2, since: 9_000 },
+  ];
+  const orders = machine(
+    'entity:orders',
+    {},
+    { trouble: { ...WELL, halted: 530, causes, late: 2, feeds } },
+  );
+  const away = machine('entity:parcels', {}, { total: null });
+  expect(findings([], [claims, orders, away]).map(({ title }) => title)).toEqual([
+    '522 orders halted: 503 from the provider',
+    '7 claims unreadable: no currency',
+    '3 orders halted: b',
+    '2 orders halted: c',
+    '3 orders are halted with other errors',
+    'The store of parcels does not answer in time',
+    '1 dead letter of claims',
+    '2 orders have a late delay or message',
+    'The feed mail of orders is 40 transitions behind',
+    'The feed bills of orders is 2 transitions behind',
+    '1 instance of claims is stuck in review',
+  ]);
+  expect(findings([], [machine('entity:orders', {}, { trouble: WELL })])).toEqual([]);
+});
+
+test('a refused program is detected from the log message', () => {
+  const event: ClusterEvent = {
+    ...{ type: 'peer.refused', direction: 'inbound', reason: 'auth', nodeId: null },
+    ...{ address: '10.0.0.9:5', detail: 'the proof is wrong', suppressed: 0 },
+  };
+  const told = { node: A, at: 9_000, type: event.type, about: '10.0.0.9:5', times: 2 };
+  const counts = countsOf([], [A]);
+  const mesh = meshOf(counts, [], true);
+  const around = { now: 10_000, counts, mesh, names: shortNames(mesh.nodes) };
+  const news = [{ ...told, text: describe(event) }];
+  expect(findingsOf({ ...around, news, commonIn: () => undefined })).toMatchObject([
+    { title: 'A program at 10.0.0.9 was refused', detail: '2 times: the proof is wrong' },
+  ]);
+});

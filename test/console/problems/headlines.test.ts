@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import { headlinesOf } from '../../../src/console/problems/headlines.ts';
+import { shortNames } from '../../../src/console/problems/mesh.ts';
+import { A, B, C } from './stand-in.ts';
+
+const names = shortNames([A, B, C]);
+const item = { type: 'node.down', about: C, text: `node down: ${C} (connection_closed)`, times: 1 };
+
+test('what several nodes report at the same time is one headline', () => {
+  const news = [
+    { ...item, node: B, at: 90_000 },
+    { ...item, node: A, at: 89_500 },
+    // At another time, it is a separate loss.
+    { ...item, node: A, at: 20_000 },
+  ];
+  expect(headlinesOf(news, names)).toEqual([
+    { type: 'node.down', text: 'c is down', at: 90_000, nodes: ['a', 'b'], times: 1 },
+    { type: 'node.down', text: 'c is down', at: 20_000, nodes: ['a'], times: 1 },
+  ]);
+});
+
+test('a refusal names who was refused, and why', () => {
+  const refused = { node: A, at: 1, type: 'peer.refused', about: null, times: 1 };
+  const texts = [
+    'inbound handshake with an unknown node at 10.0.0.9:5 refused (auth): the proof is wrong',
+    `outbound handshake with ${C} at 10.0.0.3:4369 refused (cluster_name): another \`clusterName\``,
+  ];
+  const news = texts.map((text) => ({ ...refused, text }));
+  expect(headlinesOf(news, names).map(({ text }) => text)).toEqual([
+    'A program at 10.0.0.9 was refused: the proof is wrong',
+    'a was refused at 10.0.0.3:4369: another clusterName',
+  ]);
+});
+
+test('a graceful shutdown is not a loss, and log messages get short node names', () => {
+  const left = { ...item, node: A, at: 2, text: `node down: ${C} (graceful_shutdown)` };
+  const other = { ...item, type: 'link.fault', node: A, at: 1, text: `the link to ${C} is broken` };
+  expect(headlinesOf([left, other], names).map(({ text }) => text)).toEqual([
+    ...['c has left', 'the link to c is broken'],
+  ]);
+});
+
+test('a long key leaves room for what has happened to it', () => {
+  const text = `entity ${'k'.repeat(1_000)} stands still`;
+  const news = { node: A, type: 'entity.halted', about: null, text, at: 1, times: 1 };
+  expect(headlinesOf([news], new Map())[0]?.text).toBe(`entity ${'k'.repeat(80)}... stands still`);
+});
+
+test('the halts of an outage are one headline, with their number', () => {
+  const halted = (key: string) => {
+    return {
+      node: A,
+      type: 'entity.halted',
+      about: key,
+      text: `entity ${key} is halted`,
+      at: 1,
+      times: 1,
+    };
+  };
+  expect(headlinesOf(['c', 'b', 'a'].map(halted), names)).toMatchObject([
+    { text: 'entity c is halted', times: 3 },
+  ]);
+});

@@ -1,0 +1,24 @@
+import { expect, test } from 'vitest';
+import { addressOf, type Place, placeAt } from '../../../src/console/protocol/place.ts';
+
+const machine = 'entity:orders';
+
+test.each<[Place, string]>([
+  [{}, '/'],
+  [{ machine }, '/entities/orders'],
+  [{ machine, key: 'A109:1' }, '/entities/orders/A109:1'],
+  [{ machine, key: 'a/b?c#d %' }, '/entities/orders/a%2Fb%3Fc%23d%20%25'],
+  [{ machine, key: '..' }, '/entities/orders?key=..'],
+  [{ machine, status: 'halted', older: '60000' }, '/entities/orders?status=halted&older=60000'],
+  [{ machine: 'entity:orders/fulfil' }, '/machines/entity:orders%2Ffulfil'],
+  [{ machine: 'actor:cart', key: '16', node: 'web' }, '/machines/actor:cart?key=16&node=web'],
+  [{ view: 'dead-letters', machine }, '/dead-letters?machine=entity%3Aorders'],
+])('%j has the address %s, which leads back to it', (place, address) => {
+  expect(addressOf(place)).toBe(address);
+  const { pathname, searchParams } = new URL(address, 'http://shop.test');
+  expect(placeAt(pathname, searchParams)).toEqual(place);
+});
+
+test('a slash in a key may arrive unescaped, as some proxies send it', () => {
+  expect(placeAt('/entities/orders/a/b/', new URLSearchParams())).toEqual({ machine, key: 'a/b' });
+});

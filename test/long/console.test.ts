@@ -1,0 +1,265 @@
+/** The console in Chromium, mounted behind a login. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { Browser, Page } from 'playwright-core';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { type ConsoleUser, consoleHandler } from '../../src/console/index.ts';
+import { toNode } from '../../src/web/index.ts';
+import { ADMIN } from '../console/client.ts';
+import { FRAUD_ERROR, openTeaShop, type TeaShop } from '../console/tea-shop.ts';
+import { describeBrowser, openBrowser } from '../support/browser.ts';
+import { accessibilityFindings, isDrawn, textsOf } from '../support/console-page.ts';
+import { describeNginx, startNginx } from '../support/nginx.ts';
+// @ts-expect-error: runs in the browser, without types.
+import { overlaps } from '../support/page-checks.mjs';
+
+const MARKUP = '<img src=x onerror=document.title="evil">';
+const LONG_KEY = `\u202eשלום/${MARKUP}${'0123456789'.repeat(80)}`;
+
+describeBrowser('the console in a browser', () => {
+  const users = new Map<string, ConsoleUser>([
+    ['ada', ADMIN],
+    ['bob', { id: 'bob', may: [] }],
+  ]);
+  /** Script errors, and whatever the content security policy has blocked. */
+  const problems: string[] = [];
+  const server = createServer();
+  let shop: TeaShop;
+  let browser: Browser;
+  let origin = '';
+  let isReachable = true;
+
+  beforeAll(async () => {
+    [shop, browser] = await Promise.all([openTeaShop(), openBrowser()]);
+    const serve = toNode(
+      consoleHandler(shop.cluster, {
+        basePath: '/ops',
+        user: ({ headers }) => users.get(headers.get('cookie')?.replace('user=', '') ?? ''),
+        logger: { info() {}, error() {} },
+      }),
+    );
+    server.on('request', (req, res) => (isReachable ? serve(req, res) : res.destroy()));
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+    await shop.block(LONG_KEY, { customer: MARKUP, provider: 'leaks' });
+    await shop.misdeliver(LONG_KEY);
+  });
+  afterEach(async () => {
+    await Promise.all(browser.contexts().map((context) => context.close()));
+    expect(problems.splice(0)).toEqual([]);
+  });
+  afterAll(async () => {
+    await browser.close();
+    server.close().closeAllConnections();
+    await shop.cluster.stop();
+  });
+
+  async function open(
+    path: string,
+    { user = 'ada', at = origin, width = 1_440, isDark = false } = {},
+  ) {
+    const colorScheme = isDark ? 'dark' : 'light';
+    const context = await browser.newContext({ viewport: { width, height: 900 }, colorScheme });
+    context.setDefaultTimeout(100_000);
+    await context.addCookies([{ name: 'user', value: user, url: at }]);
+    const page = await context.newPage();
+    page.on('pageerror', (error) => problems.push(String(error)));
+    page.on('console', (said) => /Security Policy/.test(said.text()) && problems.push(said.text()));
+    await page.goto(`${at}/ops${path}`);
+    await page.waitForSelector('h1');
+    return page;
+  }
+
+  const click = (page: Page, name: string) =>
+    page.getByRole('button', { name, exact: true }).first().click();
+  const confirm = (page: Page, name: string) =>
+    page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+
+  test('support finds a blocked order by its customer, and resolves its charge', async () => {
+    const charge = await shop.block('A109', { customer: 'hopper' });
+    const page = await open('/');
+    await page.keyboard.press('/');
+    await page.keyboard.type('hopper');
+    await page.keyboard.press('Enter');
+    await expect
+      .poll(() => textsOf(page, '.rows td:nth-child(2)'))
+      .toEqual([`payment.charging blocked charges: ${FRAUD_ERROR}`]);
+    await page.getByRole('link', { name: 'A109' }).click();
+    await expect
+      .poll(() => textsOf(page, '.verdict p'))
+      .toEqual([`Waiting for charges/${charge}, which is halted: ${FRAUD_ERROR}`]);
+    expect(page.url()).toBe(`${origin}/ops/entities/orders/A109`);
+
+    await page.locator('.verdict a').click();
+    await click(page, 'Resolve');
+    const { steps = [] } = (await shop.charges.get(charge).snapshot()) ?? {};
+    expect(await textsOf(page, 'dialog code')).toEqual(steps.map(({ key }) => key));
+    await page.getByLabel('Output').fill('{ isPaid: true }');
+    await confirm(page, 'Resolve');
+    await page.getByRole('alert').getByText('The output cannot be read as JSON').waitFor();
+    await page.getByLabel('Output').fill('{ "isPaid": true }');
+    await confirm(page, 'Resolve');
+    await expect
+      .poll(() => textsOf(page, '.timeline .note div'))
+      .toEqual([`halted ${FRAUD_ERROR}`, 'capture resolved by ada']);
+
+    await page.locator('.facts').getByRole('link', { name: 'orders/A109' }).click();
+    await expect.poll(() => textsOf(page, '.leaf.current .name')).toEqual(['shipping']);
+    expect(await page.locator('.verdict').count()).toBe(0);
+  });
+
+  test('on call retries 500 halted entities after an outage', async () => {
+    await shop.haltCharges(Array.from({ length: 500 }, (_, n) => `c-${n}`));
+    const page = await open('/');
+    const problem = page.getByRole('listitem').filter({ hasText: '500 charges halted' });
+    await problem.getByRole('button', { name: 'Retry all' }).click();
+    await page.getByRole('heading', { name: 'Retry 500 entities' }).waitFor();
+    shop.outage.isOn = false;
+    await confirm(page, 'Retry 500 entities');
+    await page.getByText('500 of 500 done').waitFor();
+    await confirm(page, 'Close');
+    await problem.waitFor({ state: 'detached' });
+    // The charge with another cause was left alone.
+    expect(await shop.charges.count({ status: 'halted' })).toBe(1);
+    const entries = await shop.charges.get('c-499').history({ notes: true });
+    expect(entries.at(-1)?.notes).toMatchObject([
+      { type: 'halted' },
+      { type: 'retried', by: 'ada' },
+    ]);
+  });
+
+  test('a developer explains from the timeline why an order was cancelled', async () => {
+    const order = await shop.place('A123', { provider: 'declines' });
+    await order.ask({ type: 'pay' }, { by: 'grace' });
+    await shop.reaches('A123', 'declined');
+    await order.ask({ type: 'cancel', reason: 'no other card' }, { by: 'support' });
+    const page = await open('/entities/orders/A123', { user: 'bob' });
+    await isDrawn(page);
+    expect(await textsOf(page, '.timeline button')).toEqual([
+      ...['created → reserving', 'reserveStock done → payment.open', 'pay → payment.charging'],
+      ...['charge done → payment.declined', 'cancel → cancelled'],
+    ]);
+    expect(await textsOf(page, '.leaf:is(.visited, .current) :is(.name, .seq)')).toEqual([
+      ...['reserving', '1', 'open', '2', 'charging', '3', 'declined', '4', 'cancelled', '5'],
+    ]);
+    expect(await page.locator('.edge.taken').count()).toBe(4);
+
+    const marked = () => page.locator('.label.marked').getAttribute('aria-label');
+    await click(page, 'charge done → payment.declined');
+    expect(await textsOf(page, '.detail .field')).toEqual([
+      'isPaid false',
+      'reason insufficient funds',
+    ]);
+    expect(await marked()).toBe('charging to declined: charge done [else]');
+    await page.getByRole('button', { name: 'cancel → cancelled' }).press('Enter');
+    expect(await textsOf(page, '.timeline .open :is(.by, .field)')).toEqual([
+      ...['by support', 'reason no other card'],
+    ]);
+    // The other label of that arrow is the delay, which has not cancelled this order.
+    expect(await textsOf(page, '.label.marked text:not(.other)')).toEqual(['cancel']);
+    expect(await page.locator('main .button').count()).toBe(0);
+  });
+
+  test('an event, a reveal, a dead letter and a deletion each take effect', async () => {
+    await shop.place('A124');
+    await shop.misdeliver('A124');
+    const page = await open('/entities/orders/A124');
+    await click(page, 'Reveal hidden values');
+    await page.getByText('hunter2-secret').waitFor();
+    await click(page, 'Discard');
+    await confirm(page, 'Discard 1 dead letter');
+    await page.getByText('1 of 1 done').waitFor();
+    expect(await shop.orders.deadLetters({ key: 'A124' })).toEqual([]);
+    await page.keyboard.press('Escape');
+    await click(page, 'Send event');
+    await page.getByLabel('Event type').fill('cancel');
+    await confirm(page, 'Send event');
+    await page.getByText('Finished').waitFor();
+    await click(page, 'Forget');
+    await confirm(page, 'Forget');
+    await page.getByText('Not found').waitFor();
+  });
+
+  test('a repair shows its plan before it changes anything', async () => {
+    await shop.haltCharges(['typo'], 'leaks');
+    const page = await open('/entities/charges/typo');
+    await click(page, 'Repair');
+    await page.getByLabel('Fields to set').fill('{ "cents": 1990 }');
+    await confirm(page, 'Show plan');
+    await expect
+      .poll(() => textsOf(page, '.plan li'))
+      .toEqual(['context.cents 990 → 1990', 'input of capture.cents 990 → 1990']);
+    expect((await shop.charges.get('typo').snapshot())?.context.cents).toBe(990);
+    await confirm(page, 'Repair');
+    await page.getByText('Finished').waitFor();
+    expect((await shop.charges.get('typo').snapshot())?.context.cents).toBe(1_990);
+  });
+
+  test('filters are part of the address', async () => {
+    const page = await open('/entities/orders');
+    await page.getByLabel('Value of the indexed field').fill(MARKUP);
+    await click(page, 'Filter');
+    await page.getByRole('link', { name: /^payment › charging/ }).click();
+    await page.reload();
+    await expect.poll(() => page.locator('.rows .key').count()).toBe(1);
+    expect(await page.getByLabel('Value of the indexed field').inputValue()).toBe(MARKUP);
+    expect(await page.getByLabel('State', { exact: true }).inputValue()).toBe(
+      'order.payment.charging',
+    );
+  });
+
+  test.each([
+    { width: 1_440, isDark: false },
+    { width: 400, isDark: true },
+  ])('each view fits $width pixels, keeps text as text, and passes axe', async (screen) => {
+    const page = await open('/', screen);
+    const order = `/entities/orders/${encodeURIComponent(LONG_KEY)}`;
+    const paths = ['/', '/entities/orders', '/dead-letters', '/feeds', '/cluster', order];
+    for (const path of paths) {
+      await page.goto(`${origin}/ops${path}`);
+      await isDrawn(page);
+      expect(await page.evaluate(overlaps), path).toEqual({ covered: [], cut: [], sideways: 0 });
+      expect(await accessibilityFindings(page), path).toEqual([]);
+      expect(await page.locator('img').count()).toBe(0);
+      expect(await page.textContent('body')).not.toContain('\u202e');
+    }
+    expect(await textsOf(page, '[aria-label=Context] .field')).toEqual(
+      expect.arrayContaining([
+        `customer ${MARKUP}`,
+        '0 sku sencha-250 quantity 3 cents 1290 isGift false',
+        'password hidden',
+      ]),
+    );
+    await click(page, 'Send event');
+    expect(await accessibilityFindings(page)).toEqual([]);
+  });
+
+  test('a lost connection keeps the view, and an ended session clears it', async () => {
+    users.set('cy', { id: 'cy', may: [] });
+    const page = await open('/feeds', { user: 'cy' });
+    isReachable = false;
+    await page.getByText('This view is out of date').waitFor();
+    expect(await textsOf(page, 'td b')).toEqual(['invoices']);
+    isReachable = true;
+    await page.getByText('Live, read-only', { exact: true }).waitFor();
+    users.delete('cy');
+    await page.getByText('Your session has ended').waitFor();
+    expect(await page.textContent('body')).not.toMatch(/invoices|orders/);
+  });
+
+  describeNginx('behind nginx', () => {
+    test('with a public host name, it shows a key with a slash, and acts', async () => {
+      await shop.place('eu/17');
+      const at = await startNginx(`server {
+        listen 80;
+        location /ops { proxy_pass ${origin}; proxy_set_header Host shop.example; }
+      }`);
+      const page = await open('/entities/orders/eu%2F17', { at });
+      await click(page, 'Forget');
+      await confirm(page, 'Forget');
+      await page.getByText('Not found').waitFor();
+      expect(await shop.orders.get('eu/17').snapshot()).toBeUndefined();
+    });
+  });
+});

@@ -4,7 +4,7 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import * as v from 'valibot';
-import { listen, type Request } from './http.ts';
+import { HttpError, listen, type Request } from './http.ts';
 
 /** Each try goes to the next process of the shop. Together they last for ten minutes. */
 const WEBHOOK_TRIES = 2_400;
@@ -31,6 +31,8 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
   /** The refunded cents, by order. */
   const refunds = new Map<string, number>();
   const parcels = new Set<string>();
+  /** The orders whose next parcel is refused. */
+  const undeliverable = new Set<string>();
   const closed = new AbortController();
 
   const report = async ({ id, order, ok }: Charge) => {
@@ -65,6 +67,7 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
     },
     'POST /dispatch': async ({ body }) => {
       const { order, extra } = v.parse(Parcel, body);
+      if (undeliverable.delete(order)) throw new HttpError(422, 'the address is unknown');
       parcels.add(`${order} ${extra}`);
     },
     'POST /remind': async ({ body }) => console.log('A reminder is mailed:', body),
@@ -74,5 +77,5 @@ export async function startProvider(shops: readonly string[], delay = async (_: 
     closed.abort();
     return server.close();
   };
-  return { url: server.url, charges, refunds, parcels, close };
+  return { url: server.url, charges, refunds, parcels, undeliverable, close };
 }

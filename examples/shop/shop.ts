@@ -1,5 +1,7 @@
 /** A process of the shop: its database, its node of the cluster and its HTTP server. */
+import { parseArgs } from 'node:util';
 import { Cluster } from 'chartmesh';
+import { consoleHandler } from 'chartmesh/console';
 import { entities } from 'chartmesh/durable';
 import { toNode } from 'chartmesh/web';
 import { apiOf } from './api.ts';
@@ -9,12 +11,17 @@ import { reportKind, shipmentKind, showKind } from './kinds.ts';
 import { pageFile } from './page/files.ts';
 import { startProvider } from './provider.ts';
 import { type Release, routesOf } from './routes.ts';
+import { addSamples } from './samples.ts';
 import { services } from './services.ts';
 
 /** `serveOrders` is all that differs between the versions. */
 export async function runShop(serveOrders: () => Release): Promise<void> {
   const { PORT = '3000', CLUSTER_PORT, PROVIDER_URL } = process.env;
-  const database = await openDatabase(process.argv[2] ?? 'shop.db');
+  const { values, positionals } = parseArgs({
+    options: { samples: { type: 'boolean' } },
+    allowPositionals: true,
+  });
+  const database = await openDatabase(positionals[0] ?? 'shop.db');
   const shops: string[] = [];
   const standIn = PROVIDER_URL ? null : await startProvider(shops);
   services.url = standIn?.url ?? PROVIDER_URL ?? '';
@@ -35,10 +42,20 @@ export async function runShop(serveOrders: () => Release): Promise<void> {
 
   const api = apiOf(release.exposed, shows);
   const page = toNode(pageFile);
-  const mounts = new Map(Object.entries({ api: toNode(api), '': page, page }));
+  const ops = consoleHandler(Cluster, {
+    basePath: '/ops',
+    title: 'Ticket shop',
+    // A real shop reads its session here, and returns null for everyone but its staff.
+    user: () => ({
+      id: 'admin',
+      may: ['retry', 'resolve', 'repair', 'send', 'forget', 'deadLetters', 'reveal'],
+    }),
+  });
+  const mounts = new Map(Object.entries({ api: toNode(api), ops: toNode(ops), '': page, page }));
   const server = await listen(Number(PORT), routesOf(release, shows, database), mounts);
   shops.push(server.url);
-  console.log(`The shop is open at ${server.url}`);
+  if (values.samples && standIn) await addSamples(standIn.undeliverable);
+  console.log(`The shop is open at ${server.url}\nIts console is at ${server.url}/ops`);
 
   await new Promise((stop) => process.once('SIGINT', stop).once('SIGTERM', stop));
   api.close();

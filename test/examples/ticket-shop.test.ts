@@ -5,6 +5,7 @@ import { build } from 'esbuild';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { startProvider } from '../../examples/shop/provider.ts';
+import type { InstanceView, Live } from '../../src/console/protocol/views.ts';
 import { ROOT } from '../package/packed.ts';
 import { fences } from '../readme/markdown.ts';
 import { freePort } from '../support/free-port.ts';
@@ -71,8 +72,7 @@ test('the shop passes its own tests', async () => {
 });
 
 test('the shop starts on SQLite, sells seats as its README says, and stops', async () => {
-  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
-  const args = ['--import', ...scripts.shop.split(' '), join(newFolder(), 'shop.db')];
+  const args = ['--import', 'tsx', 'examples/shop/main.ts', join(newFolder(), 'shop.db')];
   const shop = run(args, { PORT: '0', CLUSTER_PORT: `${await freePort()}` });
   const [SHOP = ''] = await shop.until(/http:\S+/);
   const blocks = fences(readFileSync(join(ROOT, 'examples/shop/README.md'), 'utf8'));
@@ -94,6 +94,23 @@ test('the shop starts on SQLite, sells seats as its README says, and stops', asy
   shop.child.kill('SIGTERM');
   expect(await shop.exit(), shop.log).toBe(0);
   expect(shop.stderr).toBe('');
+});
+
+test('`npm run shop` has a console with a blocked sample order, which a retry frees', async () => {
+  const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const args = ['--import', ...scripts.shop.split(' '), join(newFolder(), 'shop.db')];
+  const shop = run(args, { PORT: '0', CLUSTER_PORT: `${await freePort()}` });
+  const [ops = ''] = await shop.until(/http:\S+\/ops/);
+  const order = async () => {
+    const response = await fetch(`${ops}/api/instance?machine=entity:orders&key=o-109`);
+    return ((await response.json()) as Live<InstanceView>).view;
+  };
+  const error = 'The provider answers /dispatch with 422';
+  await expect.poll(order).toMatchObject({ state: 'cancelling', blocker: { error } });
+  const query = `machine=entity:shipments&key=${(await order())?.blocker?.key}`;
+  const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+  expect((await fetch(`${ops}/api/retry?${query}`, post)).status).toBe(200);
+  await expect.poll(order).toMatchObject({ state: 'refunded', blocker: null });
 });
 
 describePostgres('the shop on two processes', () => {

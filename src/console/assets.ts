@@ -22,14 +22,19 @@ export interface Assets {
 let assets: Promise<Assets> | undefined;
 
 export function loadAssets(): Promise<Assets> {
-  // Tests run a compiled copy of this file from another folder of the package.
-  assets ??= bundle(dirname(createRequire(import.meta.url).resolve('chartmesh/package.json')));
+  assets ??= bundle();
   return assets;
 }
 
-async function bundle(root: string): Promise<Assets> {
+function folderOf(packageName: string): string {
+  return dirname(createRequire(import.meta.url).resolve(`${packageName}/package.json`));
+}
+
+async function bundle(): Promise<Assets> {
   const { build } = await import('esbuild');
-  const read = (path: string) => readFileSync(join(root, path), 'utf8');
+  // Tests run a compiled copy of this file from another folder of the package.
+  const root = folderOf('chartmesh');
+  const read = (path: string, folder = root) => readFileSync(join(folder, path), 'utf8');
   const { outputFiles } = await build({
     absWorkingDir: join(root, 'src/console/browser'),
     entryPoints: { script: 'main.tsx', style: 'styles/main.css' },
@@ -42,7 +47,7 @@ async function bundle(root: string): Promise<Assets> {
     loader: { '.woff2': 'dataurl' },
     // Both licences require their text in each copy.
     banner: {
-      js: `/*! Includes Preact.\n${read('node_modules/preact/LICENSE')}*/`,
+      js: `/*! Includes Preact.\n${read('LICENSE', folderOf('preact'))}*/`,
       css: `/*! Includes IBM Plex Sans.\n${read('src/console/browser/styles/plex-license.txt')}*/`,
     },
   });

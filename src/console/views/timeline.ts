@@ -80,7 +80,10 @@ function transitionOf(
   active: readonly string[],
 ): Transition {
   const label = labelOf(chart, event) || (edges.length > 0 ? 'at once' : 'restored');
-  const guards = edges.flatMap((edge) => chart.edges[edge]?.guard ?? []);
+  // An inline guard has no name that would explain anything.
+  const guards = edges
+    .flatMap((edge) => chart.edges[edge]?.guard ?? [])
+    .filter((name) => name !== 'guard');
   const isFailure = event.startsWith('xstate.error.');
   return { seq, at, label, isFailure, by: null, state, active, edges, guards, notes: [] };
 }

@@ -33,7 +33,10 @@ export interface Painter {
 
 /** Letters shrink to this scale so that a chart fits. A chart that is still too wide scrolls. */
 const MIN_SCALE = 0.7;
+const TALL_SCALE = 0.85;
 const MAX_SCALE = 1.15;
+/** The height of what a view has above and around its chart. */
+const ABOVE_PX = 270;
 const NARROW_PX = 640;
 const RETRY_MS = 2_000;
 
@@ -108,7 +111,12 @@ export function ChartDrawing({ machine, hash, painter, focus }: Props) {
     .map((line, index) => ({ line, index, look: painter.line(line) }))
     .sort((a, b) => Number(a.look.includes('taken')) - Number(b.look.includes('taken')));
   const outer = states.filter(({ isOuter }) => isOuter);
-  const size = { minWidth: `${width * MIN_SCALE}px`, maxWidth: `${width * MAX_SCALE}px` };
+  // A tall chart shrinks too, so that its whole path is in the window.
+  const fitting = `calc((100vh - ${ABOVE_PX}px) * ${width / height})`;
+  const size = {
+    minWidth: `${width * MIN_SCALE}px`,
+    maxWidth: `clamp(${width * TALL_SCALE}px, ${fitting}, ${width * MAX_SCALE}px)`,
+  };
   return (
     <Scroller label={`Chart of ${titleOf(machine)}`}>
       {/* biome-ignore lint/a11y/noSvgWithoutTitle: the region has the name, and a title is a tooltip */}

@@ -53,7 +53,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
           </span>
         )}
         {view.oldVersion !== null && <span>stored with the old version {view.oldVersion}</span>}
-        {view.nodeName && <span>on {view.nodeName}</span>}
+        {view.node && <span>on {view.node}</span>}
       </Heading>
       <Verdict view={view} entity={entity} />
       <div class="columns instance">

@@ -101,6 +101,14 @@ console.log(JSON.stringify([
 ]));
 `;
 
+const CONSOLE = `
+import { Cluster } from 'chartmesh';
+import { consoleHandler } from 'chartmesh/console';
+const ops = consoleHandler(Cluster, { basePath: '/ops', user: () => ({ id: 'ada', may: [] }) });
+const load = async (name) => (await ops(new Request('http://x/ops/assets/' + name))).text();
+console.log((await load('script')).includes('Timeline'), (await load('style')).includes('woff2'));
+`;
+
 /** Without the NATS client, which only some users need. */
 const WITHOUT_NATS = `
 import { ClusterError } from 'chartmesh';
@@ -213,6 +221,15 @@ describe.each([
     const { status, stdout, stderr } = consumer.node('bundle.mjs');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(JSON.parse(stdout)).toEqual(['stopped', 'same rxjs', 'same xstate']);
+  });
+
+  test('the console has its script and font in a bundle, without Preact or esbuild', () => {
+    consumer.write('console.mjs', CONSOLE);
+    consumer.bundle('console.mjs', 'console-bundle.mjs', []);
+    expect(consumer.node('console-bundle.mjs')).toMatchObject({
+      stdout: 'true true\n',
+      stderr: '',
+    });
   });
 
   test('stack traces name the lines of the sources that threw', () => {

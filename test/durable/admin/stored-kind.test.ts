@@ -255,6 +255,7 @@ test('an open page does not query the stuck entities on every count', async () =
     migrations: {},
     feeds: [],
     index: new Map(),
+    sorts: new Map(),
     machine: { source: machine },
   };
   const orders = new StoredKind(Object(kind), inventory, Object(host));

@@ -36,6 +36,7 @@ export const COMMANDS = {
     'tls-join': 'campaigns/tls/join.mjs',
   },
   bench: {
+    backlogs: 'bench/backlogs/run.mjs',
     durable: 'bench/durable/run.mjs',
     growth: 'bench/membership/growth.mjs',
     idle: 'bench/messaging/idle.mjs',

@@ -7,7 +7,36 @@ import type { SimulatedConfig, SimulationOptions } from './simulation-options.ts
 import { convergenceLimitMs, shutdownLimitMs } from './simulation-plan.ts';
 
 /**
- * Creates a simulated cluster. No node runs before `start`.
+ * Creates a simulated cluster. No node runs before `start`. By default the nodes listen on port
+ * 4369 at 10.0.0.1, 10.0.0.2 and so on, and each name is also a host name for that address.
+ *
+ * Connections behave like TCP on Linux. A lost packet delays all data behind it. After `heal`, a
+ * link takes some time to recover, at most as long as the cut lasted. A link that stays cut fails
+ * after 15 minutes. An unanswered connection attempt is retried after 1, 2, 4 and more seconds, and
+ * fails after two minutes. If a reset is lost, the other end stays half open until its next write.
+ * There is no congestion window, slow start or keep-alive. A cut is between addresses, so a machine
+ * that gets a new address is no longer cut off.
+ *
+ * Simultaneous events run in a fixed order, and other seeds give other orders. For random values of
+ * your own, use `seededRandom(sim.seed).fork(label)`. The real time that a simulation takes grows
+ * with the square of the number of nodes.
+ *
+ * If a callback, timer, subscriber or condition throws, the call that moves time rejects with a
+ * `SimulationError` that has the `cause`, the seed and the end of the trace. An exception after an
+ * `await` in your own code goes to your test runner instead.
+ *
+ * @example
+ * ```ts
+ * import { createSimulation } from 'chartmesh/testing';
+ *
+ * const sim = createSimulation({ seed: 7, nodes: 3 });
+ * sim.start();
+ * await sim.waitForConvergence();
+ * sim.kill('n1', { power: false });
+ * await sim.waitForConvergence();
+ * console.log(sim.node('n2').cluster.getConnectedNodeCount()); // 1
+ * await sim.dispose();
+ * ```
  *
  * @throws SimulationError `invalid_argument` for invalid options: unknown names, values outside of
  * their range, nodes with equal names or addresses, and TLS
@@ -67,7 +96,8 @@ export class Simulation extends SimulatedWorld {
 
   /**
    * Fast-forwards through a long time, such as thirty days. All nodes are frozen while no entity
-   * has work to do, and each entity's delays still fire on time.
+   * has work to do, and each entity's delays still fire on time. The application's own timers do
+   * not run during these jumps.
    *
    * @throws SimulationError like `advance`
    */

@@ -93,7 +93,10 @@ export interface Scenario<TKinds extends AnyKind = AnyKind, TWorld = unknown> {
   readonly steps?: NoInfer<Fakes<TKinds, [play: Play<TWorld, TKinds>]>>;
   /** Sets up each run. Faults begin once it has resolved. */
   readonly start: (play: NoInfer<Play<TWorld, TKinds>>) => unknown;
-  /** Invariants that are checked whenever the node is idle. */
+  /**
+   * Invariants that are checked whenever the node is idle. Messages between entities take time, so
+   * an invariant about two entities belongs here only if it must hold while one is on its way.
+   */
   readonly always?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;
   /** Invariants that are checked when nothing more can happen. */
   readonly atEnd?: NoInfer<Invariants<RunState<TWorld, TKinds>>>;

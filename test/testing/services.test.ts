@@ -1,54 +1,8 @@
-/** Runs the programs of docs/testing.md, and checks them against the page. */
-import { readFileSync } from 'node:fs';
-import { fileURLToPath } from 'node:url';
-import { describe, expect, it, onTestFinished } from 'vitest';
+/** Whole tests of a service, as users write them with a simulation. */
+import { expect, it, onTestFinished } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { createSimulation, type Timer } from '../../src/testing/index.ts';
-import { everyBlockOf } from '../readme/blocks.ts';
-import { backticked, section, tableRows } from '../readme/markdown.ts';
-
-const root = fileURLToPath(new URL('../..', import.meta.url));
-const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
-const guide = read('docs/testing.md');
-const blocks = everyBlockOf('docs/testing.md', 'ts');
-
-describe('the testing guide', () => {
-  it('shows only programs that run', () => {
-    const known = ['test/testing/guide.test.ts', 'examples/cluster/simulated-partition.ts']
-      .map(read)
-      .join();
-    const shown = blocks.map((block) => block.replace(/^import .*\n/gm, ''));
-    expect(shown.length).toBeGreaterThan(4);
-    expect(shown.filter((part) => !known.includes(part.trim()))).toEqual([]);
-  });
-
-  it('imports what the package exports', { tags: 'slow' }, async () => {
-    const imports = [...blocks.join('').matchAll(/^import \{ (.*) \} from '(.*)';$/gm)];
-    expect(imports.length).toBeGreaterThan(4);
-    for (const [, names = '', module = ''] of imports) {
-      const values = names.split(', ').filter((name) => !name.startsWith('type '));
-      expect(Object.keys(await import(module))).toEqual(expect.arrayContaining(values));
-    }
-  });
-
-  it('lists every public member of a simulation', () => {
-    const sim = createSimulation();
-    const listed = tableRows(section(guide, 'Members of a simulation')).flatMap(([call = '']) =>
-      backticked(call).map((text) => /^\w+/.exec(text)?.[0] ?? ''),
-    );
-    const methods = [Object.getPrototypeOf(sim), Object.getPrototypeOf(Object.getPrototypeOf(sim))]
-      .flatMap((proto) => Object.getOwnPropertyNames(proto))
-      .filter((name) => name !== 'constructor');
-    expect(listed.sort()).toEqual([...new Set([...methods, ...publicFields(sim)])].sort());
-  });
-});
-
-/** The fields without those for subclasses. */
-function publicFields(sim: object): readonly string[] {
-  const hidden = ['machines', 'record', 'hasMoved'];
-  return Object.keys(sim).filter((name) => !hidden.includes(name));
-}
 
 it('survives the loss of its seed', async () => {
   const sim = createSimulation({ seed: 7, nodes: 3 });

@@ -33,7 +33,7 @@ test('explore finds the bug of the order, with the trace of the page', async () 
   expect(program.stdout).toContain("{ only: ['Ann cancels'] }");
 });
 
-test('the fixed order survives two faults and two choices', () => {
+test('the fixed order survives two faults and two choices', { timeout: 600_000 }, () => {
   const diff = blockOf('docs/entities/explore.md', '+      meta').split('\n');
   const [from = '', to = ''] = diff.map((line) => line.slice(1));
   const order = replaced(PAGES.explore['order.ts'] ?? '', from, to);

@@ -159,6 +159,27 @@ describe('the search says why it falls back', () => {
   });
 });
 
+test('runs that refuse different deferred events do not share a state', async () => {
+  const deferring = { meta: { defer: ['cancel'] }, on: { end: 'over' } };
+  const machine = createMachine({
+    initial: 'first',
+    states: {
+      first: { ...deferring, on: { ...deferring.on, next: 'second' } },
+      second: deferring,
+      over: { type: 'final', on: { cancel: {} } },
+    },
+  });
+  const start: Parts['start'] = (entities, { will, maybe }) => {
+    for (const type of [...(maybe('a detour') ? ['next'] : []), 'cancel', 'end']) {
+      will(type, () => entities.get('a').post({ type } as never));
+    }
+  };
+  expect(await search(machine, { start }, { faults: 0, choices: 1 })).toMatchObject({
+    deadLetters: ['k/a: cancel (finished)'],
+    fallback: null,
+  });
+});
+
 test('transitions are computed far less often than runs need them', SLOW, async () => {
   let computed = 0;
   const machine = deciding(() => ++computed < 0, [() => {}]);

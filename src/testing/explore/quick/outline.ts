@@ -60,9 +60,9 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
     [others, withoutTimes(root), delays.map(({ due: _, ...delay }) => delay)],
     open.map(({ until: _, ...ask }) => ask),
     deferred && {
+      // The id of a refused event stays, since the entity has sent it to its own inbox.
       ...deferred,
       waiting: deferred.waiting.map(({ id: _id, at: _at, message: _message, ...event }) => event),
-      refused: deferred.refused.map(({ id: _, ...event }) => event),
     },
   ];
   const expiries = open.flatMap(({ back, until }) => (back === null ? until : []));

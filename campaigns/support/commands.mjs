@@ -38,6 +38,7 @@ export const COMMANDS = {
   bench: {
     backlogs: 'bench/backlogs/run.mjs',
     durable: 'bench/durable/run.mjs',
+    explore: 'bench/explore/run.mjs',
     growth: 'bench/membership/growth.mjs',
     idle: 'bench/messaging/idle.mjs',
     links: 'bench/durable/links.mjs',

@@ -325,13 +325,19 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-// The ordinary gate has only the searches of the tutorial and of explore.md, in their own tests.
+/** These searches take more than 30 CPU seconds. */
+const LONG = ['the shop', 'the shop with a declined card', 'the second version of the shop'];
+
 describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
-  const passes = (options: ExploreOptions) =>
-    expect(SCENARIOS[name]?.(options)).resolves.toHaveProperty('runs');
-  test('survives one fault', { tags: 'full' }, () => passes({ faults: 1 }));
-  test('survives one fault without pruning', { tags: 'full' }, () => passes({ prune: false }));
-  test('survives two faults', { tags: 'full' }, () => passes({ faults: 2 }));
+  test('survives two faults and two choices', {
+    tags: LONG.includes(name) ? 'full' : 'slow',
+  }, async () => {
+    expect(await SCENARIOS[name]?.({ faults: 2, choices: 2 })).toMatchObject({ fallback: null });
+  });
+
+  test('survives one fault in the full simulation, without pruning', { tags: 'full' }, () =>
+    expect(SCENARIOS[name]?.({ prune: false })).resolves.toHaveProperty('runs'),
+  );
 });
 
 describe.each([true, false])('with prune: %s, the search finds', (prune) => {

@@ -10,9 +10,12 @@ const PAGES = {
   simulation: filesOf(everyBlockOf('docs/cluster/simulation.md', 'ts')),
 };
 
+/** The search of the fixed order takes several CPU seconds, and so minutes on a busy machine. */
+const PATIENCE_MS = 600_000;
+
 async function expectToPass(files: Record<string, string>, main: string, tests: number) {
   const program = runFiles(files, main);
-  expect(await program.exit(), program.log).toBe(0);
+  expect(await program.exit(PATIENCE_MS), program.log).toBe(0);
   expect(program.stdout).toMatch(new RegExp(`pass ${tests}$`, 'm'));
 }
 
@@ -33,7 +36,7 @@ test('explore finds the bug of the order, with the trace of the page', async () 
   expect(program.stdout).toContain("{ only: ['Ann cancels'] }");
 });
 
-test('the fixed order survives two faults and two choices', { timeout: 600_000 }, () => {
+test('the fixed order survives two faults and two choices', { timeout: PATIENCE_MS }, () => {
   const diff = blockOf('docs/entities/explore.md', '+      meta').split('\n');
   const [from = '', to = ''] = diff.map((line) => line.slice(1));
   const order = replaced(PAGES.explore['order.ts'] ?? '', from, to);

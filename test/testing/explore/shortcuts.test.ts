@@ -159,7 +159,7 @@ describe('the search says why it falls back', () => {
   });
 });
 
-test('runs that refuse different deferred events do not share a state', async () => {
+test.for(['post', 'ask'] as const)('runs that refuse a deferred %s share no id', async (how) => {
   const deferring = { meta: { defer: ['cancel'] }, on: { end: 'over' } };
   const machine = createMachine({
     initial: 'first',
@@ -171,7 +171,7 @@ test('runs that refuse different deferred events do not share a state', async ()
   });
   const start: Parts['start'] = (entities, { will, maybe }) => {
     for (const type of [...(maybe('a detour') ? ['next'] : []), 'cancel', 'end']) {
-      will(type, () => entities.get('a').post({ type } as never));
+      will(type, () => entities.get('a')[how]({ type } as never));
     }
   };
   expect(await search(machine, { start }, { faults: 0, choices: 1 })).toMatchObject({

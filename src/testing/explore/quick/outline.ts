@@ -60,8 +60,9 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
     [others, withoutTimes(root), delays.map(({ due: _, ...delay }) => delay)],
     open.map(({ until: _, ...ask }) => ask),
     deferred && {
-      // The id of a refused event stays, since the entity has sent it to its own inbox.
       ...deferred,
+      // The entity has sent these ids to its own inbox. The prefix keeps them from being numbered.
+      refused: deferred.refused.map((event) => ({ ...event, id: `#${event.id}` })),
       waiting: deferred.waiting.map(({ id: _id, at: _at, message: _message, ...event }) => event),
     },
   ];

@@ -325,8 +325,13 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-/** These searches take more than 30 CPU seconds. */
-const LONG = ['the shop', 'the shop with a declined card', 'the second version of the shop'];
+/** These searches take too long for the ordinary gate. */
+const LONG = [
+  'the saga recipe',
+  'the shop',
+  'the shop with a declined card',
+  'the second version of the shop',
+];
 
 describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
   test('survives two faults and two choices', {

@@ -2,11 +2,13 @@
 //
 // A desk takes notes only while it is open, and defers them otherwise. It takes bids in any state,
 // and has one deadline. Its context logs what has run, and rules/desks.mjs judges that log.
+// One desk gets a burst of notes, of which some wait in the store (`maxDeferred`).
 
 const ACT_MS = 65_000;
 const DEADLINE_MS = 9_000;
 const DESKS = 4;
 const CALLS = 30;
+const BURST = 140;
 const TYPES = ['note', 'note', 'note', 'note', 'open', 'shut', 'bid'];
 const RETRIED = { retries: Number.POSITIVE_INFINITY };
 const OF_PROCESS = ['kill', 'deploy', 'freeze'];
@@ -52,7 +54,38 @@ export function withDesks(plan, random) {
   };
 }
 
-export function deskKind({ xstate: { setup, assign }, defineKind, reply, step }, clock, diary) {
+/** Adds a desk that is shut while the burst arrives, and opens and shuts during the faults. */
+export function withBurst(plan, random) {
+  const { from, keys, calls } = plan.desks;
+  const post = (type, afterMs) => {
+    const node = plan.nodes[Math.floor(random.float() * plan.nodes.length)];
+    return { key: 'burst', at: from + afterMs, type, how: 'post', node };
+  };
+  const burst = [
+    post('hello', 3_000),
+    ...Array.from({ length: BURST }, () => post('note', 4_000 + random.float() * 3_000)),
+    ...['open', 'shut', 'open'].map((type) => post(type, 7_000 + random.float() * 8_000)),
+  ].map((call, number) => ({ ...call, id: `burst-${number}` }));
+  const repeated = burst
+    .filter(({ type }) => type === 'note' && random.float() < 0.2)
+    .map((call) => ({ ...call, at: call.at + 2_000 }));
+  const all = [...calls, ...burst, ...repeated];
+  return { ...plan, desks: { from, keys: [...keys, 'burst'], calls: all } };
+}
+
+/** Whether this chartmesh has the option `maxDeferred`. */
+export function hasMaxDeferred({ xstate, defineKind }) {
+  try {
+    defineKind({ name: 'desks', machine: xstate.setup({}).createMachine({}), maxDeferred: 1 });
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+export function deskKind(chartmesh, clock, diary) {
+  const { xstate, defineKind, reply, step } = chartmesh;
+  const { setup, assign } = xstate;
   const log = (entryOf) => assign({ log: (args) => [...args.context.log, entryOf(args.event)] });
   const machine = setup({
     actors: { unlock: step(() => new Promise((done) => clock.setTimeout(done, 300)), RETRIED) },
@@ -74,7 +107,8 @@ export function deskKind({ xstate: { setup, assign }, defineKind, reply, step },
       ended: { type: 'final' },
     },
   });
-  return defineKind({ name: 'desks', machine, input: () => undefined, idleMs: 500 });
+  const limit = hasMaxDeferred(chartmesh) && { maxDeferred: 1_000 };
+  return defineKind({ name: 'desks', machine, input: () => undefined, idleMs: 500, ...limit });
 }
 
 /** Each event has its id as its idempotency key, so a repeated call must not run it again. */

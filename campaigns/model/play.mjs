@@ -6,7 +6,7 @@ import {
   withComposition,
 } from './composition.mjs';
 import { CREATED, create, createdKind, withCreations } from './creations.mjs';
-import { callDesk, deskKind, readDesks, withDesks } from './desks.mjs';
+import { callDesk, deskKind, hasMaxDeferred, readDesks, withBurst, withDesks } from './desks.mjs';
 import { Diary } from './diary.mjs';
 import { consume, hasSorts, INDEX, kindOf, listedKeys, wholeHistory, withKinds } from './kinds.mjs';
 import { withLimits } from './limits.mjs';
@@ -91,7 +91,10 @@ export function planFor(chartmesh, seed) {
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
   const ofSteps = withSteps(ofKinds, seededRandom(seed).fork('steps'));
   const ofLimits = limit ? withLimits(ofSteps, seededRandom(seed).fork('limits')) : ofSteps;
-  const ofDesks = withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
+  const calm = withDeferred ? withDesks(ofLimits, seededRandom(seed).fork('desks')) : ofLimits;
+  const ofDesks = hasMaxDeferred(chartmesh)
+    ? withBurst(calm, seededRandom(seed).fork('burst'))
+    : calm;
   if (!hasSorts(chartmesh)) return ofDesks;
   const sorted = withCreations(
     { ...ofDesks, hasSorts: true },

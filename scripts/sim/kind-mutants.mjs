@@ -43,6 +43,11 @@ export const KIND_MUTANTS = [
     edits: [edit(DEFERRED, 'this.#waiting = stored?.waiting ?? [];', 'this.#waiting = [];')],
   },
   {
+    name: 'deferred events: the record forgets those that wait in the store',
+    seed: 2,
+    edits: [edit(DEFERRED, 'stored?.queued ? new DeferredQueues(stored.queued) : null', 'null')],
+  },
+  {
     name: 'timers: a timer fires without checking the inbox for earlier messages',
     seed: 1,
     edits: [edit(QUEUE, 'this.hasRows ? NEVER_READ.at : this.#inboxRead.at', 'Infinity')],

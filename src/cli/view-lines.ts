@@ -38,6 +38,9 @@ export function viewLines(shown: Shown): readonly string[] {
   for (const { event, at } of view.deferred ?? []) {
     lines.push(`deferred: ${event}, for ${durationText(now - at)}`);
   }
+  for (const [event, count] of Object.entries(view.overflow ?? {})) {
+    lines.push(`deferred: ${event}, ${count} more in the store`);
+  }
   const names = invocations.map(({ name }) => name).join(', ');
   if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
   lines.push(...work.flatMap((each) => workLines(each, shown)));

@@ -81,6 +81,11 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     /** The entity whose `runEntity` has created this one, as `kind/key`. */
     readonly parent?: string;
     /**
+     * How many deferred events wait in the store, by type (see `maxDeferred`). Those in the
+     * entity's record are not counted. The field is absent if there are none.
+     */
+    readonly overflow?: Readonly<Record<string, number>>;
+    /**
      * Like XState's `snapshot.matches`. The method is not enumerable, so a copy of the state lacks
      * it.
      */

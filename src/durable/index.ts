@@ -2,6 +2,7 @@
 export type { EntityAskOptions, EntityRef } from '../actors/refs/entity-ref.ts';
 export { EventLoopBlockedError } from '../errors/blocked.ts';
 export {
+  DeferredMissingError,
   EntityError,
   type EntityErrorReason,
   EntityHaltedError,

@@ -139,6 +139,28 @@ export interface KindOptions<
    */
   readonly requireNames?: boolean | undefined;
   /**
+   * How many deferred events (`meta.defer`) can wait for one entity. A further one is refused as
+   * `too_many_deferred`. Default: 100, with 1 MiB in total.
+   *
+   * The entity's record holds 100 events or 1 MiB. With this option, further posts and messages
+   * from entities wait in the store, in a queue for each event type. They return to the record in
+   * pages of 16, so memory stays bounded. Each costs one more insert and delete.
+   *
+   * - **Order.** Deferred events run in the order of their arrival, before new events and delays.
+   *   An event that no state defers passes them. If guards defer only some events of a type, a
+   *   queued event waits until those of its type in the record have run.
+   * - **Calls.** An `ask` or `send` never waits in the store. If it is deferred while the record is
+   *   full or a queue exists, it is refused. So is any deferred event above 1 MiB.
+   * - **Duplicates.** `once` and `schema` are checked again when an event returns to the record. A
+   *   duplicate takes a place until then, and `onceForMs` must exceed its time in the queue.
+   * - **The end.** When the entity finishes, its queued events become dead letters. `forget`
+   *   deletes them, and if it is interrupted, some may remain as dead letters.
+   * - **Deploys.** After the option is lowered or removed, the queued events still run. Upgrade all
+   *   nodes first: 0.2.0 cannot read an entity while it has a queue.
+   * - **Monitoring.** `snapshot().overflow` and the command `show` have the length of each queue.
+   */
+  readonly maxDeferred?: number | undefined;
+  /**
    * Computes the machine's input from the key. With this option, the first event for a key creates
    * the entity. Without it, only `create` does.
    *
@@ -376,6 +398,7 @@ type Options = Omit<EntityOptions, 'store'> & {
   readonly index?: object | undefined;
   readonly sort?: SortOptions | undefined;
   readonly requireNames?: boolean | undefined;
+  readonly maxDeferred?: number | undefined;
 };
 
 const definitions = new WeakMap<object, EntityKind>();
@@ -478,6 +501,7 @@ export function entityKindOf(options: Options): EntityKind {
     onceForMs: kept(options.onceForMs ?? DURABLE.onceForMs),
     handOverMs: Math.min(options.handOverMs ?? DURABLE.handOverMs, FIXED.maxTimerMs),
     maxAwake: options.maxAwake ?? Number.POSITIVE_INFINITY,
+    maxDeferred: options.maxDeferred ?? null,
     keepAwake: new Set(options.keepAwake),
   };
 }

@@ -9,7 +9,10 @@ import { HISTORY } from '../limits/transitions.ts';
 import { checkKey } from './entity/checked-strings.ts';
 import { INDEX_RULE, isIndex, isSort, SORT_RULE } from './entity/indexed-fields.ts';
 import type { SortOptions } from './entity/sorted-fields.ts';
+import { isMachine } from './executor/logic/prepare-machine.ts';
 import { checkMigrations, type Migrations } from './executor/migration/migration.ts';
+import { deferredTypesOf } from './machine/defer.ts';
+import { deferredQueueOf, REFUSED_QUEUE } from './record/deferred-queue.ts';
 import type { EntityStore } from './store/entity-store.ts';
 import { keyFault } from './store/storable.ts';
 
@@ -159,7 +162,15 @@ const COUNT: Rule = [
 ];
 
 /** The options that only `defineKind` has. */
-const OF_KINDS = ['schema', 'index', 'sort', 'history', 'feeds', 'requireNames'] as const;
+const OF_KINDS = [
+  'schema',
+  'index',
+  'sort',
+  'history',
+  'feeds',
+  'requireNames',
+  'maxDeferred',
+] as const;
 
 const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Rule>> = {
   name: [isName, `a string of 1 to ${DURABLE.maxKindBytes} bytes without a slash`],
@@ -183,6 +194,7 @@ const RULES: Readonly<Record<keyof EntityOptions | (typeof OF_KINDS)[number], Ru
     `a list of at most ${HISTORY.maxFeeds} different names without a slash`,
   ],
   requireNames: [(value) => typeof value === 'boolean', 'true or false'],
+  maxDeferred: COUNT,
   index: [isIndex, INDEX_RULE],
   sort: [isSort, SORT_RULE],
   migrate: [
@@ -246,6 +258,7 @@ export function checkKindOptions(
     readonly feeds?: readonly string[] | undefined;
     readonly index?: object | undefined;
     readonly sort?: SortOptions | undefined;
+    readonly maxDeferred?: number | undefined;
   },
 ): void {
   if (fieldsOf(options).store !== undefined) {
@@ -266,6 +279,14 @@ export function checkKindOptions(
     if (Buffer.byteLength(options.name + feed) < DURABLE.maxKindBytes) continue;
     const most = `${DURABLE.maxKindBytes - 1} bytes together`;
     throw wrong(`the names of the kind and of the feed ${preview(feed)} may have ${most}`);
+  }
+  const { name, machine, maxDeferred } = options;
+  if (maxDeferred === undefined || machine === undefined || !isMachine(machine)) return;
+  for (const type of [...deferredTypesOf(machine), REFUSED_QUEUE]) {
+    const queue = deferredQueueOf(name, type);
+    if (keyFault(queue) === null && Buffer.byteLength(queue) <= DURABLE.maxKindBytes) continue;
+    const rule = `must have at most ${DURABLE.maxKindBytes} bytes, and no NUL`;
+    throw wrong(`with maxDeferred, the name of the queue ${preview(queue)} ${rule}`);
   }
 }
 

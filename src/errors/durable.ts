@@ -121,6 +121,17 @@ export class MessagesWaitError extends ClusterError {
   }
 }
 
+/** The record of an entity counts deferred events that are not in their queue (`maxDeferred`). */
+export class DeferredMissingError extends ClusterError {
+  readonly code = 'DEFERRED_MISSING';
+  readonly hint =
+    'If a `forget` was interrupted, they are dead letters. Otherwise their rows were deleted from chartmesh_inbox. The entity continues without them.';
+
+  constructor(type: string, count: number) {
+    super(`The queue of the deferred event ${preview(type)} lacks ${count} of its rows`);
+  }
+}
+
 /** Two connected nodes store one kind in different tables, so a key can run on both of them. */
 export class StoresDifferError extends ClusterError {
   readonly code = 'STORES_DIFFER';
@@ -223,7 +234,8 @@ const ENTITY_ADVICE = {
     too_large: 'Ask the machine for a part of its state, or raise `limits.maxMessageBytes`.',
     overloaded: 'Send fewer events at once, or wait for pending asks.',
     no_transition: 'Send it in a state that handles it, or let this state defer it.',
-    too_many_deferred: 'Send it again when the entity has left the state that defers it.',
+    too_many_deferred:
+      'Send it again when the entity has left the state that defers it, or post it to a kind with a higher `maxDeferred`.',
     once_conflict: 'Give each event a unique id.',
     store: 'See `cause`.',
     not_allowed: 'Call it on a node, or start the nodes with `guestsMayManage`.',

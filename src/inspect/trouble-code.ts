@@ -26,6 +26,8 @@ export type TroubleCode =
   | `FEED_FAILED_${string}`
   /** No node takes the messages of a kind. Serve the kind, or fix its name. */
   | 'MESSAGES_WAIT'
+  /** Deferred events are missing from their queue. Look at the dead letters. */
+  | 'DEFERRED_MISSING'
   /** Entities wait because of `maxAwake`. Add nodes, or raise it. */
   | 'NO_PLACE'
   /** A step ran while the event loop was blocked. Use a worker thread, or raise `leaseMs`. */

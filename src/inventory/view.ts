@@ -97,6 +97,8 @@ export interface InstanceView extends InstanceRow {
   readonly delays: readonly Planned[];
   /** The events that an entity has deferred, oldest first. Missing if there are none. */
   readonly deferred?: readonly { readonly event: string; readonly at: number }[] | undefined;
+  /** How many further deferred events wait in the store, by type. Missing if there are none. */
+  readonly overflow?: Readonly<Record<string, number>> | undefined;
   readonly invocations: readonly Invocation[];
   /** What it waits for: the events with an edge from the active states. */
   readonly events: readonly string[];

@@ -138,9 +138,12 @@ export const DURABLE = {
   maxRecordBytes: 20_971_520,
   /** Values in an entity's state. In memory, an object takes ten times its stored size. */
   maxRecordValues: 4_194_304,
-  /** The deferred events of one entity. Each write stores all of them, in two forms. */
+  /** The deferred events in one record. Each write stores all of them, in two forms. */
   maxDeferredEvents: 100,
   maxDeferredBytes: 1_048_576,
+  /** What returns to the record at once from a queue of deferred events; at least one row. */
+  deferredPageRows: 16,
+  deferredPageBytes: 65_536,
   /** Microsteps caused by one event. More take over a second and indicate an endless loop. */
   maxSteps: 120_000,
   /** Bytes read from one entity's inbox at a time. The first message is read whatever its size. */

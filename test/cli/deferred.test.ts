@@ -30,6 +30,18 @@ test('`show` lists deferred events in their order', async () => {
   expect(stdout).toMatch(/^deferred: paid, for .+\ndeferred: <b>, for /m);
 });
 
+test('`show` counts the deferred events that wait in the store', { tags: 'slow' }, async () => {
+  const node = await LocalNode.start({ nodeName: 'shop', store: memoryStore() });
+  const orders = entities(node.cluster, defineKind({ name: 'orders', machine, maxDeferred: 200 }));
+  const order = await orders.create('o');
+  await Promise.all(Array.from({ length: 103 }, () => order.post({ type: 'paid' })));
+  await expect
+    .poll(() => order.snapshot(), { timeout: 10_000 })
+    .toMatchObject({ overflow: { paid: 3 } });
+  const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
+  expect(stdout).toContain('\ndeferred: paid, 3 more in the store\n');
+});
+
 test('the console lists deferred events, without their fields', async () => {
   const node = await start();
   const guest = await createGuest({ seeds: node.id });

@@ -166,6 +166,7 @@ const view = v.object({
     v.object({ steps: v.array(v.object({ ...step, by: textOrNull })), earlier: v.number() }),
   ),
   deferred: v.optional(v.array(v.object({ event: v.string(), at: v.number() }))),
+  overflow: v.optional(v.record(v.string(), v.number())),
   hasAllSteps: v.boolean(),
   isAwake: v.boolean(),
   isUnreadable: v.optional(v.boolean()),

@@ -253,6 +253,8 @@ export interface InstanceView extends Omit<Row, 'isFinished'> {
   }[];
   readonly events: readonly { readonly type: string; readonly target: string }[];
   readonly deferred: readonly { readonly event: string; readonly at: number }[];
+  /** How many further deferred events wait in the store, by type. */
+  readonly overflow: Readonly<Record<string, number>>;
   readonly letters: readonly Letter[];
   /** False if the timeline has only the last transitions that a node keeps in memory. */
   readonly hasHistory: boolean;

@@ -106,6 +106,7 @@ function waitsOf(chart: Chart, view: FoundView) {
     }),
     events: view.events.map((type) => ({ type, target: targetOf(type) })),
     deferred: view.deferred ?? [],
+    overflow: view.overflow ?? {},
     childMachines: view.invocations.flatMap(({ id, machine, state }) =>
       machine === null ? [] : { id, machine, state: state ?? null },
     ),

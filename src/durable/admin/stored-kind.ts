@@ -38,6 +38,7 @@ import { type ListHost, listEntities } from '../query/listing.ts';
 import { listOldestFirst } from '../query/oldest-first.ts';
 import { type MigratedTotals, StateTotals } from '../query/state-totals.ts';
 import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
+import { overflowIn } from '../record/deferred-queue.ts';
 import { AT_ONCE } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
@@ -365,9 +366,11 @@ function readCursor(text: string): { readonly since: number; readonly key: strin
 }
 
 /** Lists deferred events by their types only, since their fields may be private. */
-export function deferredIn(stored: EntityRecord['deferred']): Pick<InstanceView, 'deferred'> {
+export function deferredIn(
+  stored: EntityRecord['deferred'],
+): Pick<InstanceView, 'deferred' | 'overflow'> {
   const deferred = stored?.waiting.map(({ event, at }) => ({ event: event.type, at })) ?? [];
-  return deferred.length > 0 ? { deferred } : {};
+  return { ...(deferred.length > 0 && { deferred }), ...overflowIn(stored) };
 }
 
 /** The entity's parent, and the notes that its history has yet to take. */

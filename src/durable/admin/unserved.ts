@@ -4,7 +4,6 @@
  */
 import type { Unserved } from '../../inventory/stored.ts';
 import type { StoreSession } from '../store/entity-store.ts';
-import { feedOfQueue } from '../store/feed-session.ts';
 
 export async function unservedIn(
   store: Pick<StoreSession, 'shards' | 'count' | 'waitingKinds'>,
@@ -12,9 +11,9 @@ export async function unservedIn(
 ): Promise<readonly Unserved[]> {
   const found: Unserved[] = [];
   // Include kinds that have inbox messages but no shards, such as a misspelled kind. The inbox also
-  // holds the pending entries of change feeds, which count for the feed's kind.
+  // holds the queues of feeds and of deferred events, whose names begin with `KIND/`.
   const waiting = await store.waitingKinds();
-  const addressed = new Set(waiting.map(({ kind }) => feedOfQueue(kind)?.kind ?? kind));
+  const addressed = new Set(waiting.map(({ kind }) => kind.replace(/\/.*/s, '')));
   for (const kind of new Set([...(await store.shards()).map(({ kind }) => kind), ...addressed])) {
     if (isServed(kind)) continue;
     const count = (await store.count(kind)).states.reduce((sum, state) => sum + state.count, 0);

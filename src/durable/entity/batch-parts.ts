@@ -22,6 +22,8 @@ export class BatchParts implements Parts {
    * a message that is gone.
    */
   readonly consumed: InboxRowId[] = [];
+  /** Set if the processed rows come from the queue of the deferred events with this type. */
+  queue: string | undefined;
   /** The ids of the processed inbox rows that the write deletes without leaving a dead letter. */
   readonly ran: number[] = [];
   /** The inbox rows that become dead letters. */

@@ -6,7 +6,7 @@
 import { EntityError } from '../../errors/durable.ts';
 import type { Work } from '../../ports.ts';
 import type { Answered } from '../executor/asks.ts';
-import type { Execution, Written } from '../executor/execution.ts';
+import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { BatchParts } from './batch-parts.ts';
@@ -14,7 +14,7 @@ import { Dispatcher, type Start } from './dispatcher.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { fromCall, fromRow } from './incoming.ts';
 import { answered, DONE, failed, type Outcome } from './outcome.ts';
-import type { Entry, EventRequest, Queue } from './queue.ts';
+import { type Entry, type EventRequest, type Queue, queueOf } from './queue.ts';
 import { settleCall, type Verdict } from './settle-call.ts';
 import { refuseRow, settleRow } from './settle-row.ts';
 import type { Settlement } from './settlement.ts';
@@ -94,6 +94,12 @@ export class Batch implements Settlement {
   #addRow(entry: Entry, row: InboxRow): void {
     this.parts.consumed.push(row);
     const content = fromRow(entry, row, this.kind, this.host);
+    const queue = queueOf(entry);
+    this.parts.queue = queue;
+    const refusal = this.#refusalOf(
+      queue,
+      content.type === 'event' ? content.deferredId : undefined,
+    );
     if (content.type === 'malformed') return refuseRow(this, { row, ...content }, content.refusal);
     if (content.type === 'reply') {
       // Drop a reply that was meant for an earlier, deleted entity with this key. `generation` is
@@ -103,14 +109,21 @@ export class Batch implements Settlement {
       }
       return void this.parts.ran.push(row.id);
     }
-    const { incoming, back, deferredId } = content;
-    const refusal = deferredId && this.execution?.deferred.takeRefusal(deferredId);
+    const { incoming, back } = content;
     if (refusal) return refuseRow(this, { row, event: incoming.event, back }, refusal);
     const decision = this.dispatcher.decide(incoming);
     if ('work' in decision && decision.work) {
       this.#traces.push([decision.work, decision.type === 'refused']);
     }
     settleRow(this, { row, event: incoming.event, back }, incoming, decision);
+  }
+
+  /** The refusal that the entity has already decided on for a row with a deferred event. */
+  #refusalOf(queue: string | undefined, deferredId: string | undefined): Refusal | null {
+    const deferred = this.execution?.deferred;
+    if (deferred === undefined) return null;
+    if (queue !== undefined) return deferred.dequeue(queue, deferredId);
+    return deferredId ? deferred.takeRefusal(deferredId) : null;
   }
 
   /**
@@ -126,6 +139,7 @@ export class Batch implements Settlement {
       messages: [...(removal?.messages ?? []), ...messages, ...parts.messages],
       erases: removal?.erases,
       consumed: parts.consumed,
+      queue: parts.queue,
       ran,
       refused,
       ranOnce,

@@ -10,6 +10,7 @@ import { fieldsOf } from '../../fields.ts';
 import type { Work } from '../../ports.ts';
 import { hasAmbiguousEnd } from '../../xstate/machines.ts';
 import type { Ask, Reply } from '../executor/asks.ts';
+import type { Arrival } from '../executor/deferred-events.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
@@ -20,7 +21,7 @@ import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { InvalidEventError, misspeltFirst } from './event-checks.ts';
 import { holds } from './expectation.ts';
 import { type Incoming, inputHashOf } from './incoming.ts';
-import type { Entry } from './queue.ts';
+import { type Entry, queueOf } from './queue.ts';
 import { DUPLICATE_WINDOW_MS } from './receipt-lookup.ts';
 import { removalOf } from './removal.ts';
 import type { StoredEntity } from './stored-entity.ts';
@@ -56,7 +57,8 @@ export type Applied =
    * finds no child that is still running.
    */
   | { readonly type: 'needless'; readonly work: Work | undefined }
-  | { readonly type: 'taken'; readonly work: Work | undefined }
+  /** `isQueued` is true if the event is deferred, and goes to its queue in the store. */
+  | { readonly type: 'taken'; readonly work: Work | undefined; readonly isQueued?: true }
   | { readonly type: 'refused'; readonly refusal: Refusal; readonly work?: Work | undefined };
 
 export class Dispatcher {
@@ -133,6 +135,7 @@ export class Dispatcher {
     const refusal = isMisdirected
       ? ({ reason: 'not_found', cause: new Error('the child of the sender is gone') } as const)
       : (this.#unexpected(incoming) ?? this.#run(incoming, work));
+    if (refusal === 'queued') return { type: 'taken', work, isQueued: true };
     return refusal ? { type: 'refused', refusal, work } : { type: 'taken', work };
   }
 
@@ -224,9 +227,9 @@ export class Dispatcher {
 
   /**
    * Sends the event to the machine, which is started first if necessary. Returns the refusal, or
-   * null if the machine takes the event.
+   * null if the machine takes the event, or `queued` if the event has to wait in the store.
    */
-  #run(incoming: Incoming, work: Work | undefined): Refusal | null {
+  #run(incoming: Incoming, work: Work | undefined): Refusal | 'queued' | null {
     const { entry, askId, by } = incoming;
     if (entry.refusal) return entry.refusal;
     const { input, policies, keepAwake } = this.#assignment.kind;
@@ -250,6 +253,10 @@ export class Dispatcher {
     }
     const refusal = wasFinished ? null : this.#takeOrDefer(execution, event, incoming, work);
     if (execution.invalidation) entry.refusal = execution.invalidation;
+    if (refusal === 'queued') {
+      this.taken.push(entry);
+      return refusal;
+    }
     const onlyCreates = alwaysCreates && refusal?.reason === 'no_transition' && askId === null;
     if (refusal !== null && !onlyCreates) return refusal;
     if (isFirst && !isSingleton) execution.transitions?.begunBy(by);
@@ -264,8 +271,10 @@ export class Dispatcher {
     event: EventObject,
     incoming: Incoming,
     work: Work | undefined,
-  ): Refusal | null {
-    if (execution.deferred.defers(event)) return this.#defer(execution, event, incoming, work);
+  ): Refusal | 'queued' | null {
+    // A row from a queue passes through the record, which may hold older events of other types.
+    const isDeferred = queueOf(incoming.entry) !== undefined || execution.deferred.defers(event);
+    if (isDeferred) return this.#defer(execution, event, incoming, work);
     const { keptReplyTo } = this.#assignment.kind.policies;
     const taken = keptReplyTo === 'dropped' ? markedAsWhole(event) : event;
     execution.transitions?.expect(taken, incoming.by);
@@ -277,8 +286,8 @@ export class Dispatcher {
     event: EventObject,
     incoming: Incoming,
     work: Work | undefined,
-  ): Refusal | null {
-    const { id, hash, expect } = incoming;
+  ): Refusal | 'queued' | null {
+    const { id, hash, expect, entry } = incoming;
     // Refuse to defer a web request. Its access rules were checked against the current state, so it
     // must not run in a later one.
     if (expect !== undefined) {
@@ -290,13 +299,16 @@ export class Dispatcher {
     try {
       const once = id !== null && isPersistent(id) ? id : null;
       const trace = execution.tracing.during(work, () => execution.tracing.current());
-      return execution.deferred.add(event, {
+      const arrival: Arrival = {
         ...incoming.arrival(this.#host.form),
         once,
         hash,
         ...(trace !== undefined && { trace }),
         ...(incoming.fromParent?.isCancel && { isCancel: true }),
-      });
+      };
+      const { maxDeferred } = this.#assignment.kind;
+      const isRow = entry.request.type === 'row';
+      return execution.deferred.add(event, arrival, { maxDeferred, isRow });
     } catch (cause) {
       if (cause instanceof NotStorableError) return { reason: 'not_storable', cause };
       throw cause;

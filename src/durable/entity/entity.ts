@@ -348,6 +348,8 @@ export class Entity {
 
   async #read(): Promise<Result<'reading'>> {
     const [queue, record] = [this.#queue, this.#record];
+    const refilling = this.#runner.refill();
+    if (refilling) await refilling;
     const isInbox = queue.beginsWithInbox();
     const [was, upTo, isFirst] = [record.tag, queue.last, queue.readUpTo < 0];
     // `at` is the time at which this read begins. A delayed transition (`after`) may fire only once

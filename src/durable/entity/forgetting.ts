@@ -4,7 +4,7 @@ import type { EntityParts } from './entity-parts.ts';
 import { requestIdOf } from './incoming.ts';
 import type { Result } from './lifecycle.ts';
 import { DONE, failed } from './outcome.ts';
-import { purge } from './purge.ts';
+import { purge, purgeDeferred } from './purge.ts';
 import { isGivenUp } from './queue.ts';
 import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
 import { removalOf } from './removal.ts';
@@ -18,6 +18,12 @@ export function isExpired({ record, assignment, host }: EntityParts): boolean {
   const keptUntil = envelope.since + (kind.forgetAfterMs ?? Number.POSITIVE_INFINITY);
   const now = host.clock.wallNow();
   return envelope.due >= envelope.since && envelope.due <= now && keptUntil <= now;
+}
+
+/** Only a record of format 4 can have deferred events in the store. */
+function mayHaveQueues({ record, host }: EntityParts): boolean {
+  const body = record.readableEnvelope && record.row?.body;
+  return body ? host.envelopes.formatOf(body) === 4 : false;
 }
 
 /**
@@ -39,10 +45,11 @@ export async function forget(
     // again. That would be untrue if the deletion then failed.
     execution?.stopInput();
     const { form, clock } = host;
+    queue.inFlight = isRequested ? 1 : 0;
+    if (isRequested && mayHaveQueues(parts)) await purgeDeferred(record, host);
     const removal = removalOf(assignment, record, host, isRequested);
     const until = clock.wallNow() + DUPLICATE_WINDOW_MS;
     const receipts = id === null ? [] : [{ id, print: null, until, answer: form.nothing.bytes }];
-    queue.inFlight = isRequested ? 1 : 0;
     if (isRequested && first.request.type === 'forget' && first.request.purges) {
       const isWanted = () => !isGivenUp(first, clock.now());
       const isDone = await purge(record, form, { removal, receipts, isWanted });

@@ -22,7 +22,7 @@ import type { EntityHost } from './entity-host.ts';
 import { checkEvent, passSchema } from './event-checks.ts';
 import type { Expectation } from './expectation.ts';
 import type { EntityKind } from './kind.ts';
-import type { Entry, EventRequest, Request } from './queue.ts';
+import { type Entry, type EventRequest, queueOf, type Request } from './queue.ts';
 
 export interface Incoming {
   readonly entry: Entry;
@@ -72,7 +72,7 @@ export interface Incoming {
    *
    * @throws NotStorableError
    */
-  arrival(form: RecordForm): Pick<Arrival, 'id' | 'message'>;
+  arrival(form: RecordForm): Pick<Arrival, 'id' | 'message' | 'row'>;
   /**
    * Starts the trace span in which the event runs, or returns the caller's span; undefined without
    * tracing. It must be called at most once, or it could start a second span.
@@ -195,6 +195,7 @@ function fromMessage(
   const back = message?.back ?? null;
   const isCreation = message !== null && isCreationBy(message, event);
   const fromParent = readForChild(event);
+  const queue = queueOf(entry);
   // A creation needs no deduplication id. A repeated one is recognised because the entity already
   // exists and was created with the same input.
   const id = isCreation ? null : requestIdOf(entry.request);
@@ -216,6 +217,7 @@ function fromMessage(
       message: message
         ? { from: message.from, event: message.event, back }
         : messageOf(event, null, form),
+      ...(queue !== undefined && { row: { queue, id: row.id } }),
     }),
     trace: () =>
       message?.trace

@@ -42,6 +42,8 @@ export interface EntityKind {
    * entities wait until there is room.
    */
   readonly maxAwake: number;
+  /** How many deferred events an entity may have; null if they must all fit into its record. */
+  readonly maxDeferred: number | null;
   /** The keys of the entities that start by themselves and are never unloaded (singletons). */
   readonly keepAwake: ReadonlySet<string>;
 }

@@ -63,6 +63,8 @@ export interface MachineFacts {
    * may remain after `runDelays`, because only a limited number of delays fire per write.
    */
   readonly hasDueDelays: boolean;
+  /** True if deferred events must be read from the store before anything else may run. */
+  readonly needsRefill: boolean;
 }
 
 export interface EntryFacts {
@@ -103,6 +105,8 @@ export type RunAction =
   | 'read'
   /** Read the inbox, and run its rows before the queued calls. */
   | 'readInbox'
+  /** Read a page of the deferred events that wait in the store. */
+  | 'refill'
   | 'intervene'
   | 'forget'
   /** Halt the entity: the machine has failed without a queued event, as when a delay fired. */
@@ -130,6 +134,7 @@ export function nextAction(facts: RunFacts): RunAction {
   // An intervention precedes the inbox, the delays and the attempts of steps, any of which may halt
   // the entity again.
   if (facts.isIntervening) return 'intervene';
+  if (machine?.needsRefill) return 'refill';
   if (first?.needsRead) return 'read';
   if (first?.needsInbox) return 'readInbox';
   if (machine !== null && !facts.hasRunDelays) return 'runDelays';

@@ -1,4 +1,4 @@
-/** Deletes an entity together with the messages that wait in its inbox. */
+/** Deletes the messages that wait in an entity's inbox and in its queues of deferred events. */
 import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
 import type { RecordForm } from '../executor/record-form.ts';
@@ -6,6 +6,8 @@ import type { ReturnAddress, StoredRequest } from '../record/entity-record.ts';
 import { answerTo, type Outgoing, readMessage } from '../record/message.ts';
 import { forwardedId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
+import type { EntityHost } from './entity-host.ts';
+import { recordIn } from './removal.ts';
 import { NO_PARTS, type Parts, type StoredEntity } from './stored-entity.ts';
 
 export interface Purge {
@@ -38,12 +40,10 @@ export async function purge(
   form: RecordForm,
   { removal, receipts, isWanted }: Purge,
 ): Promise<boolean> {
-  const refused = `${record.id} was removed before the event ran`;
-  const refusal = form.reply({ refused, reason: 'forgotten', by: record.id }).bytes;
   const isForOthers = ({ kind, key }: Outgoing) => `${kind}/${key}` !== record.id;
   for (let parts = removal; ; parts = NO_PARTS) {
     const { inbox, hasMore } = await record.readInbox(DURABLE.maxEventsInWrite);
-    const replies = inbox.flatMap((row) => callersOf(row, form)).map((to) => answerTo(to, refusal));
+    const replies = refusalsOf(inbox, record, form);
     await record.remove({
       ...parts,
       receipts: hasMore ? parts.receipts : [...parts.receipts, ...receipts],
@@ -53,6 +53,35 @@ export async function purge(
     });
     if (!hasMore || !isWanted()) return !hasMore;
   }
+}
+
+/**
+ * Empties the queues of deferred events of an entity that is about to be deleted, one page per
+ * write. The rows become dead letters, which the deletion erases. So if the deletion is interrupted
+ * and the entity lives on, no event has vanished.
+ *
+ * @throws the errors of `StoredEntity.mark`
+ */
+export async function purgeDeferred(
+  record: StoredEntity,
+  { form, clock }: Pick<EntityHost, 'form' | 'clock'>,
+): Promise<void> {
+  for (const [queue] of recordIn(record, form, new Map())?.deferred?.queued ?? []) {
+    for (let isEmpty = false; !isEmpty; ) {
+      const { inbox, hasMore } = await record.readDeferred(queue, DURABLE.maxEventsInWrite);
+      const refusal = { at: clock.wallNow(), reason: 'forgotten', error: 'forget has removed it' };
+      const refused = inbox.map(({ id }) => ({ id, ...refusal }));
+      const messages = refusalsOf(inbox, record, form);
+      await record.mark({}, { receipts: [], messages, queue, consumed: inbox, refused });
+      isEmpty = !hasMore;
+    }
+  }
+}
+
+function refusalsOf(rows: readonly InboxRow[], { id }: StoredEntity, form: RecordForm): Outgoing[] {
+  const refused = `${id} was removed before the event ran`;
+  const refusal = form.reply({ refused, reason: 'forgotten', by: id }).bytes;
+  return rows.flatMap((row) => callersOf(row, form)).map((to) => answerTo(to, refusal));
 }
 
 /**

@@ -89,8 +89,8 @@ export type Request =
    * which gives commands no id.
    */
   | (AdminCommand & { readonly id: string | null })
-  /** A message from the inbox. */
-  | { readonly type: 'row'; readonly row: InboxRow }
+  /** A message from the inbox, or from the queue of the deferred events with the type `queue`. */
+  | { readonly type: 'row'; readonly row: InboxRow; readonly queue?: string }
   /** A placeholder for inbox rows that have not been read yet. */
   | { readonly type: 'inbox' }
   /** Does nothing. A reader queues it to wait for a creation that is still in the inbox. */
@@ -303,6 +303,11 @@ export class Queue {
     if (hasMore) this.expectRows();
   }
 
+  /** Puts rows from a queue of deferred events before all other entries. */
+  putDeferred(queue: string, rows: readonly InboxRow[]): void {
+    this.#entries.unshift(...rows.map((row) => new Entry({ type: 'row', row, queue }, null, 0)));
+  }
+
   /**
    * Removes the inbox rows from this queue; they stay in the store. If `isFirst` is true, the
    * entity reads its inbox again before it runs any other entry.
@@ -325,20 +330,21 @@ export class Queue {
    * before a deadline must run before that delay fires, so that a punctual payment beats its
    * timeout. So the limit depends on the queue:
    * - An inbox row is first: the time at which that row was stored.
-   * - It holds an inbox row further back, or a pending inbox read: no delay may fire yet.
+   * - It holds any other row, or a pending inbox read: no delay may fire yet.
    * - Otherwise: the time at which the last inbox read began.
    */
   get delaysMayFireBy(): number {
     const request = this.#entries[0]?.request;
-    if (request?.type === 'row') return request.row.at;
+    if (request?.type === 'row' && request.queue === undefined) return request.row.at;
     return this.hasRows ? NEVER_READ.at : this.#inboxRead.at;
   }
 
   /**
    * Returns a wall-clock time: all delays that are due by then must fire before `entry` runs. For
-   * an inbox row, it is the time when the row was stored.
+   * an inbox row, it is the time when the row was stored. No delay precedes a deferred event.
    */
   delaysPrecede(entry: Entry | undefined): number {
+    if (queueOf(entry) !== undefined) return NEVER_READ.at;
     if (entry?.request.type === 'row') return entry.request.row.at;
     // Normally all due delays fire before the entry. But a delay fires only after an inbox read at
     // or past its deadline, in case a message arrived in time. New delays could keep becoming due
@@ -454,6 +460,11 @@ export function repairOf({ request }: Entry): Repair | undefined {
 
 export function interventionOf({ request }: Entry): Intervention | undefined {
   return request.type === 'retry' ? request.intervention : undefined;
+}
+
+/** The type of the queue of deferred events from which the entry comes, if it does. */
+export function queueOf(entry: Entry | undefined): string | undefined {
+  return entry?.request.type === 'row' ? entry.request.queue : undefined;
 }
 
 function isInboxEntry({ request: { type } }: Entry): boolean {

@@ -120,7 +120,7 @@ function lastTransitionIn(stored: StoredEntity): LastTransition | undefined {
  * Decodes the record; null if there is none or it is unreadable, which must not block removal.
  * Fills `returnAddresses` with the address of each `replyTo` in the record, by request id.
  */
-function recordIn(
+export function recordIn(
   stored: StoredEntity,
   form: RecordForm,
   returnAddresses: Map<string, ReturnAddress>,

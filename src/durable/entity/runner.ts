@@ -24,9 +24,10 @@ import { type Result, unreachable } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
 import { commandNotes } from './note-taking.ts';
 import { answered, failed, type Outcome } from './outcome.ts';
-import { type Entry, interventionOf, isGivenUp, type Queue, repairOf } from './queue.ts';
+import { type Entry, interventionOf, isGivenUp, type Queue, queueOf, repairOf } from './queue.ts';
 import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
 import type { Recovery } from './recovery.ts';
+import { refill } from './refill.ts';
 import { MovedError, type StoredEntity } from './stored-entity.ts';
 
 /**
@@ -85,6 +86,8 @@ export class Runner {
    * `retry` command.
    */
   #startFailure: { readonly cause: unknown } | null = null;
+  /** The queue of deferred events that the next read begins with; null if none. */
+  #queueToRead: string | null = null;
 
   constructor(parts: EntityParts, recovery: Recovery, halting: Halting, owner: RunnerOwner) {
     this.#parts = parts;
@@ -137,6 +140,7 @@ export class Runner {
         hasActed: execution.hasActed,
         hasRecoveredActions: execution.recovered.hasActions,
         hasDueDelays: execution.hasDueDelays(this.#queue.delaysPrecede(first)),
+        needsRefill: execution.deferred.queueToRead !== null && queueOf(first) === undefined,
       },
       first: first
         ? {
@@ -194,6 +198,9 @@ export class Runner {
       case 'readInbox':
         this.#queue.dropRows(true);
         return 'mustRead';
+      case 'refill':
+        this.#queueToRead = execution?.deferred.queueToRead ?? null;
+        return 'mustRead';
       case 'intervene':
         this.#queue.dropRows(false);
         return this.#intervene(this.#queue.at(0) ?? unreachable());
@@ -216,6 +223,13 @@ export class Runner {
       case 'runBatch':
         return this.#compute(this.#batchSize);
     }
+  }
+
+  /** Reads the deferred events that the action `refill` has asked for; null if it has not. */
+  refill(): Promise<void> | null {
+    const [type, execution] = [this.#queueToRead, this.#execution];
+    this.#queueToRead = null;
+    return type === null || execution === null ? null : refill(this.#parts, execution, type);
   }
 
   #restore(): 'mustHalt' | null {
@@ -359,8 +373,11 @@ export class Runner {
     }
   }
 
-  #mayFollow(entry: Entry, { dispatcher }: Batch): boolean {
+  #mayFollow(entry: Entry, { dispatcher, parts }: Batch): boolean {
     const { type } = entry.request;
+    // One write removes rows either from the inbox or from one queue of deferred events.
+    if (queueOf(entry) !== parts.queue) return false;
+    if (parts.queue === undefined && this.#execution?.deferred.queueToRead) return false;
     if (type === 'forget' || type === 'retry' || entry.needsOwnWrite) return false;
     const isActive = dispatcher.taken.length > 0 && !this.#execution?.isFinished;
     if (this.#replaces(entry) || (!isActive && this.#needsInbox(entry))) return false;

@@ -38,7 +38,10 @@ export function settleRow(
     }
   }
   if ('refusal' in decision) return refuseRow(settlement, received, decision.refusal);
-  if (decision.type === 'taken' && id !== null) {
+  if (decision.type === 'taken' && decision.isQueued) {
+    // The request is registered again, and gets its receipt, when its row returns from the queue.
+    if (back) execution?.asks.drop(forwardedId(back));
+  } else if (decision.type === 'taken' && id !== null) {
     // Store a receipt, by which duplicates of the event are recognised. If the machine has deferred
     // the event to a later state, the event gets its receipt only when it runs.
     if (!execution?.deferred.receiptOf(id)) parts.addReceipt(id, hash, host.form.nothing);

@@ -2,6 +2,7 @@ import { afterIn, isAfter } from '../../xstate/ids.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
+import { overflowIn } from '../record/deferred-queue.ts';
 import type { StoredDelay } from '../record/entity-record.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
@@ -107,6 +108,7 @@ function readState(
     state: {
       ...form.state(root, halted !== null),
       ...(stored.parent && { parent: `${stored.parent.kind}/${stored.parent.key}` }),
+      ...overflowIn(stored.deferred),
       ...(kind.policies.snapshotRevision === 'included' && { revision }),
       ...(halted !== null && { halted }),
     },

@@ -7,6 +7,7 @@ import { StoreError } from '../../errors/stores.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
+import { deferredQueueOf } from '../record/deferred-queue.ts';
 import type { Envelope } from '../record/envelope.ts';
 import type { Outgoing } from '../record/message.ts';
 import { type StoredNote, withNotes } from '../record/notes.ts';
@@ -50,6 +51,8 @@ export interface Parts {
   readonly receipts: readonly Receipt[];
   readonly messages: readonly Outgoing[];
   readonly consumed?: readonly InboxRowId[] | undefined;
+  /** Set if `consumed`, `ran` and `refused` are in the queue of deferred events of this type. */
+  readonly queue?: string | undefined;
   readonly ran?: readonly number[] | undefined;
   readonly refused?: readonly RefusedRow[] | undefined;
   readonly ranOnce?: readonly string[] | undefined;
@@ -251,6 +254,21 @@ export class StoredEntity {
     const found = await this.#retried(() => this.#read([], limit));
     if (found.tag !== this.tag) throw new OutdatedError();
     return found;
+  }
+
+  /**
+   * Reads the first rows of the queue of the deferred events with this type. The read does not
+   * check the record. A write that removes the rows does, since only writes change a queue.
+   *
+   * @throws MovedError, StoreError
+   */
+  readDeferred(type: string, inbox: number): Promise<Pick<ReadResult, 'inbox' | 'hasMore'>> {
+    const { kind, key, shard, leaseId: life } = this.#assignment;
+    const request = { kind: deferredQueueOf(kind.name, type), key, shard, life, was: null, inbox };
+    return this.#retried(() => {
+      if (this.isClosed) throw new MovedError();
+      return this.#host.store.read(request);
+    });
   }
 
   /**
@@ -557,7 +575,9 @@ export class StoredEntity {
     if (!hasMore && history.length === 0) return this.#host.store.write(request);
     const erased = erases === undefined ? {} : { erases };
     const rows = { sent: sent ?? [], ran: ran ?? [], refused: refused ?? [], history };
-    return this.#host.store.write({ ...request, ...rows, ...erased });
+    const queue =
+      parts.queue === undefined ? {} : { queue: deferredQueueOf(kind.name, parts.queue) };
+    return this.#host.store.write({ ...request, ...rows, ...erased, ...queue });
   }
 
   async #read(once: readonly string[] = [], inbox = 0): Promise<ReadResult> {
@@ -602,7 +622,7 @@ export class StoredEntity {
 
 type WriteParts = Pick<
   Parts,
-  'ran' | 'refused' | 'ranOnce' | 'erases' | 'erasesHistory' | 'history'
+  'queue' | 'ran' | 'refused' | 'ranOnce' | 'erases' | 'erasesHistory' | 'history'
 > &
   Pick<WriteRequest, 'once' | 'sent' | 'consumed' | 'notesShape'>;
 

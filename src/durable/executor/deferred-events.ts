@@ -7,6 +7,9 @@
  * 1. The entity sends the event to its own inbox, and saves the refusal in its record.
  * 2. When that row arrives, the entity refuses it without running it, and deletes the saved
  *    refusal. If the dead letter is resent later, it therefore runs like any other message.
+ *
+ * With `maxDeferred`, events for which the record has no room wait in the store, and return to the
+ * record in pages (see `deferred-queues.ts`).
  */
 
 import { type AnyActorRef, type EventObject, isMachineSnapshot } from 'xstate';
@@ -16,6 +19,7 @@ import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Work } from '../../ports.ts';
 import { defers } from '../machine/defer.ts';
+import { REFUSED_QUEUE } from '../record/deferred-queue.ts';
 import type {
   DeferredEvent,
   RefusedEvent,
@@ -25,6 +29,7 @@ import type {
 import { type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
 import type { Ask, Asks, Reply } from './asks.ts';
+import { DeferredQueues } from './deferred-queues.ts';
 import type { ActorsHost } from './entity-actors.ts';
 import { EntityReplyTo } from './logic/entity-reply-to.ts';
 import { markedAsWhole } from './logic/whole-events.ts';
@@ -36,8 +41,15 @@ import type { TransitionLog } from './transition-log.ts';
 /** A deferred event as it arrived, before the kind's schema validated it. */
 export type Arrival = Pick<
   DeferredEvent,
-  'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel'
+  'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel' | 'row'
 >;
+
+/** Where a deferred event may wait. */
+export interface Room {
+  readonly maxDeferred: number | null;
+  /** True for an inbox row. A call has a caller that can retry, and never waits in the store. */
+  readonly isRow: boolean;
+}
 
 interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'policies'> {
   readonly failedReleases?: Map<string, Refusal> | undefined;
@@ -46,6 +58,7 @@ interface Host extends Pick<ActorsHost, 'id' | 'self' | 'clock' | 'form' | 'poli
 /** The members of `Execution` that deferred events use. */
 interface Execution {
   readonly root: AnyActorRef;
+  readonly generation: string;
   readonly asks: Asks;
   readonly tracing: Pick<Tracing, 'resume'>;
   readonly nested: NestedRequests;
@@ -73,6 +86,8 @@ export class DeferredEvents {
   readonly #host: Host;
   #waiting: readonly DeferredEvent[];
   #refused: readonly RefusedEvent[];
+  /** Null until an event has to wait in the store. */
+  #queues: DeferredQueues | null;
   /**
    * A cache for `#next()`: the last machine snapshot in which every event in `#waiting` was still
    * deferred. The events need no new check until the snapshot changes.
@@ -84,11 +99,13 @@ export class DeferredEvents {
     this.#host = host;
     this.#waiting = stored?.waiting ?? [];
     this.#refused = stored?.refused ?? [];
+    this.#queues = stored?.queued ? new DeferredQueues(stored.queued) : null;
   }
 
   /** The deferred events to store in the next record; undefined if there are none. */
-  get stored(): StoredDeferrals | undefined {
-    const [waiting, refused] = [this.#waiting, this.#refused];
+  store(): StoredDeferrals | undefined {
+    const [waiting, refused, queued] = [this.#waiting, this.#refused, this.#queues?.store()];
+    if (queued) return { waiting, refused, queued };
     return waiting.length + refused.length > 0 ? { waiting, refused } : undefined;
   }
 
@@ -105,6 +122,35 @@ export class DeferredEvents {
     return this.#next() !== undefined;
   }
 
+  /** The type of the queue that must be read before any event or delay runs; null if none. */
+  get queueToRead(): string | null {
+    return this.#queues?.toRead(this.#waiting) ?? null;
+  }
+
+  /**
+   * Counts a row that leaves its queue. Returns the refusal if the row must become a dead letter.
+   * `mark` is the `deferredId` of its message; undefined if that cannot be decoded.
+   */
+  dequeue(type: string, mark: string | undefined): Refusal | null {
+    const refusal = mark === undefined ? null : this.takeRefusal(mark);
+    this.#execution.markDirty();
+    // A node that cannot read a record deletes the entity without its queues.
+    if (refusal === null && mark !== undefined && mark !== this.#execution.generation) {
+      return {
+        reason: 'forgotten',
+        cause: new Error('an earlier entity with this key deferred it'),
+      };
+    }
+    this.#queues?.remove(type);
+    return refusal;
+  }
+
+  /** Forgets a queue that has turned out to be empty, and returns the count that it had. */
+  dropQueue(type: string): number {
+    this.#execution.markDirty();
+    return this.#queues?.clear(type) ?? 0;
+  }
+
   /** Whether the current state defers the event. */
   defers(event: EventObject): boolean {
     const snapshot: unknown = this.#execution.root.getSnapshot();
@@ -119,20 +165,35 @@ export class DeferredEvents {
   /**
    * Defers an event, or refuses it if too many are waiting. `event` is what the kind's schema
    * returned when it validated the event, and `arrival` has the event in its original form.
+   * Returns `queued` if the event goes to its queue in the store.
    */
-  add(event: EventObject, arrival: Arrival): Refusal | null {
+  add(event: EventObject, arrival: Arrival, room: Room): Refusal | 'queued' | null {
     const { clock, form } = this.#host;
     const { asks } = this.#execution;
-    const waiting = [...this.#waiting, { ...arrival, event, at: clock.wallNow() }];
-    const cause = overflowOf(waiting);
-    if (cause) return { reason: 'too_many_deferred', cause };
-    this.#waiting = waiting;
+    const deferred = { ...arrival, event, at: clock.wallNow() };
+    const place = arrival.row ? 'record' : placeOf(deferred, this.#waiting, this.#queued, room);
+    if (place instanceof RangeError) return { reason: 'too_many_deferred', cause: place };
+    if (place === 'store') {
+      this.#enqueue(event.type, deferred, this.#execution.generation);
+      this.#forgetNested(deferred);
+      return 'queued';
+    }
+    this.#waiting = withEvent(this.#waiting, deferred);
     // A `send` with an idempotency key waits only until its event is stored, and the next write
     // stores the deferred event. So reply to such a `send` now. Do not keep the reply for retries:
     // that would mark the key as used, although the event has not run.
     const ask = arrival.once === null ? undefined : asks.get(arrival.once);
     if (ask && ask !== this.#askOf(event)) asks.closeWithoutReceipt(ask, form.nothing);
     return null;
+  }
+
+  get #queued(): number {
+    return this.#queues?.length ?? 0;
+  }
+
+  #enqueue(type: string, deferred: DeferredEvent, mark: string): void {
+    this.#queues ??= new DeferredQueues([]);
+    this.#execution.messages.add(this.#queues.add(this.#host.self, type, deferred, mark));
   }
 
   /**
@@ -182,7 +243,7 @@ export class DeferredEvents {
   }
 
   #next(): DeferredEvent | undefined {
-    if (this.#waiting.length === 0) return undefined;
+    if (this.#waiting.length === 0 || this.queueToRead !== null) return undefined;
     const snapshot: unknown = this.#execution.root.getSnapshot();
     if (snapshot === this.#deferringAll) return undefined;
     const next = this.#waiting.find(({ event }) => !this.defers(event));
@@ -233,27 +294,38 @@ export class DeferredEvents {
     }
   }
 
-  #refuse({ id, event, once, hash, message }: DeferredEvent, { reason, cause }: Refusal): void {
+  #refuse(deferred: DeferredEvent, { reason, cause }: Refusal): void {
+    const { id, event, once, hash, message } = deferred;
     const execution = this.#execution;
-    const { form, self } = this.#host;
+    const { self } = this.#host;
     const refused = { id, once, hash, reason, error: textOf(cause ?? reason).toWellFormed() };
     this.#refused = [...this.#refused, refused];
-    const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
-    execution.messages.add({ kind: self.kind, key: self.key, once, body });
-    // The refused event may contain `replyTo` objects of requests from other entities. Decode the
-    // event only to remove those requests from `nested`, which would warn that they were never
-    // answered. They get their replies when the message above becomes a dead letter.
-    const replyTo = (request: StoredRequest) => {
-      execution.nested.settle(request.id);
-      return request;
-    };
-    form.readEvent(message.event, { locate: () => null, replyTo });
+    // Queues run before the inbox, so the refusals of a whole queue could pile up in the record.
+    if (this.#queued > 0) this.#enqueue(REFUSED_QUEUE, deferred, id);
+    else {
+      const body = writeMessage({ ...message, type: 'event', trace: null, deferredId: id });
+      execution.messages.add({ kind: self.kind, key: self.key, once, body });
+    }
+    this.#forgetNested(deferred);
     const ask = this.#askOf(event);
     if (ask === undefined) return;
     const reply = this.#replyOf(refused);
     if (ask.back) execution.asks.drop(ask.id);
     else if (isPersistent(ask.id)) execution.asks.closeWithoutReceipt(ask, reply);
     else execution.asks.close(ask, reply);
+  }
+
+  /**
+   * An event that leaves the record may contain `replyTo` objects of requests from other entities.
+   * This removes those requests from `nested`, which would warn that they were never answered. They
+   * get their replies when the event's row runs or becomes a dead letter.
+   */
+  #forgetNested({ message }: DeferredEvent): void {
+    const replyTo = (request: StoredRequest) => {
+      this.#execution.nested.settle(request.id);
+      return request;
+    };
+    this.#host.form.readEvent(message.event, { locate: () => null, replyTo });
   }
 
   #replyOf({ reason, error }: RefusedEvent): Reply {
@@ -268,12 +340,32 @@ export class DeferredEvents {
   }
 }
 
-function overflowOf(waiting: readonly DeferredEvent[]): RangeError | null {
+/** Where a new deferred event waits, or why it cannot. `queued` counts the events in the store. */
+function placeOf(
+  deferred: DeferredEvent,
+  waiting: readonly DeferredEvent[],
+  queued: number,
+  { maxDeferred, isRow }: Room,
+): 'record' | 'store' | RangeError {
   const { maxDeferredEvents, maxDeferredBytes } = DURABLE;
-  if (waiting.length > maxDeferredEvents) {
-    return new RangeError(`${maxDeferredEvents} deferred events wait already`);
+  const [count, limit] = [waiting.length + queued, maxDeferred ?? maxDeferredEvents];
+  if (count >= limit) {
+    return new RangeError(`${count} deferred events wait already, and maxDeferred is ${limit}`);
   }
-  const bytes = waiting.reduce((sum, { message }) => sum + message.event.length, 0);
-  if (bytes <= maxDeferredBytes) return null;
-  return new RangeError(`the deferred events would take ${bytes} bytes of ${maxDeferredBytes}`);
+  const size = deferred.message.event.length;
+  if (size > maxDeferredBytes) {
+    return new RangeError(`a deferred event may take ${maxDeferredBytes} bytes, and not ${size}`);
+  }
+  const bytes = waiting.reduce((sum, { message }) => sum + message.event.length, size);
+  if (queued === 0 && count < maxDeferredEvents && bytes <= maxDeferredBytes) return 'record';
+  if (maxDeferred !== null && isRow) return 'store';
+  const rule = 'only posts and messages wait in the store, if the kind sets maxDeferred';
+  return new RangeError(`the record has no room for another deferred event, and ${rule}`);
+}
+
+/** Adds an event in the order of arrival. Pages of different queues return in any order. */
+function withEvent(waiting: readonly DeferredEvent[], added: DeferredEvent): DeferredEvent[] {
+  const id = added.row?.id ?? Number.POSITIVE_INFINITY;
+  const later = waiting.findIndex(({ row }) => row !== undefined && row.id > id);
+  return later === -1 ? [...waiting, added] : waiting.toSpliced(later, 0, added);
 }

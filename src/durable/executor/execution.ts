@@ -338,6 +338,10 @@ export class Execution implements ActorsOwner {
     return this.deferred.areDue || this.#actors.delays.areDueBy(by);
   }
 
+  get #hasDeferredWork(): boolean {
+    return this.deferred.areDue || this.deferred.queueToRead !== null;
+  }
+
   /** Whether the next write is so large that it should take no more events. */
   get isFull(): boolean {
     const effects = this.#actors.effects.held.length;
@@ -362,7 +366,7 @@ export class Execution implements ActorsOwner {
       left > 0 && this.invalidation === null && this.hasDueDelays(by);
       left -= 1
     ) {
-      if (this.deferred.areDue || !this.#actors.endDelay()) return;
+      if (this.#hasDeferredWork || !this.#actors.endDelay()) return;
       this.deferred.release();
       if (this.isFull) return;
     }
@@ -458,7 +462,8 @@ export class Execution implements ActorsOwner {
     const { clock, form, delegationMs } = this.#host;
     const at = clock.wallNow();
     const effects = this.#actors.effects.take();
-    const { stored: deferred, areDue } = this.deferred;
+    const deferred = this.deferred.store();
+    const areDue = this.#hasDeferredWork;
     // A finished entity replies to its pending requests with its output, but not while it has
     // actions to run. An action may still send its own reply, through a `replyTo` in the context.
     // Another record is written after the actions, and the remaining requests get the output then.
@@ -507,7 +512,7 @@ export class Execution implements ActorsOwner {
     const owesMessage = this.children.areOpen || (parent !== undefined && !isOver);
     return {
       body,
-      format: owesMessage ? 4 : deferred ? 3 : 2,
+      format: owesMessage || deferred?.queued ? 4 : deferred ? 3 : 2,
       hasDeferred: deferred !== undefined,
       due,
       nextDelay,

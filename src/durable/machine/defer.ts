@@ -40,6 +40,14 @@ function isInside({ parent }: StateNode, outer: StateNode): boolean {
   return parent !== undefined && (parent === outer || isInside(parent, outer));
 }
 
+/** The event types that any state of the machine lists in `meta.defer`. */
+export function deferredTypesOf(machine: AnyStateMachine): readonly string[] {
+  return [...statesOf(coreOf(machine).root)].flatMap(([, { meta }]) => {
+    const { defer } = fieldsOf(meta);
+    return Array.isArray(defer) ? defer.map(String) : [];
+  });
+}
+
 /** Checks each `meta.defer` of a machine. @throws UnstorableMachineError */
 export function checkDeferrals(machine: AnyStateMachine, name: string, isChild: boolean): void {
   if (IS_WRAPPER in machine) {
@@ -92,8 +100,8 @@ function problemOf(types: unknown, machine: AnyStateMachine, isChild: boolean): 
  * - **Refusals.** A released event that has no transition, throws or meets a final state becomes a
  *   dead letter, and its ask fails.
  * - **Limits.** At most 100 events, 1 MiB in total, can wait. Further ones are refused as
- *   `too_many_deferred`. Only the root machine can defer, by exact type, and only events from
- *   outside.
+ *   `too_many_deferred`, unless the kind sets `maxDeferred`. Only the root machine can defer, by
+ *   exact type, and only events from outside.
  * - **Deploys.** The new machine decides about the waiting events when the entity next wakes.
  *   `check` warns if it has no transition for one. The command `show` and the console list them.
  *

@@ -292,6 +292,8 @@ export interface DeferredEvent {
   readonly trace?: string;
   /** True for a parent's `cancel`, which is dropped if the entity finishes first. */
   readonly isCancel?: true;
+  /** Set if the event has waited in the store: the type of its queue, and the id of its row. */
+  readonly row?: { readonly queue: string; readonly id: number };
   /** The event as it arrived, which becomes the dead letter if the event is refused. */
   readonly message: {
     readonly from: string | null;
@@ -314,6 +316,11 @@ export interface StoredDeferrals {
   /** The deferred events that have yet to run, oldest first. */
   readonly waiting: readonly DeferredEvent[];
   readonly refused: readonly RefusedEvent[];
+  /**
+   * The number of further events that wait in the store, by type (see `deferred-queue.ts`). Missing
+   * if there are none. A record with this field is written in format 4.
+   */
+  readonly queued?: readonly (readonly [type: string, count: number])[];
 }
 
 export interface EntityRecord {

@@ -22,7 +22,8 @@ import { RecordCodec } from './record-codec.ts';
  * - Format 3 has the layout of format 2, and marks a record with deferred events. A release that
  *   knows only format 2 would lose those events, so it must not read the record. All other records
  *   stay in format 2, and so remain readable after a rollback to such a release.
- * - Format 4 likewise marks a record that owes its parent an output, or a child its `cancel`.
+ * - Format 4 likewise marks a record that owes its parent an output or a child its `cancel`, or
+ *   that has deferred events in the store.
  */
 export type RecordFormat = 2 | 3 | 4;
 
@@ -91,9 +92,14 @@ export class EnvelopeCodec {
     return { version, inputHash, isOver, state, since, due, record, lastTransition, notes };
   }
 
+  /** The format of readable bytes. */
+  formatOf(bytes: Uint8Array): RecordFormat | 1 {
+    return (this.#codec.read(bytes) as readonly [RecordFormat | 1])[0];
+  }
+
   /** Replaces the notes in readable bytes. Format 1 has no place for notes, and stays unchanged. */
   withNotes(bytes: Uint8Array, notes: readonly StoredNote[]): Uint8Array {
-    const [format] = this.#codec.read(bytes) as readonly [RecordFormat | 1];
+    const format = this.formatOf(bytes);
     return format === 1 ? bytes : this.write({ ...this.read(bytes), notes }, format);
   }
 }

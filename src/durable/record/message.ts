@@ -30,6 +30,8 @@ export interface EventMessage {
    * Set if this is a deferred event (`meta.defer`) that the entity has refused. Only an inbox row
    * can become a dead letter, so the entity sends such an event to its own inbox. The value is the
    * id of the `RefusedEvent` in the entity's record, which holds the reason.
+   *
+   * In an event that waits in a queue (`deferred-queue.ts`), it is the entity's generation id.
    */
   readonly deferredId?: string;
 }

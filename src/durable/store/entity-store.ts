@@ -121,7 +121,10 @@ export interface ReadRequest extends EntityName {
   readonly was: Tag | null;
   /** Idempotency keys whose receipts (stored replies) are read together with the record. */
   readonly once?: readonly string[];
-  /** How many of the entity's inbox rows to read, from the same snapshot as the record. */
+  /**
+   * How many of the entity's inbox rows to read, from the same snapshot as the record. If `kind`
+   * names a queue of deferred events, the result has the rows of that queue, and no record.
+   */
   readonly inbox?: number;
 }
 
@@ -349,6 +352,11 @@ export interface WriteRequest extends EntityName {
    * this write would keep the effect of a message that was never sent.
    */
   readonly consumed?: readonly InboxRowId[] | undefined;
+  /**
+   * The column `kind` of the rows in `consumed`, `ran` and `refused`, if they are in a queue of
+   * deferred events. Their dead letters get the entity's kind. Default: `kind`.
+   */
+  readonly queue?: string;
   /** The ids of the inbox rows whose messages the entity has processed. The write deletes them. */
   readonly ran?: readonly number[];
   /**

@@ -3,6 +3,7 @@
  * column holds a queue name, such as `orders/invoices`. A transition is deleted from the inbox in
  * the transaction of its handler. In the names in this file, "step" means a transition.
  */
+import { isDeferredQueue } from '../record/deferred-queue.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The backlog of one feed. Each count is capped at `FEEDS.maxCounted` transitions. */
@@ -116,11 +117,13 @@ export interface FeedTransaction {
 
 /**
  * Splits the name of a feed's queue, such as `orders/invoices`, into kind and feed. Returns null
- * for a name without a slash, such as `orders`, which names a kind and not a queue.
+ * for a name without a slash, such as `orders`, which names a kind, and for a queue of deferred
+ * events.
  */
 export function feedOfQueue(queue: string): Pick<FeedLag, 'kind' | 'feed'> | null {
   const at = queue.indexOf('/');
-  return at < 0 ? null : { kind: queue.slice(0, at), feed: queue.slice(at + 1) };
+  if (at < 0 || isDeferredQueue(queue)) return null;
+  return { kind: queue.slice(0, at), feed: queue.slice(at + 1) };
 }
 
 /**

@@ -8,6 +8,7 @@ const MACHINE = {
   hasActed: true,
   hasRecoveredActions: false,
   hasDueDelays: false,
+  needsRefill: false,
 };
 const EVENT = {
   type: 'event',
@@ -72,6 +73,7 @@ test.each<[string, object, string]>([
   ],
   ['due delays run before the first entry', { hasRunDelays: false }, 'runDelays'],
   ['further due delays get the next write', machine({ hasDueDelays: true }), 'storeOwnWork'],
+  ['a refill precedes due delays', machine({ needsRefill: true, hasDueDelays: true }), 'refill'],
   ['a restart precedes due delays', machine({ isRestarting: true, hasDueDelays: true }), 'restart'],
   ['a suspect event runs alone', first({ needsOwnWrite: true }), 'runOne'],
   ['an isolated entity runs each event alone', { isIsolated: true, ...unstored() }, 'runOne'],

@@ -250,6 +250,7 @@ export class Shop {
       forgetAfterMs: null,
       onceForMs: 60_000,
       handOverMs: 1_000,
+      maxDeferred: null,
       maxAwake: Number.POSITIVE_INFINITY,
       keepAwake: new Set(given.sleeps ? [] : [key]),
     };

@@ -44,6 +44,7 @@ const kind: EntityKind = {
   forgetAfterMs: null,
   onceForMs: 60_000,
   handOverMs: 1_000,
+  maxDeferred: null,
   maxAwake: Number.POSITIVE_INFINITY,
   keepAwake: new Set(),
 };

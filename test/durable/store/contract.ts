@@ -691,6 +691,29 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await bodies('a')).toEqual([]);
     });
 
+    test('a write consumes and refuses only rows of the queue that it names', async () => {
+      const { on, life, read, write, send, bodies } = await post();
+      const queue = `${KIND}//note`;
+      const queued = (body: string) => newMessage('a', body, { kind: queue, once: `=${body}` });
+      await send([newMessage('a', '0'), queued('1'), queued('2'), queued('3')]);
+      const [own] = (await read('a')).inbox;
+      const page = await read('a', { kind: queue, inbox: 2 });
+      const [first, second] = page.inbox;
+      if (!own || !first || !second) throw new Error('a message is missing');
+      expect([page.inbox.length, page.hasMore, page.tag]).toEqual([2, true, null]);
+      expect(await on.write(newRecord(life, 'a', { consumed: [first] }))).toBe(false);
+      expect(await on.write(newRecord(life, 'a', { queue, consumed: [own] }))).toBe(false);
+      const parts = { ran: [first.id, own.id], refused: [refusal(second.id, 5_000)] };
+      await write('a', { queue, consumed: [first, second], ...parts });
+      expect([await bodies('a'), await bodies('a', { kind: queue })]).toEqual([['0'], ['3']]);
+      expect(await on.feedLag()).toEqual([]);
+      await on.takeDead({ kind: KIND, lastId: null, isResent: true });
+      expect((await read('a')).inbox.map(({ once, body }) => [once, plain(body)])).toEqual([
+        [null, '0'],
+        ['=2', '2'],
+      ]);
+    });
+
     test('a write that is not stored changes no message, beside one that is', async () => {
       const { on, life, read, write, send, bodies, refuse } = await post();
       await send([newMessage('a', 'dead')]);

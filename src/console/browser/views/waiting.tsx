@@ -60,6 +60,11 @@ export function WaitingCard({ view, entity }: { view: InstanceView; entity: Enti
             <b>{event}</b> <span class="soft">is deferred</span>
           </Item>
         ))}
+        {Object.entries(view.overflow).map(([event, count]) => (
+          <Item key={event} icon="letter">
+            <b>{event}</b> <span class="soft">is deferred {count} more times, in the store</span>
+          </Item>
+        ))}
       </ul>
     </Card>
   );

@@ -182,10 +182,11 @@ export class MemoryTables implements Tables {
 
   write(request: WriteRequest): boolean {
     const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
+    const { queue = kind } = request;
     const present = this.#entities.get(kind, key);
     const tag = present?.tag ?? null;
     if (!this.#owns(request) || tag !== request.was) return false;
-    if (request.consumed?.some(({ id, at }) => this.#inbox.find(kind, key, id)?.at !== at))
+    if (request.consumed?.some(({ id, at }) => this.#inbox.find(queue, key, id)?.at !== at))
       return false;
     this.#replace(present ?? this.#entities.set(kind, key, new Row(request)), request);
     this.#searches.write(request);
@@ -200,11 +201,11 @@ export class MemoryTables implements Tables {
       if (removed === DURABLE.maxCleaned) this.#erased.add({ kind, key, born: NO_GENERATION });
     }
     for (const answer of once) this.#once.set(idOf(kind, key), answer, erases ?? columns.born);
-    for (const id of ran) this.#inbox.take(kind, key, id);
+    for (const id of ran) this.#inbox.take(queue, key, id);
     if (request.ranOnce?.length) this.#dead.removeProcessed(kind, key, request.ranOnce);
     for (const refusal of refused) {
-      const row = this.#inbox.take(kind, key, refusal.id);
-      if (row !== null) this.#dead.add(row, refusal);
+      const row = this.#inbox.take(queue, key, refusal.id);
+      if (row !== null) this.#dead.add({ ...row, kind }, refusal);
     }
     for (const row of sent) this.#inbox.add(row.kind, { ...row, event: null }, this.now);
     for (const row of request.history ?? []) this.#history.add(kind, key, columns.born ?? 0, row);

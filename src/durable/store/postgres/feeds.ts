@@ -17,7 +17,10 @@ import { DURABLE_COMMIT, type Row } from './statement.ts';
 export const LAG = `
 select q.kind, steps.waiting, ${NOW}
     - (select at from chartmesh_inbox where id = steps.oldest), held.keys
-from (select distinct kind from (${WAITING_KINDS}) k where strpos(kind, '/') > 0) q
+from (
+  select distinct kind from (${WAITING_KINDS}) k
+  where strpos(kind, '/') > 0 and strpos(kind, '//') = 0
+) q
 cross join lateral (
   select count(*) waiting, min(id) oldest from (
     select id from chartmesh_inbox where key <> '' and cluster = $1 and kind = q.kind

@@ -65,7 +65,7 @@ function hasConsumed(writes: readonly WriteRequest[], to: Parameters): string {
   if (rows.length === 0) return '';
   return `and (w.tag in (
     select p.tag from ${rowsOf('p', {
-      ...entityColumns(rows, to),
+      ...inboxColumns(rows, to),
       id: to.numbers(rows, ({ row }) => row.id),
       at: to.numbers(rows, ({ row }) => row.at),
     })} where (
@@ -167,7 +167,7 @@ const taken: Part = (writes, to) => {
     return [...ran.map((id) => ({ write, id })), ...refused.map(({ id }) => ({ write, id }))];
   });
   if (rows.length === 0) return null;
-  const ids = { ...entityColumns(rows, to), id: to.numbers(rows, ({ id }) => id) };
+  const ids = { ...inboxColumns(rows, to), id: to.numbers(rows, ({ id }) => id) };
   return `
 taken as (
   delete from chartmesh_inbox where id = any (array(
@@ -185,6 +185,7 @@ taken as (
 const refused: Part = (writes, to) => {
   const rows = writes.flatMap((write) => (write.refused ?? []).map((row) => ({ write, row })));
   if (rows.length === 0) return null;
+  const hasQueues = rows.some(({ write }) => write.queue !== undefined);
   return `
 refused as (
   insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, body, event)
@@ -194,12 +195,13 @@ refused as (
     born: to.numbers(rows, ({ write }) => write.columns.born ?? 0),
     id: to.numbers(rows, ({ row }) => row.id),
     at: to.numbers(rows, ({ row }) => row.at),
+    ...(hasQueues && { queue: to.strings(rows, ({ write }) => write.queue ?? write.kind) }),
     reason: to.strings(rows, ({ row }) => row.reason),
     error: to.strings(rows, ({ row }) => row.error),
   })} cross join lateral (
     select cluster, kind, key, once, body, event from chartmesh_inbox where id = p.id limit 1
   ) i
-  where ${IS_STORED} and (i.cluster, i.kind, i.key) = ($1, p.kind, p.key)
+  where ${IS_STORED} and (i.cluster, i.kind, i.key) = ($1, p.${hasQueues ? 'queue' : 'kind'}, p.key)
   on conflict do nothing
 )`;
 };
@@ -280,6 +282,15 @@ function entityColumns(rows: readonly { readonly write: WriteRequest }[], to: Pa
   return {
     tag: to.numbers(rows, ({ write }) => write.tag),
     kind: to.strings(rows, ({ write }) => write.kind),
+    key: to.strings(rows, ({ write }) => write.key),
+  };
+}
+
+/** Like `entityColumns`, with the `kind` of the inbox rows that the write has processed. */
+function inboxColumns(rows: readonly { readonly write: WriteRequest }[], to: Parameters) {
+  return {
+    tag: to.numbers(rows, ({ write }) => write.tag),
+    kind: to.strings(rows, ({ write }) => write.queue ?? write.kind),
     key: to.strings(rows, ({ write }) => write.key),
   };
 }

@@ -152,7 +152,7 @@ returning shard, key, once, body, event`;
 
 export const ADD_DEAD_LETTER = `
 insert into chartmesh_dead (cluster, kind, key, born, id, at, reason, error, event, body)
-select cluster, kind, key, :born, id, :at, :reason, :error, case
+select cluster, :receiver, key, :born, id, :at, :reason, :error, case
     when body is not null and substr(once, 1, 1) = '=' then json_object('${ONCE_FIELD}', once)
     when body is not null then null
     when once is not null then json_set(event, '$.${ONCE_FIELD}', once)

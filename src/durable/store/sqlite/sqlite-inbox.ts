@@ -68,7 +68,7 @@ export class SqliteInbox {
   }
 
   /** Whether the inbox messages that the write has processed (`consumed`) all still exist. */
-  hasConsumed({ kind, key, consumed = [] }: WriteRequest): boolean {
+  hasConsumed({ kind: own, queue: kind = own, key, consumed = [] }: WriteRequest): boolean {
     return consumed.every(
       ({ id, at }) => this.#statements.all(sql.HAS_MESSAGE, { kind, key, id, at }).length > 0,
     );

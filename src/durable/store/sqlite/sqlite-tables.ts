@@ -181,6 +181,7 @@ export class SqliteTables implements Tables {
   write(request: WriteRequest): boolean {
     if (!this.#inbox.hasConsumed(request) || !this.#replace(request)) return false;
     const { kind, key, columns, once, sent = [], ran = [], refused = [], erases } = request;
+    const { queue = kind } = request;
     this.#searches.write(request);
     if (erases !== undefined) this.#erase({ kind, key, born: erases });
     if (request.erasesHistory) this.#eraseHistory({ kind, key, born: NO_GENERATION });
@@ -205,7 +206,8 @@ export class SqliteTables implements Tables {
     }
     for (const { id, at, reason, error } of refused) {
       this.#statements.run(sql.ADD_DEAD_LETTER, {
-        kind,
+        kind: queue,
+        receiver: kind,
         key,
         id,
         at,
@@ -213,9 +215,9 @@ export class SqliteTables implements Tables {
         error,
         born: columns.born ?? 0,
       });
-      this.#statements.run(sql.REMOVE, { kind, key, id });
+      this.#statements.run(sql.REMOVE, { kind: queue, key, id });
     }
-    for (const id of ran) this.#statements.run(sql.REMOVE, { kind, key, id });
+    for (const id of ran) this.#statements.run(sql.REMOVE, { kind: queue, key, id });
     for (const row of sent) this.#inbox.add(row.kind, row, null);
     for (const row of request.history ?? []) this.#history.add(kind, key, columns.born ?? 0, row);
     return true;

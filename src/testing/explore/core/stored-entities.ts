@@ -1,13 +1,14 @@
 /** Follows the writes of a run, and so knows each entity's stored state without waking it. */
 import type { StateValue } from 'xstate';
 import { withMatches } from '../../../actors/refs/matches.ts';
+import { isDeferredQueue } from '../../../durable/record/deferred-queue.ts';
 import { AT_ONCE, isQueuedDue } from '../../../durable/record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../../../durable/record/entity-record.ts';
 import type { StoredReceipt, WriteRequest } from '../../../durable/store/entity-store.ts';
 import { type Changes, changesOf, type Write } from './changes.ts';
 import { recordOf, stateOf } from './decode.ts';
 import { formatState, formatValue } from './format.ts';
-import { coarse } from './keys.ts';
+import { coarse, hashOf, keyOf } from './keys.ts';
 
 interface Stored {
   readonly write: WriteRequest;
@@ -15,6 +16,8 @@ interface Stored {
   readonly record: EntityRecord | null;
   /** The idempotency keys of the events that the entity has processed, with their expiry. */
   readonly receipts: readonly StoredReceipt[];
+  /** A hash of the deferred events that have gone to the store, since it last had none. */
+  readonly queued: string;
   /** How many entities have had this key. */
   readonly generations: number;
   readonly revision: number;
@@ -43,7 +46,8 @@ export class StoredEntities {
     const receipts = [...(before?.receipts ?? []), ...request.once];
     const skipped = (before?.revision ?? 0) - (write.replaces ?? before?.revision ?? 0);
     const revision = record === null ? 0 : (request.columns.revision ?? 0) + skipped;
-    this.#entities.set(id, { write: request, record, receipts, generations, revision });
+    const queued = record?.deferred?.queued ? withQueued(before?.queued ?? '', request) : '';
+    this.#entities.set(id, { write: request, record, receipts, queued, generations, revision });
     const changes = described.get(write) ?? changesOf(write, before?.write, this.normalize);
     described.set(write, changes);
     this.latest = changes.entity;
@@ -109,7 +113,7 @@ export class StoredEntities {
   /** All that decides what the entities do next. Times are relative to `now`, and rounded. */
   fingerprint(now: number): unknown {
     const sorted = [...this.#entities].sort(([a], [b]) => (a < b ? -1 : 1));
-    return sorted.map(([id, { write, record, receipts }]) => {
+    return sorted.map(([id, { write, record, receipts, queued }]) => {
       if (record === null) return id;
       const { root, delays, deferred, effects, asks, counter } = record;
       return [
@@ -118,10 +122,16 @@ export class StoredEntities {
         receipts.map(({ id, until }) => [id, coarse(until - now)]),
         delays.map(({ due, ...delay }) => [delay, coarse(due - now)]),
         deferred?.waiting.map(({ event, once }) => [event, once]),
+        queued && [queued, deferred?.queued],
         asks.filter(({ answer }) => answer === null).map(({ back }) => back?.id),
       ];
     });
   }
+}
+
+function withQueued(hash: string, { sent = [] }: WriteRequest): string {
+  const rows = sent.filter(({ kind }) => isDeferredQueue(kind));
+  return rows.length === 0 ? hash : hashOf(keyOf([hash, rows]));
 }
 
 /** The dates at which a stored entity has work: its delays, its retries and its expiry. */

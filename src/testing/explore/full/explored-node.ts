@@ -210,7 +210,7 @@ export class ExploredNode implements RunNode {
     session.write = (request) => {
       const result = previous.then(() => {
         this.#writes += 1;
-        const inbox = this.#inboxes.get(`${request.kind}/${request.key}`) ?? [];
+        const inbox = this.#inboxes.get(`${request.queue ?? request.kind}/${request.key}`) ?? [];
         return this.#host.write({ request, inbox }, (sent) => commit({ ...request, sent }));
       });
       previous = result.catch(() => {});

@@ -3,9 +3,11 @@ import { createServer, type RequestListener } from 'node:http';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { STEPS } from '../../src/limits/steps.ts';
 import { testEntities } from '../../src/testing/index.ts';
+import { usePostgres } from '../durable/store/postgres/lab.ts';
 import { blockOf, everyBlockOf, filesOf } from '../readme/blocks.ts';
 import { runFiles } from '../readme/run-program.ts';
 import { freePort } from '../support/free-port.ts';
+import { describePostgres } from '../support/postgres-server.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 import { blockInComments } from './comments.ts';
 import { load, sourceOf } from './load-source.ts';
@@ -68,6 +70,24 @@ test.each([
 
 describeSqlite('feeds', () => {
   test('main.ts writes an invoice', () => expectComments(PAGES.feeds, 'main.ts'));
+});
+
+describePostgres('feeds with batch', () => {
+  const lab = usePostgres();
+
+  test('invoices.ts writes a row for each sale', async () => {
+    const { writeInvoices } = await loadBlock(blockOf('docs/entities/feeds.md', '// invoices.ts'));
+    await lab.sql({}, 'create table invoices (id text, cents integer)');
+    const sold = (key: string, cents: number) => ({ key, emitted: [{ type: 'sold', cents }] });
+    await writeInvoices(
+      [sold('a', 5), { key: 'b', emitted: [] }, sold('b', 7)],
+      await lab.client(),
+    );
+    expect(await lab.sql({}, 'table invoices')).toEqual([
+      ['a', 5],
+      ['b', 7],
+    ]);
+  });
 });
 
 test('the example of withDeferred defers an event in plain XState', () =>

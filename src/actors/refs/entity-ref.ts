@@ -142,6 +142,10 @@ export class EntityRef<
    * Enqueues an event, and resolves once it is stored. The event is processed later, exactly once.
    * If the entity refuses it, it becomes a dead letter.
    *
+   * Posts to one entity are stored one after the other, in call order. On PostgreSQL, concurrent
+   * posts to different entities share a statement, unless they have `tx`. A post that the
+   * database refuses fails no other.
+   *
    * @throws EntityError, NotSerializableError, TransactionError
    */
   post(event: Question<TMessage>, options?: EntityPostOptions): Promise<void> {

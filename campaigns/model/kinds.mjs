@@ -16,6 +16,9 @@ export const INDEX = Object.fromEntries(
 const rank = ({ context: { step } }) => (step % 11 === 0 ? null : (step % 7) / 2 - 1);
 export const SORT = { all: { by: rank }, byBit: { by: rank, within: 'bit0' } };
 
+/** This node takes its entries in batches, and competes with nodes that take them one by one. */
+const BATCHING_NODE = 'n1';
+
 /** Releases without sorts lack `ifExists` and `descending`, too. */
 export function hasSorts({ defineKind, xstate }) {
   try {
@@ -68,7 +71,7 @@ function feedsOn(node, lateOn) {
 export function consume(served, { name, lateOn }, node, clock) {
   for (const feed of feedsOn(node, lateOn)) {
     const failed = new Set();
-    served.feed(feed, async (entry, tx) => {
+    const handle = async (entry, tx) => {
       const fed = { feed, entity: `${name}/${entry.key}`, ...shortEntry(entry) };
       await tx.query('insert into fed', [{ ...fed, stored: entry.context.step }]);
       if (entry.seq > 50) return;
@@ -76,7 +79,22 @@ export function consume(served, { name, lateOn }, node, clock) {
       if (fed.step % 23 !== 0 || failed.has(fed.step)) return;
       failed.add(fed.step);
       throw new Error('the handler fails once');
-    });
+    };
+    const isBatched = node === BATCHING_NODE && consumeBatches(served, feed, handle);
+    if (!isBatched) served.feed(feed, handle);
+  }
+}
+
+/** Returns false in a release without the option `batch`. */
+function consumeBatches(served, feed, handle) {
+  const handleAll = async (entries, tx) => {
+    for (const entry of entries) await handle(entry, tx);
+  };
+  try {
+    return Boolean(served.feed(feed, handleAll, { batch: 7 }));
+  } catch (error) {
+    if (!error.message.includes('the options of feed()')) throw error;
+    return false;
   }
 }
 

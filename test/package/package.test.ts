@@ -15,6 +15,7 @@ afterAll(() => tarball?.remove());
 describe('the tarball', () => {
   test('holds the promised documents, the build, its sources and nothing else', () => {
     const others = tarball.files.filter((file) => !/^(?:dist|docs|src)\//.test(file));
+    expect(tarball.files.filter((file) => file.startsWith('docs/figures/'))).toEqual([]);
     expect(others).toEqual([
       'AGENTS.md',
       'ARCHITECTURE.md',

@@ -51,7 +51,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   const { guest, target: kind, printer, warn } = call;
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
-  const selected = await idsOf(pagesFor(listing, action));
+  const { ids: selected, hasQueued } = await idsOf(pagesFor(listing, action));
   const bulk = new Bulk(selected, (await hiding(call)).text);
   if (selected.size === 0) {
     const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
@@ -68,8 +68,11 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     for (const kind of kinds) {
       const handle = handleOf(guest, kind);
       await handle.started;
-      const pages = pagesAgain({ ...listing, kind }, action);
-      await bulk.run({ kind, pages, act: (key) => action.on(handle, key), onProgress });
+      const pages = () => pagesAgain({ ...listing, kind }, action);
+      const acting = { kind, act: (key: string) => action.on(handle, key), onProgress };
+      // Cancelling a running entity frees its permit, which would start the next queued one.
+      if (hasQueued) await bulk.run({ ...acting, pages: onlyQueued(pages()) });
+      await bulk.run({ ...acting, pages: pages() });
     }
     bulk.finish();
   } finally {
@@ -107,10 +110,17 @@ async function* pagesAgain(listing: Listing, action: Action): AsyncGenerator<Pag
   }
 }
 
-async function idsOf(pages: AsyncIterable<Page>): Promise<Set<string>> {
+async function* onlyQueued(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+  for await (const { kind, rows } of pages)
+    yield { kind, rows: rows.filter((row) => row.isQueued) };
+}
+
+async function idsOf(pages: AsyncIterable<Page>) {
   const ids = new Set<string>();
+  let hasQueued = false;
   for await (const { kind, rows } of pages) {
     for (const { key } of rows) ids.add(`${kind}/${key}`);
+    hasQueued ||= rows.some(({ isQueued }) => isQueued);
     if (ids.size > MAX_SELECTED) {
       throw new UsageError(
         `more than ${entities(MAX_SELECTED)} match`,
@@ -118,7 +128,7 @@ async function idsOf(pages: AsyncIterable<Page>): Promise<Set<string>> {
       );
     }
   }
-  return ids;
+  return { ids, hasQueued };
 }
 
 function tallyText(counts: Bulk['counts'], { idle }: Action): string {

@@ -83,10 +83,10 @@ class IndexReader extends InventoryReader {
     const asked = { searches: this.#searches, filter, after, limit: MAX_ROWS };
     const { entities, next } = await listIndexed(handle, asked, this.#call.options);
     const isWanted = await this.#testFor(machine, state);
-    const rows = entities.flatMap(({ key, since, value, halted: error }) => {
+    const rows = entities.flatMap(({ value, halted: error, ...row }) => {
       if (!isWanted(value)) return [];
       const halted = error === null ? null : this.#hide.text(error);
-      return { machine, key, since, halted, state: positionText(value), due: null, node: null };
+      return { ...row, machine, halted, state: positionText(value), due: null, node: null };
     });
     return { rows, next };
   }

@@ -28,6 +28,8 @@ export interface InstanceRow {
   readonly due: number | null;
   /** Why an entity stands still, or null. */
   readonly halted: string | null;
+  /** Set for an entity whose only work is steps that wait for a permit. */
+  readonly isQueued?: true;
 }
 
 export interface InstanceRows {

@@ -39,6 +39,8 @@ export interface IndexedEntity {
   readonly value: StateValue;
   /** Not redacted. */
   readonly halted: string | null;
+  /** Set if all its steps wait for a permit. */
+  readonly isQueued?: true;
 }
 
 /** Reads a page with the public `list`. Only the last page, whose `next` is null, is short. */
@@ -54,13 +56,15 @@ export async function listIndexed(
     const page = { after: index === first ? after : '', limit: limit - entities.length };
     const items = await handle.list({ ...filter, where, ...page }, options);
     for (const item of items) {
-      const { value, status, halted } = fieldsOf(item);
+      const { value, status, halted, steps } = fieldsOf(item);
+      const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
       entities.push({
         key: item.key,
         since: item.since.getTime(),
         // Logic without states has only a status.
         value: (value ?? status) as StateValue,
         halted: typeof halted === 'string' ? halted : null,
+        ...(isQueued && { isQueued }),
       });
     }
     const last = items[page.limit - 1];

@@ -63,3 +63,29 @@ test('`pause` names the limits after a typo, and needs guestsMayManage', async (
   );
   expect((await cli('pause', 'mail')).stderr).toContain('guestsMayManage');
 });
+
+test.each([
+  ['--state', 'working'],
+  ['--where', 'tenant=acme'],
+])('cancelling a backlog with %s starts none of its waiting jobs', async (...filter) => {
+  let calls = 0;
+  const render = step(
+    ({ signal }) => {
+      calls += 1;
+      return new Promise((resolve) => signal.addEventListener('abort', resolve));
+    },
+    { concurrency: 2, timeoutMs: 600_000 },
+  );
+  const machine = setup({ actors: { render } }).createMachine({
+    initial: 'working',
+    states: { working: { invoke: { src: 'render' }, on: { cancel: 'cancelled' } }, cancelled: {} },
+  });
+  const node = await LocalNode.start({ store: memoryStore() });
+  const jobs = entities(
+    node.cluster,
+    defineKind({ name: 'jobs', machine, index: { tenant: () => 'acme' } }),
+  );
+  for (let n = 10; n < 80; n += 1) await jobs.create(`j${n}`);
+  await callProgram(['send', 'jobs', 'cancel', ...filter, '--yes'], { CHARTMESH_SEEDS: node.id });
+  expect([await jobs.count({ in: 'cancelled' }), calls]).toEqual([70, 2]);
+});

@@ -115,7 +115,9 @@ const row = {
   halted: textOrNull,
 };
 const rows = v.object({
-  rows: v.array(v.tuple([v.object(row), v.string()])),
+  rows: v.array(
+    v.tuple([v.object({ ...row, isQueued: v.exactOptional(v.literal(true)) }), v.string()]),
+  ),
   next: textOrNull,
 });
 

@@ -30,7 +30,8 @@ async function pageAt(call: Call, after: string | null) {
 export async function keys(call: Call): Promise<Batch> {
   const after = call.place.after ?? null;
   const { rows, next } = await pageAt(call, after);
-  return { after, keys: rows.map(({ key }) => key), next };
+  const queued = rows.filter(({ isQueued }) => isQueued).map(({ key }) => key);
+  return { after, keys: rows.map(({ key }) => key), queued, next };
 }
 
 async function actOnBatch(

@@ -5,7 +5,22 @@ export interface Batch {
   /** The cursor at which they were listed; null for the first batch. */
   readonly after: string | null;
   readonly keys: readonly string[];
+  /** Those of `keys` whose steps wait for a permit. */
+  readonly queued?: readonly string[];
   readonly next: string | null;
+}
+
+/**
+ * Splits batches so that all queued entities come first. If a running one were cancelled before
+ * them, its permit would start the next queued one.
+ */
+export function queuedFirst(batches: readonly Batch[]): Batch[] {
+  const first = batches.map((batch) => ({ ...batch, keys: batch.queued ?? [] }));
+  const rest = batches.map((batch) => ({
+    ...batch,
+    keys: batch.keys.filter((key) => !batch.queued?.includes(key)),
+  }));
+  return [...first, ...rest].filter(({ keys }) => keys.length > 0);
 }
 
 export interface BatchResult {

@@ -107,6 +107,8 @@ export interface Blocker {
 }
 
 export interface Row {
+  /** Set for an entity whose steps wait for a permit. */
+  readonly isQueued?: true;
   readonly machine: string;
   readonly key: string;
   readonly title: string;

@@ -14,7 +14,10 @@ import { pathOf, pathsById } from './states.ts';
 const BY_AGE = '@age';
 const BY_KEY = '@key';
 
-type Found = Pick<InstanceRow, 'machine' | 'key' | 'node' | 'state' | 'since' | 'halted'>;
+type Found = Pick<
+  InstanceRow,
+  'machine' | 'key' | 'node' | 'state' | 'since' | 'halted' | 'isQueued'
+>;
 
 /** Reads one page, whose size bounds the work. With `cause`, it may be short and not the last. */
 export async function listRows(
@@ -58,9 +61,9 @@ async function listByIndex({ world }: Call, chart: Chart, place: Place, limit: n
   const searches = field ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
   const handle = await world.handleOf(kindOf(machine) ?? '');
   const page = await listIndexed(handle, { searches, filter, after, limit }, PATIENTLY);
-  const rows = page.entities.map(({ key, since, value: stored, halted }): Found => {
+  const rows = page.entities.map(({ value: stored, halted, ...row }): Found => {
     const error = halted === null ? null : world.hide(halted);
-    return { machine, key, since, node: null, state: positionText(stored), halted: error };
+    return { ...row, machine, node: null, state: positionText(stored), halted: error };
   });
   return { rows, next: page.next };
 }
@@ -73,7 +76,8 @@ export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): R
     ({ type, parent, name }) => type === 'final' && parent === root?.id && name === state,
   );
   const title = titleFor(machine, key, names.get(key) ?? key, nodeName);
-  return { machine, key, title, node, nodeName, state, since, isFinished, halted, blocker: null };
+  const row = { machine, key, title, node, nodeName, state, since, isFinished, halted };
+  return { ...row, blocker: null, ...(found.isQueued && { isQueued: true }) };
 }
 
 /** A peer is named by both ends of its link. An actor of `spawn` has only a number. */

@@ -39,7 +39,7 @@ import { listOldestFirst } from '../query/oldest-first.ts';
 import { type MigratedTotals, StateTotals } from '../query/state-totals.ts';
 import { currentValueOf, isCut, valueIn } from '../query/stored-states.ts';
 import { overflowIn } from '../record/deferred-queue.ts';
-import { AT_ONCE } from '../record/due-times.ts';
+import { AT_ONCE, isQueuedDue } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/transition-entry.ts';
@@ -196,7 +196,7 @@ export class StoredKind implements StoredInstances {
       const node = ownerOf(kind, key);
       const state = positionText(valueIn(stored));
       const row = { key, since, due: delayIn(due), halted, node, state };
-      return [row, cursorOf(row)] as const;
+      return [isQueuedDue(due) ? { ...row, isQueued: true as const } : row, cursorOf(row)] as const;
     });
     return { rows: listed, next: last && cursorOf(last) };
   }

@@ -17,6 +17,7 @@ import { describePostgres } from '../../support/postgres-server.ts';
 import { describeSqlite, newFile } from '../../support/sqlite.ts';
 import { usePostgres } from '../store/postgres/lab.ts';
 import { KindSite } from './kind-site.ts';
+import { Site } from './site.ts';
 
 const slow = { tags: 'slow' };
 const REPLACE = { ifExists: 'replaceFinished' };
@@ -179,4 +180,34 @@ test('a child that is replaced at once has still given its output', slow, async 
   expect((await site.snapshot(parents, 'p')).context).toEqual({ got: 'old' });
   const replaced = await site.snapshot(jobs, 'j');
   expect([replaced.context.input, replaced.parent]).toEqual(['new', undefined]);
+});
+
+test('a retried replacement is recognised after another caller has replaced it', slow, async () => {
+  const starts: unknown[] = [];
+  const counted = createMachine({
+    context: ({ input }) => ({ input }),
+    entry: ({ context }) => void starts.push(context.input),
+    initial: 'open',
+    states: { open: { always: 'closed' }, closed: { type: 'final' } },
+  });
+  const site = await Site.start(
+    ({ name }) => (name === 'n1' ? [{ name: 'jobs', machine: counted }] : []),
+    2,
+  );
+  const { sim } = site;
+  const create = (node: string, input: string) =>
+    entities<typeof jobs>(sim.node(node).cluster, { name: 'jobs' }).create('j', input, {
+      ifExists: 'replaceFinished',
+      timeoutMs: 60_000,
+    });
+  await sim.settle(create('n2', 'old'));
+  // The reply is lost, so the request is sent again once the link is back.
+  sim.cut('n1', 'n2', { oneWay: true });
+  const first = create('n2', 'first');
+  await sim.until(() => starts.includes('first'));
+  await sim.settle(create('n1', 'second'));
+  await sim.advance(30_000);
+  sim.heal();
+  expect(await site.outcome(first)).toMatchObject({ key: 'j' });
+  expect(starts).toEqual(['old', 'first', 'second']);
 });

@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Batch, BatchResult } from '../../protocol/actions.ts';
+import { type Batch, type BatchResult, queuedFirst } from '../../protocol/actions.ts';
 import type { Place } from '../../protocol/place.ts';
 import { get, post } from '../parts/requests.ts';
 import { counted, messageOf, number } from '../parts/words.ts';
@@ -42,7 +42,7 @@ export function BulkDialog(props: Props) {
 
   async function submit(fields: (name: string) => string) {
     const options = run.current?.options ?? props.options?.(fields) ?? {};
-    run.current ??= { left: isReversed ? batches.toReversed() : [...batches], options };
+    run.current ??= { left: isReversed ? batches.toReversed() : queuedFirst(batches), options };
     const { left } = run.current;
     setRunning(true);
     setResult((known) => known ?? NOTHING);

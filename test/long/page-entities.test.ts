@@ -178,13 +178,13 @@ describeBrowser('the page of 100,000 entities', () => {
 
   test('draws the stored history of an entity on that chart', { tags: 'full' }, async () => {
     const page = await open(`${ORDERS}/far`);
+    // The chart is taller than the window, and has scrolled to the active state.
+    const scrolled = "document.querySelector('.chart .scroller').scrollTop";
+    await expect.poll(() => page.evaluate(scrolled)).toBeGreaterThan(0);
     await page.getByRole('button', { name: 'Show earlier transitions' }).click();
     const events = ['created', 'remind', 'pay', 'charge done', ...Array(10).fill('next')];
     await expect.poll(() => textsOf(page, '.timeline b')).toEqual(events);
     await expect.poll(() => page.locator('.edge.taken').count()).toBe(13);
-    // The chart is taller than the window, and has scrolled to the active state.
-    const scrolled = "document.querySelector('.chart .scroller').scrollTop";
-    await expect.poll(() => page.evaluate(scrolled)).toBeGreaterThan(0);
     await leave(page, 'history');
   });
 });

@@ -246,15 +246,17 @@ describe('a batch handler', () => {
     expect(of('b')).toEqual(['b1', 'b2', 'b3']);
   });
 
-  test('waits for more entries after a batch that was not full', async () => {
+  test('waits 25 ms for more entries after a batch that was not full', async () => {
     const { sim, sell, batches } = await shop(record, { batch: 10 });
     await sell('a');
+    for (let ms = 0; batches.length === 0 && ms < 100; ms += 1) await sim.advance(1);
+    await sell('a');
     await sim.advance(15);
-    for (const key of 'aaa') await sell(key);
+    await sell('a');
     await sim.advance(100);
     expect(batches).toEqual([
       ['a1', 'a2'],
-      ['a3', 'a4', 'a5'],
+      ['a3', 'a4'],
     ]);
   });
 });

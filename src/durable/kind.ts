@@ -121,19 +121,23 @@ export interface KindOptions<
    *
    * **Several invokes of one actor.** A running invocation belongs to the `invoke` that has its id,
    * or to which `states` of the last migration leads. A generated id consists of the state and a
-   * position. The node also compares the stored input with those of the other candidates. It calls
-   * their `input` functions with the stored context, so even a new `id` can make an entity
-   * unreadable. An input is unknown if its function reads `event` or `self`, or if the actor is a
-   * machine.
+   * position. The node also compares the stored input with those of the other candidates, except
+   * those that are already running with their own input. An input is unknown if its function reads
+   * `event` or `self`, or if the actor is a machine.
    *
+   * - While the id still exists, only `check` calls `input` functions, and an invocation that was
+   *   started without an input is left out of the comparison.
+   * - Once the id is gone, nodes call these functions with the stored context, which may have
+   *   changed since. So even a new `id` can make an entity unreadable.
    * - If the id is gone, or is generated and both inputs are plain values, the entity is unreadable
    *   when the matched `invoke` has a different input and another has the stored one.
    * - `check` warns with `ambiguous`, and nodes emit `entity.troubled`, if the inputs contradict
    *   the match or, without a matching id, do not confirm it. A wrong match that they do not
    *   contradict goes unnoticed.
-   * - Invokes in one state are paired by their inputs if these are values, and otherwise by order.
-   *   If their number changes, the entity is unreadable until the old ones get their stored ids,
-   *   such as `id: '0.order.open'`.
+   * - Invokes in one state without ids are paired by their inputs if these are values, and
+   *   otherwise by order. Swapping them then exchanges their results, and `check` warns with
+   *   `ambiguous`. If their number changes, the entity is unreadable until the old ones get their
+   *   stored ids, such as `id: '0.order.open'`.
    * - An invocation whose id is gone is not matched if its state has new child states of which
    *   several invoke its actor.
    */

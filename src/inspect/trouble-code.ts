@@ -20,7 +20,7 @@ export type TroubleCode =
   | 'STEP_FAILED_UNSETTLED'
   /** An `index` gives no valid value. Fix it, then call `migrateAll`. */
   | 'INDEX_VALUE'
-  /** A `cron` or `keepAwake` has changed. Call `reschedule` or `forget`. */
+  /** A `cron` or `keepAwake` has changed. Add `reschedule` to a migration, or call `forget`. */
   | 'SCHEDULE_CHANGED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`

@@ -66,8 +66,8 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * nodes that use the same store. In plain XState, the limit applies only within the process.
  *
  * While nodes disagree about its settings, as during a deploy, the strictest ones apply. On each
- * node the steps of a group run oldest first, even after a restart, and a retry goes to the end of
- * the queue. Attempts that get their permits at the same moment may start in any order.
+ * node, the steps of one group and priority run oldest first, even after a restart, and a retry
+ * goes behind them. Attempts that get their permits at the same moment may start in any order.
  *
  * A permit is released when the step's function settles, even if the attempt was aborted earlier.
  * The node reports `STEP_FAILED_UNSETTLED` if an attempt holds its permit for a minute beyond its

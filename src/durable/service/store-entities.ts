@@ -87,7 +87,7 @@ export interface ServerHost {
   readonly leaseIds: Set<number>;
   /**
    * After a crash, limits how many of the entities that may have caused it run at once. Repeated
-   * crashes narrow them down to the one at fault. All `StoreEntities`s of this node share it.
+   * crashes narrow them down to the one at fault. All `StoreEntities` of this node share it.
    */
   readonly crashIsolation: CrashIsolation;
   readonly nodePermits: NodePermits;

@@ -305,8 +305,8 @@ export const isEntityErrorReason = reasonIn(ENTITY_ADVICE);
  * - `too_large`: the result of `snapshot()` or `list` exceeds the message size.
  * - `forgotten`: the entity was deleted before it replied.
  * - `outdated`: `migrateAll` or a list has found another version.
- * - `unexpected`: the entity has changed since `chartmesh/web` read it, or `resolve` has found no
- *   step that it can end.
+ * - `unexpected`: the entity has changed since `chartmesh/web` read it, `resolve` has found no step
+ *   that it can end, or the state defers the event of a `retry`.
  * - `store`: the store has refused a statement.
  * - `crashed`: three nodes in a row were lost while they had the event.
  */

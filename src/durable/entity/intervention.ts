@@ -53,9 +53,9 @@ function take(
   }
   // A state defers an event so that it cannot overtake a step, whose outcome is unknown here.
   if (execution.deferred.defers(event)) {
-    const remedy = 'end its step with resolve(), and then send the event';
-    const cause = new TypeError(`the state defers "${event.type}": ${remedy}`);
-    return { reason: 'no_transition', cause };
+    const remedy = 'end the step with resolve(), and then send the event';
+    const cause = new TypeError(`the state defers "${event.type}", so ${remedy}`);
+    return { reason: 'unexpected', cause };
   }
   execution.transitions?.expect(event, by);
   return execution.take(event, undefined, true);

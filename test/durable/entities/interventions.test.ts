@@ -216,12 +216,21 @@ describe('retry with an event', slow, () => {
 
   test.each([
     ['again', 'no_transition'],
-    ['refund', 'no_transition'],
+    ['refund', 'unexpected'],
     ['bad', 'threw'],
   ])('fails for the event %s, and the entity stays halted', async (type, reason) => {
     const { retry, state, attempts } = await charging();
     expect(await retry({ event: { type } })).toMatchObject({ reason });
     expect([await state(), attempts]).toEqual([['charging', 'halted'], [1]]);
+  });
+
+  test('names resolve() as the remedy for an event that the state defers', async () => {
+    const { retry } = await charging();
+    expect(await retry({ event: { type: 'refund' } })).toMatchObject({
+      message:
+        'The call retry() for orders/o failed: the state defers "refund", so end the step with resolve(), and then send the event',
+      retryable: false,
+    });
   });
 
   test('cannot be combined with restart', async () => {

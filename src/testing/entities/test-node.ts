@@ -85,6 +85,13 @@ export class TestNode {
     return this.#latestWrites.get(entity)?.columns.state;
   }
 
+  /** Describes each halted entity with its error, for error messages. */
+  get halts(): readonly string[] {
+    return [...this.#latestWrites].flatMap(([entity, { columns }]) =>
+      columns.halted === null ? [] : [`${entity} is halted: ${columns.halted}`],
+    );
+  }
+
   /**
    * Lets the entities do all that needs no waiting.
    *

@@ -50,7 +50,12 @@ export class TimeDriver {
       const isStuck = node.nowMs - restingSinceMs > TEST_ENTITIES.awakeMs;
       if (!isStuck && rounds <= TEST_ENTITIES.maxResultRounds) return null;
       const why = isStuck ? 'no step runs and no deadline is ahead' : 'the deadlines do not end';
-      const message = `result() cannot finish: ${entity} is in the state ${node.stateOf(entity)}, and ${why}. Send it an event, or use skip() and snapshot()`;
+      // The entity may wait for a halted child, or for the reply of a halted entity.
+      const [halt] = node.halts;
+      const remedy = halt
+        ? `${halt}. If it waits for that entity, call retry() or resolve() there`
+        : 'Send it an event, or use skip() and snapshot()';
+      const message = `result() cannot finish: ${entity} is in the state ${node.stateOf(entity)}, and ${why}. ${remedy}`;
       return new SimulationError('not_in_time', message);
     };
     await this.#wait({ type: 'result', untilMs, isOver: settledCheck(promise), problem });

@@ -106,6 +106,24 @@ test('result() fails for an entity that waits for an event', async () => {
   );
 });
 
+test('result() names the halted child that an entity waits for', SLOW, async () => {
+  const book = step(async () => {}, { retries: 0 });
+  const parcel = setup({ actors: { book } }).createMachine({ invoke: { src: 'book' } });
+  const parcels = defineKind({ name: 'parcels', machine: parcel });
+  const ship = runEntity<typeof parcels>('parcels', { cancel: null });
+  const machine = setup({ actors: { ship } }).createMachine({
+    invoke: { src: 'ship', input: { key: 'p' } },
+  });
+  const kind = defineKind({ name: 'k', machine });
+  const { of } = await started({
+    kinds: [kind, parcels],
+    steps: { book: () => Promise.reject(new Error('status 503')) },
+  });
+  await expect((await of(kind).create('a')).result()).rejects.toThrow(
+    'parcels/p is halted: status 503. If it waits for that entity, call retry() or resolve() there',
+  );
+});
+
 test('result() fails for an entity that never stops', { tags: 'full' }, async () => {
   const states = { on: { after: { [DAY_MS]: { target: 'on', reenter: true } } } };
   const kind = defineKind({ name: 'k', machine: createMachine({ initial: 'on', states }) });

@@ -582,6 +582,14 @@ export function entities<TMachine extends AnyActorLogic>(
   cluster: EntityCluster,
   options: { readonly name: string; machine?: undefined; store?: undefined } & NoKind,
 ): Entities<TMachine>;
+/** Serves a kind whose type is a type parameter, as in `<K extends AnyKind>(kind: K)`. */
+export function entities<TKind extends AnyKind>(
+  cluster: EntityCluster,
+  // A type parameter must fit both branches, so it cannot pass the `never` of the first signature.
+  // The condition stays so that an argument of the type `any` still selects the signature above.
+  kind: 0 extends 1 & TKind ? AnyKind : TKind & { readonly store?: never },
+  options?: ServeOptions,
+): EntitiesOf<TKind>;
 /**
  * Serves entities that begin with their first event. They have no `schema`, `index`, `history` or
  * `feeds`.

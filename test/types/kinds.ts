@@ -2,7 +2,7 @@
  * The types of kinds. Each marked line must not compile, and all others must. Nothing here runs.
  */
 import { Cluster } from 'chartmesh';
-import { defineKind, type Entities, entities, memoryStore } from 'chartmesh/durable';
+import { type AnyKind, defineKind, type Entities, entities, memoryStore } from 'chartmesh/durable';
 import type { ReplyTo } from 'chartmesh/machine';
 import * as v from 'valibot';
 import { createMachine, fromTransition, setup } from 'xstate';
@@ -50,6 +50,13 @@ defineKind({ name: 'rooms', machine: room, input: (key) => ({ key }) });
 defineKind({ name: 'rooms', machine: room, store: memoryStore() });
 // @ts-expect-error a kind cannot be spread into the options of the form with its own store
 entities(Cluster, { ...roomKind, store: memoryStore() });
+
+function serve<K extends AnyKind>(kind: K) {
+  return entities(Cluster, kind);
+}
+typeOf(serve(roomKind)).is<typeof rooms>();
+const untyped = entities(Cluster, { name: 'rooms' });
+typeOf(entities(Cluster, JSON.parse('{ "name": "rooms" }'))).is<typeof untyped>();
 
 const twelve = await rooms.create('12', input);
 typeOf(await twelve.ask({ type: 'book', nights: 2 })).is<{ cents: number }>();

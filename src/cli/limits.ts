@@ -58,6 +58,6 @@ export const resume: Command = {
   takes: ['LIMIT'],
   run: async ({ guest, target: name, options, printer }) => {
     await limits(guest).resume(name, options);
-    printer.say([`the limit ${name} is not paused`], { limit: name });
+    printer.say([`the limit ${name} is resumed`], { limit: name });
   },
 };

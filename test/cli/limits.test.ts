@@ -43,7 +43,10 @@ test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes'
     'the limit mail is paused until resumed, by chartmesh:ada; waiting steps: 1\n  To end the pause, run: chartmesh resume mail',
   );
   expect(sent).toEqual([]);
-  expect(await cli('resume', 'mail')).toMatchObject({ code: 0 });
+  expect(await cli('resume', 'mail')).toMatchObject({
+    code: 0,
+    stdout: 'the limit mail is resumed\n',
+  });
   await expect.poll(() => sent).toEqual(['mail']);
 });
 

@@ -43,9 +43,17 @@ export class ConsoleLog {
   }
 
   #action({ user, action, place, body }: Use, outcome: object): void {
-    const { keys, step, event } = fieldsOf(body);
+    const { keys, step, event, limit, ms } = fieldsOf(body);
     const { machine, key, value: _, ...filter } = place;
-    const target = { kind: machine?.replace(/^entity:/, ''), key, ...filter, keys, step };
+    const target = {
+      kind: machine?.replace(/^entity:/, ''),
+      key,
+      ...filter,
+      keys,
+      step,
+      limit,
+      ms,
+    };
     const fields = { user, action, ...target, event: fieldsOf(event).type, ...outcome };
     const given = Object.entries(fields).filter(([, value]) => value !== undefined);
     this.#write('info', { type: 'console.action', ...Object.fromEntries(given) }, 'console action');

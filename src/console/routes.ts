@@ -1,4 +1,5 @@
 /** Every route below `api/`, with the right that it needs. The handler enforces this table. */
+import { pause, resume } from './actions/limits.ts';
 import { forgetMany, keys, letterIds, retryMany, sendMany, takeLetters } from './actions/many.ts';
 import { forget, repair, repairPlan, resolve, retry, send } from './actions/single.ts';
 import type { Drawings } from './drawing/drawings.ts';
@@ -7,7 +8,7 @@ import { type Call, chartOf, totalOf } from './views/call.ts';
 import { instance, reveal } from './views/instance.ts';
 import { deadLetters } from './views/letters.ts';
 import { machine } from './views/machine.ts';
-import { cluster, feeds, overview } from './views/overview.ts';
+import { cluster, feeds, limits, overview } from './views/overview.ts';
 import { search } from './views/search.ts';
 import { history } from './views/timeline.ts';
 
@@ -38,6 +39,7 @@ export const ROUTES = {
   search: view(search),
   'dead-letters': view(deadLetters),
   feeds: view(feeds),
+  limits: view(limits),
   cluster: { ...view(cluster), isClusterWide: true },
   chart: read(drawnChart),
   history: read(history),
@@ -55,6 +57,8 @@ export const ROUTES = {
   'forget-many': action('forget', forgetMany),
   resend: action('deadLetters', takeLetters('resend')),
   discard: action('deadLetters', takeLetters('discard')),
+  pause: action('pause', pause),
+  resume: action('pause', resume),
 } satisfies Record<string, Route>;
 
 async function drawnChart(call: RouteCall) {

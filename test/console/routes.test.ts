@@ -6,7 +6,9 @@ import type { Plan } from '../../src/console/protocol/actions.ts';
 import type { Place } from '../../src/console/protocol/place.ts';
 import { RIGHTS } from '../../src/console/protocol/views.ts';
 import { ROUTES } from '../../src/console/routes.ts';
+import { limits } from '../../src/durable/index.ts';
 import { ADMIN, consoleOf, type Sent } from './client.ts';
+import { openMailRoom } from './mail-room.ts';
 import { openTeaShop, SECRETS, type TeaShop } from './tea-shop.ts';
 
 interface Row {
@@ -46,6 +48,15 @@ function onOrder(right: ConsoleRight, bodyFor: (key: string) => Promise<object> 
   return { right, requests };
 }
 
+/** The limit is paused by another user, so that both a pause and a resume change it. */
+const onLimit: Row = {
+  right: 'pause',
+  requests: async () => {
+    await limits(shop.cluster).pause('mail', { by: 'eve' });
+    return [{ body: { limit: 'mail' } }];
+  },
+};
+
 const batch = (key: string) => ({ after: null, keys: [key] });
 const event = { event: { type: 'cancel' }, once: 'k' };
 const changes = { changes: { cardToken: 'tok_other' } };
@@ -71,6 +82,7 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   search: reads({ q: 'grace' }, { q: 'blocked' }, { q: 'leaky' }),
   'dead-letters': reads({}, orders),
   feeds: reads({}),
+  limits: reads({}),
   cluster: reads({}),
   chart: reads({ machine: 'node:cluster' }),
   history: reads({ ...orders, key: 'blocked' }, { ...orders, key: 'paid' }),
@@ -96,10 +108,13 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   'forget-many': onOrder('forget', batch),
   resend: onOrder('deadLetters', letter),
   discard: onOrder('deadLetters', letter),
+  pause: onLimit,
+  resume: onLimit,
 };
 
 beforeAll(async () => {
   shop = await openTeaShop();
+  await openMailRoom(shop.cluster);
   blockedCharge = await shop.block('blocked', { provider: 'leaks' });
   await (await shop.place('paid')).ask({ type: 'pay' });
   await shop.reaches('paid', 'shipping');
@@ -118,12 +133,13 @@ describe.each(Object.entries(TABLE))('%s', (route, { right, requests: prepare })
     requests = await prepare();
   });
 
-  /** Sends the route's requests with changes, and checks that they change no entity. */
+  /** Sends the route's requests with changes, and checks that they change nothing. */
   async function refusals(changed: (sent: Sent) => Sent) {
     const { send } = consoleOf(shop.cluster);
     const stored = async ({ place: { machine, key } = {} }: Sent) => {
       const kind = machine === charges.machine ? shop.charges : shop.orders;
-      return key && [(await kind.get(key).snapshot())?.revision, await kind.deadLetters({ key })];
+      if (!key) return (await limits(shop.cluster).list()).map(({ paused }) => paused);
+      return [(await kind.get(key).snapshot())?.revision, await kind.deadLetters({ key })];
     };
     const replies = new Set<string>();
     for (const sent of requests) {
@@ -185,7 +201,9 @@ describe.each(Object.entries(TABLE))('%s', (route, { right, requests: prepare })
     for (const sent of await prepare()) {
       const kind = sent.place?.machine === charges.machine ? 'charges' : 'orders';
       const response = await send(`/api/${route}`, { ...sent, user: { ...ADMIN, kinds: [kind] } });
-      const others = ['orders', 'charges', 'shipments'].filter((each) => each !== kind);
+      const others = ['orders', 'charges', 'shipments', 'newsletters', 'resets'].filter(
+        (each) => each !== kind,
+      );
       expect(await response.text()).not.toMatch(new RegExp(others.join('|')));
     }
   });

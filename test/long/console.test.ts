@@ -7,6 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type ConsoleUser, consoleHandler } from '../../src/console/index.ts';
 import { toNode } from '../../src/web/index.ts';
 import { ADMIN } from '../console/client.ts';
+import { openMailRoom } from '../console/mail-room.ts';
 import { FRAUD_ERROR, openTeaShop, type TeaShop } from '../console/tea-shop.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { accessibilityFindings, isDrawn, textsOf } from '../support/console-page.ts';
@@ -196,6 +197,23 @@ describeBrowser('the console in a browser', () => {
     expect((await shop.charges.get('typo').snapshot())?.context.cents).toBe(1_990);
   });
 
+  test('on call pauses a limit, finds it among the problems, and resumes it', async () => {
+    const { newsletters } = await openMailRoom(shop.cluster);
+    const page = await open('/limits');
+    await click(page, 'Pause mail');
+    await page.getByLabel('Minutes').fill('30');
+    await confirm(page, 'Pause');
+    await page.getByText(/\d+ min left/).waitFor();
+    const newsletter = await newsletters.create('n');
+    await page.getByRole('link', { name: 'Overview' }).click();
+    await page.getByRole('link', { name: 'The limit mail is paused by ada' }).click();
+    await click(page, 'Resume mail');
+    await confirm(page, 'Resume');
+    await newsletter.result();
+    await page.getByRole('button', { name: 'Pause mail' }).waitFor();
+    expect(await textsOf(page, 'td .badge')).not.toContain('Paused');
+  });
+
   test('filters are part of the address', async () => {
     const page = await open('/entities/orders');
     await page.getByLabel('Value of the indexed field').fill(MARKUP);
@@ -215,7 +233,8 @@ describeBrowser('the console in a browser', () => {
   ])('each view fits $width pixels, keeps text as text, and passes axe', async (screen) => {
     const page = await open('/', screen);
     const order = `/entities/orders/${encodeURIComponent(LONG_KEY)}`;
-    const paths = ['/', '/entities/orders', '/dead-letters', '/feeds', '/cluster', order];
+    const lists = ['/entities/orders', '/dead-letters', '/feeds', '/limits'];
+    const paths = ['/', ...lists, '/cluster', order];
     for (const path of paths) {
       await page.goto(`${origin}/ops${path}`);
       await isDrawn(page);

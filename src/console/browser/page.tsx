@@ -5,6 +5,7 @@ import type {
   FeedsView,
   InstanceView,
   LettersView,
+  LimitsView,
   MachineView,
   Missing,
   Overview,
@@ -17,6 +18,7 @@ import { ClusterPage } from './views/cluster.tsx';
 import { FeedsPage } from './views/feeds.tsx';
 import { InstancePage } from './views/instance.tsx';
 import { LettersPage } from './views/letters.tsx';
+import { LimitsPage } from './views/limits.tsx';
 import { MachinePage } from './views/machine.tsx';
 import { OverviewPage } from './views/overview.tsx';
 import { SearchPage } from './views/search.tsx';
@@ -42,6 +44,8 @@ export function Page({ place, view }: { place: Place; view: unknown }) {
       return <LettersPage view={view as LettersView} place={place} />;
     case 'feeds':
       return <FeedsPage view={view as FeedsView} />;
+    case 'limits':
+      return <LimitsPage view={view as LimitsView} />;
     case 'cluster':
       return <ClusterPage view={view as ClusterView} />;
   }

@@ -37,7 +37,7 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
     const link = places.current?.querySelector<HTMLElement>('[aria-current=page]');
     if (link) places.current?.scrollTo({ left: link.offsetLeft - innerWidth / 3 });
   }, [current]);
-  const { problems, deadLetters, feeds, nodes } = frame;
+  const { problems, deadLetters, feeds, limits, nodes } = frame;
   return (
     <nav aria-label="Console">
       <a class="brand" href={href({})}>
@@ -75,6 +75,13 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
             icon="feed"
             title="Feeds"
             count={feeds}
+          />
+          <Item
+            current={current}
+            place={{ view: 'limits' }}
+            icon="limit"
+            title="Limits"
+            count={limits ?? undefined}
           />
           {nodes !== null && (
             <Item

@@ -2,9 +2,10 @@
 
 import { spanText } from '../../inventory/labels.ts';
 import { isAtLeast } from '../../operations/inventory/totals.ts';
-import type { Problem } from '../protocol/views.ts';
+import type { LimitRow, Problem } from '../protocol/views.ts';
 import { brokenIn } from './broken.ts';
 import { type Mesh, pair } from './mesh.ts';
+import { pausesOf } from './pauses.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { instances, several } from './sentences.ts';
 import type { ClusterCounts, ClusterNews, MachineTotal } from './source.ts';
@@ -40,6 +41,8 @@ export interface Around {
   readonly mesh: Mesh;
   readonly names: ReadonlyMap<string, string>;
   readonly news: readonly ClusterNews[];
+  /** Missing while they cannot be read. */
+  readonly limits?: readonly LimitRow[] | undefined;
   /** What the stuck instances of a state have in common, if that is known. */
   readonly commonIn: (machine: string, state: string) => string | undefined;
 }
@@ -49,6 +52,7 @@ export function findingsOf(around: Around): readonly Problem[] {
   return [
     ...brokenIn(counts.machines, around.now),
     ...troublesOf(around),
+    ...pausesOf(around.limits ?? []),
     ...counts.machines.flatMap((total) => pilesOf(total, around)),
     ...seedsOf(counts.machines),
     ...refusalsOf(around),

@@ -1,6 +1,6 @@
 /** The addresses of the console. This module also runs in the browser. */
 
-const VIEWS = ['dead-letters', 'feeds', 'cluster', 'search'] as const;
+const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
 
 /** The parts of a place that filter or order a list. */
 const LIST_PARTS = [

@@ -15,12 +15,14 @@ export const RIGHTS = [
   'send',
   'forget',
   'deadLetters',
+  'pause',
   'reveal',
 ] as const;
 
 /**
- * A right of a console user. `deadLetters` allows resending and discarding them, and `reveal`
- * allows reading the redacted values of an entity. Each other right allows the action of its name.
+ * A right of a console user. `deadLetters` allows resending and discarding them, `pause` allows
+ * pausing and resuming limits, and `reveal` allows reading the redacted values of an entity. Each
+ * other right allows the action of its name.
  */
 export type ConsoleRight = (typeof RIGHTS)[number];
 
@@ -39,6 +41,8 @@ export interface Frame {
   readonly problems: number;
   readonly deadLetters: number;
   readonly feeds: number;
+  /** Null while the limits cannot be read. */
+  readonly limits: number | null;
   /** Null for a user with `kinds`, who may not see the cluster. */
   readonly nodes: number | null;
   readonly machines: readonly {
@@ -58,7 +62,7 @@ export interface Live<TView> {
 export interface Problem {
   readonly kind:
     | ('halted' | 'unreadable' | 'unserved' | 'dead' | 'failing' | 'late' | 'feed' | 'pile')
-    | ('silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed');
+    | ('paused' | 'silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed');
   readonly title: string;
   readonly detail: string;
   /** When it began; null if that is not known. */
@@ -299,6 +303,30 @@ export interface FeedsView {
     readonly since: number | null;
     readonly isLagging: boolean;
   }[];
+}
+
+interface Rate {
+  readonly count: number;
+  readonly perMs: number;
+}
+
+/** A `LimitStatus`, with only the kinds that the user may see. */
+export interface LimitRow {
+  readonly name: string;
+  readonly kinds: readonly string[];
+  /** True if hidden kinds also use it. The user may then neither pause nor resume it. */
+  readonly isShared: boolean;
+  readonly concurrency: number | null;
+  readonly perGroup: number | null;
+  readonly rates: readonly (Rate & { readonly used: number })[];
+  readonly groupRate: Rate | null;
+  readonly running: number | null;
+  readonly queued: number;
+  readonly paused: { readonly until: number | null; readonly by: string | null } | null;
+}
+
+export interface LimitsView {
+  readonly limits: readonly LimitRow[];
 }
 
 export interface Headline {

@@ -1,9 +1,9 @@
-/** The views that need nothing but the scene: the navigation, overview, feeds and cluster. */
+/** The views that need nothing but the scene: navigation, overview, feeds, limits and cluster. */
 import { isLagging } from '../problems/broken.ts';
 import { findingsOf, hasTrouble, isOwn, nodeFindingsOf } from '../problems/findings.ts';
 import { headlinesOf } from '../problems/headlines.ts';
 import type { MachineTotal } from '../problems/source.ts';
-import type { ClusterView, FeedsView, Frame, Overview } from '../protocol/views.ts';
+import type { ClusterView, FeedsView, Frame, LimitsView, Overview } from '../protocol/views.ts';
 import type { Call } from './call.ts';
 import { summaryOf } from './states.ts';
 
@@ -19,6 +19,7 @@ export function frameOf({ scene, user }: Call): Omit<Frame, 'title' | 'showsComm
     problems: findingsOf(scene).length,
     deadLetters: troubles.reduce((sum, { deadLetters }) => sum + deadLetters, 0),
     feeds: troubles.flatMap(({ feeds }) => feeds).length,
+    limits: scene.limits?.length ?? null,
     nodes: user.kinds === undefined ? mesh.nodes.length : null,
     machines: counts.machines.filter(isListed).map((total) => ({
       machine: total.machine,
@@ -39,6 +40,11 @@ export async function feeds({ scene: { counts, now } }: Call): Promise<FeedsView
     (trouble?.feeds ?? []).map((feed) => ({ machine, ...feed, isLagging: isLagging(feed, now) })),
   );
   return { feeds: all };
+}
+
+export async function limits({ scene }: Call): Promise<LimitsView> {
+  if (!scene.limits) throw scene.limitsError;
+  return { limits: scene.limits };
 }
 
 export async function cluster({ scene }: Call): Promise<ClusterView> {

@@ -1,5 +1,7 @@
 /** Reads the state of the whole cluster. Concurrent requests share one reading. */
 import type { EntityCluster } from '../../durable/entities.ts';
+import { type Limits, limits } from '../../durable/limits.ts';
+import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
 import { CachedResult } from '../../durable/support/cached-result.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
@@ -12,6 +14,7 @@ import type { Around } from '../problems/findings.ts';
 import { Insights } from '../problems/insights.ts';
 import { readMesh, shortNames, withLosses } from '../problems/mesh.ts';
 import type { ClusterCounts, MachineTotal, Source } from '../problems/source.ts';
+import { visibleError, visibleLimits } from './limits.ts';
 
 /** `Cluster`, a cluster returned by `createCluster()`, or a guest. */
 export type ConsoleCluster = EntityCluster & ReadCluster;
@@ -20,9 +23,15 @@ export type ConsoleCluster = EntityCluster & ReadCluster;
 export const QUICKLY = { timeoutMs: 1_500 };
 /** Half of the browser's polling interval. */
 const CACHE = { leastMs: 500, mostMs: 500 };
+/** Listing the limits asks every kind, so a slow listing is kept longer. */
+const LIMITS_CACHE = { leastMs: 500, mostMs: 5_000 };
 
 /** The cluster as one user may see it. */
-export type Scene = Around;
+export type Scene = Around & { readonly limitsError: unknown };
+
+interface Reading extends Omit<Around, 'commonIn' | 'limits'> {
+  readonly listing: { readonly all?: readonly LimitStatus[]; readonly error?: unknown };
+}
 
 export class World {
   readonly source: Source;
@@ -30,7 +39,8 @@ export class World {
   readonly clock: Clock;
   readonly #cluster: ConsoleCluster;
   readonly #reader: InventoryReader;
-  readonly #reading: CachedResult<Omit<Scene, 'commonIn'>>;
+  readonly #reading: CachedResult<Reading>;
+  readonly #limits: CachedResult<readonly LimitStatus[]>;
   /** Only grows, so that a node that has left or is frozen still has its secrets hidden. */
   readonly #secretNames = new Set<unknown>();
   #knowsSecrets = false;
@@ -51,6 +61,7 @@ export class World {
     };
     this.insights = new Insights(this.source, clock);
     this.#reading = new CachedResult(clock, () => this.#read(), CACHE);
+    this.#limits = new CachedResult(clock, async () => this.limits().list(QUICKLY), LIMITS_CACHE);
   }
 
   /** Whether any node hides fields of this name. It is complete once `sceneFor` has resolved. */
@@ -59,7 +70,12 @@ export class World {
   readonly hide = (text: string): string => redactedText(text, this.isSecret);
 
   async sceneFor(user: ConsoleUser): Promise<Scene> {
-    const all = await this.#reading.get();
+    const { listing, ...reading } = await this.#reading.get();
+    const all = {
+      ...reading,
+      limits: listing.all && visibleLimits(listing.all, user),
+      limitsError: listing.error && visibleError(listing.error, user),
+    };
     const commonIn = (machine: string, state: string) =>
       this.insights.commonIn(machine, state, all.counts);
     if (user.kinds === undefined) return { ...all, commonIn };
@@ -73,12 +89,27 @@ export class World {
     return handle;
   }
 
-  async #read(): Promise<Omit<Scene, 'commonIn'>> {
+  limits(): Limits {
+    return limits(this.#cluster);
+  }
+
+  async #read(): Promise<Reading> {
     const { source } = this;
     const reads = [source.counts(), source.news(), this.#learnSecrets()] as const;
     const [counts, news] = await Promise.all(reads);
-    const mesh = withLosses(await readMesh(source, counts), news);
-    return { now: this.clock.wallNow(), counts, mesh, names: shortNames(mesh.nodes), news };
+    const [links, listing] = await Promise.all([readMesh(source, counts), this.#listing(counts)]);
+    const mesh = withLosses(links, news);
+    const names = shortNames(mesh.nodes);
+    return { now: this.clock.wallNow(), counts, mesh, names, news, listing };
+  }
+
+  /** Never rejects: the other views must work while a kind does not answer, or runs on 0.2.0. */
+  async #listing({ machines }: ClusterCounts): Promise<Reading['listing']> {
+    if (!machines.some(({ machine }) => machine.startsWith('entity:'))) return { all: [] };
+    return this.#limits.get().then(
+      (all) => ({ all }),
+      (error: unknown) => ({ error }),
+    );
   }
 
   /** Rejects until a node has reported which fields are secret, so that nothing shows them. */

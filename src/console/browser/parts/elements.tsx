@@ -14,6 +14,7 @@ const ICONS = {
   chart: 'M2 2.5h7v4H2zM7 9.5h7v4H7zM4.5 6.5v5H7',
   letter: 'M2 3.5h12v9H2zM2 4l6 5 6-5',
   feed: 'M2.5 4h7M2.5 8h11M2.5 12h7M11 5.5 13.5 8 11 10.5',
+  limit: 'M3 12.5a6 6 0 1 1 10 0zM8 9.5l2.5-3.5',
   cluster: 'M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM8 5.5V8M3.5 10.5V8h9v2.5',
   event: 'M9 1.5 3.5 9H8l-1 5.5L12.5 7H8z',
   step: 'M5 3l8 5-8 5z',

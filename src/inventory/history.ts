@@ -42,6 +42,17 @@ export function edgesTaken(
   return taken.flat().map((edge) => chart.edges.indexOf(edge));
 }
 
+/** The indexes of the edges by which a new instance has left its initial states at once. */
+export function edgesAtStart(chart: Chart, after: readonly string[]): readonly number[] {
+  const initial = [chart.id];
+  for (const { id, parent } of chart.states) {
+    const outer = chart.states.find((each) => each.id === parent && initial.includes(each.id));
+    if (outer?.type === 'parallel' || outer?.initial === id) initial.push(id);
+  }
+  const left = initial.filter((id) => id !== chart.id && !after.includes(id));
+  return left.length > 0 ? edgesTaken(chart, '', left, after) : [];
+}
+
 /** The shortest way from the edge into the active states, over edges that need no event. */
 function wayOf(chart: Chart, first: ChartEdge, active: readonly string[]): readonly ChartEdge[] {
   const ways = new Map([[first, [first]]]);

@@ -5,6 +5,7 @@ import type { Batch, Plan } from '../../src/console/protocol/actions.ts';
 import type { Place } from '../../src/console/protocol/place.ts';
 import type {
   InstanceView,
+  LettersView,
   MachineView,
   Overview,
   RowPage,
@@ -353,4 +354,13 @@ describe('the options', () => {
       'chartmesh: console action {"type":"console.action","user":"bob","action":"forget","kind":"orders","key":"a\\n\\u009b","outcome":"failed","error":"you do not have the right \\"forget\\""}\n',
     ]);
   });
+});
+
+test('a dead letter says in words why it was refused', async () => {
+  const shop = await ownShop();
+  await shop.misdeliver('nobody');
+  const { letters } = await consoleOf(shop.cluster).view<LettersView>('dead-letters', orders);
+  expect(letters).toMatchObject([
+    { reason: 'not_found', error: expect.stringContaining('no entity has this key') },
+  ]);
 });

@@ -1,5 +1,6 @@
 /** The dead letters of a kind, or of one entity. */
 import type { DeadLetterPage } from '../../durable/dead-letters.ts';
+import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
 import type { Handle } from '../../operations/handles.ts';
 import type { Letter, LettersView } from '../protocol/views.ts';
 import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
@@ -27,7 +28,13 @@ export async function lettersOf(
   return letters.map((letter) => ({
     ...letter,
     at: letter.at.getTime(),
-    error: call.world.hide(letter.error),
+    error: call.world.hide(explained(letter)),
     by: senderIn(call, letter.by),
   }));
+}
+
+/** A refusal without a cause is stored with its reason as its error, such as `not_found`. */
+function explained({ key, reason, error }: Pick<Letter, 'key' | 'reason' | 'error'>): string {
+  if (error !== reason || !isEntityErrorReason(reason)) return error;
+  return new EntityError(key, reason, 'no', { subject: 'The delivery' }).message;
 }

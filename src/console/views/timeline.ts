@@ -2,7 +2,7 @@
 import type { HistoryEntry } from '../../durable/record/transition-entry.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
-import { edgesTaken } from '../../inventory/history.ts';
+import { edgesAtStart, edgesTaken } from '../../inventory/history.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { idsByPath, pathsOf } from '../../inventory/state-values.ts';
@@ -34,7 +34,10 @@ function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transi
   const { seq, at, by, event, from, to, emitted, omitted, notes = [] } = entry;
   const ids = idsByPath(chart);
   const idsAt = (value: typeof to) => pathsOf(value).flatMap((path) => ids.get(path) ?? []);
-  const edges = from === null ? [] : edgesTaken(chart, event.type, idsAt(from), idsAt(to));
+  const edges =
+    from === null
+      ? edgesAtStart(chart, idsAt(to))
+      : edgesTaken(chart, event.type, idsAt(from), idsAt(to));
   const past = { at: at.getTime(), event: event.type, state: positionText(to), edges };
   // XState's own fields repeat the label, and `replyTo` names the asker, whose kind may be hidden.
   const { type: _, actorId: _id, replyTo: _to, ...fields } = fieldsOf(event);

@@ -1,6 +1,7 @@
 /** The dialogs of the actions on everything that matches a filter. */
 import { useState } from 'preact/hooks';
 import type { Place } from '../../protocol/place.ts';
+import type { Letter } from '../../protocol/views.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
 import { span, titleOf } from '../parts/words.ts';
 import { BulkDialog } from './bulk-dialog.tsx';
@@ -86,20 +87,26 @@ interface LettersProps {
   /** The kind, or one entity. */
   place: Place;
   /** Selects a single dead letter. */
-  id?: string | undefined;
+  letter?: Pick<Letter, 'id' | 'reason'> | undefined;
 }
 
-export function LettersDialog({ action, place, id }: LettersProps) {
+export function LettersDialog({ action, place, letter }: LettersProps) {
   return (
     <BulkDialog
       verb={action === 'resend' ? 'Resend' : 'Discard'}
       nouns={['dead letter', 'dead letters']}
       place={place}
       routes={['letter-ids', action]}
-      batches={id === undefined ? undefined : [{ after: null, keys: [id], next: null }]}
+      batches={letter && [{ after: null, keys: [letter.id], next: null }]}
       isReversed
       isDestructive={action === 'discard'}
+      afterwards={action === 'resend' && 'A message that is refused again returns to this list.'}
     >
+      {action === 'resend' && letter?.reason === 'finished' && (
+        <p class="callout warn">
+          The entity had finished. Unless it was created again, it will refuse this message again.
+        </p>
+      )}
       <p>
         {action === 'resend'
           ? 'Each message returns to the inbox of its entity. If it is refused again, it becomes a new dead letter. A sender that waited for a reply was notified of the refusal, and may have acted on it.'

@@ -27,6 +27,8 @@ interface Props {
   /** Starts with the last batch: dead letters are listed newest first, and resent oldest first. */
   isReversed?: boolean;
   isDestructive?: boolean;
+  /** Shown with the result, if an action that is done can still fail later. */
+  afterwards?: string | false;
   options?(fields: (name: string) => string): object;
   children: ComponentChildren;
 }
@@ -72,6 +74,7 @@ export function BulkDialog(props: Props) {
       submit={submit}
     >
       {result ? <Progress result={result} total={total} /> : props.children}
+      {isFinished && props.afterwards && <p class="soft">{props.afterwards}</p>}
       <p role="status" class={failure ? 'callout alarm' : 'soft'}>
         {failure ?? (isCounted ? total === 0 && 'Nothing matches.' : `Counting: ${all} so far …`)}
       </p>

@@ -90,7 +90,13 @@ export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) 
           <input name="error" required autocomplete="off" />
         </label>
       ) : (
-        <JsonField name="output" label="Output, as JSON" example='{ "id": "ch_81" }' />
+        <>
+          <JsonField name="output" label="Output, as JSON" example='{ "field": "value" }' />
+          <p class="soft">
+            Enter what {work.name} would have returned. The timeline of an entity that has passed it
+            shows the fields.
+          </p>
+        </>
       )}
     </Dialog>
   );

@@ -1,11 +1,12 @@
 /** Shows a JSON value as a tree, with the names of all fields. */
 import { useState } from 'preact/hooks';
-import { counted } from './words.ts';
+import { counted, dateIn } from './words.ts';
 
 const HIDDEN = '[hidden]';
 /** A value with up to this many parts is expanded completely. */
 const SMALL = 40;
 const PREVIEW_FIELDS = 6;
+const PREVIEW_ITEMS = 3;
 
 const isBranch = (value: unknown): value is object =>
   typeof value === 'object' && value !== null && Object.keys(value).length > 0;
@@ -36,12 +37,18 @@ function Fields({ value, isSmall }: { value: object; isSmall: boolean }) {
             <div class="field">
               <span class="name">{name}</span>
               <Leaf value={part} />
+              <DateHint name={name} value={part} />
             </div>
           )}
         </li>
       ))}
     </ul>
   );
+}
+
+function DateHint({ name, value }: { name: string; value: unknown }) {
+  const date = dateIn(name, value);
+  return date === undefined ? null : <time class="size">{date}</time>;
 }
 
 interface BranchProps {
@@ -73,7 +80,7 @@ const sizeText = (value: object) =>
 /** The first fields of a value, in one line. */
 export function Preview({ value }: { value: unknown }) {
   if (!isBranch(value)) return <Leaf value={value} />;
-  if (Array.isArray(value)) return <span class="size">{sizeText(value)}</span>;
+  if (Array.isArray(value)) return <Summary value={value} />;
   // Plain values say more than the sizes of nested ones, so they come first.
   const fields = Object.entries(value).sort(
     ([, a], [, b]) => Number(isBranch(a)) - Number(isBranch(b)),
@@ -83,10 +90,22 @@ export function Preview({ value }: { value: unknown }) {
       {fields.slice(0, PREVIEW_FIELDS).map(([name, part]) => (
         <span key={name}>
           <span class="name">{name}</span>{' '}
-          {isBranch(part) ? <span class="size">{sizeText(part)}</span> : <Leaf value={part} />}{' '}
+          {isBranch(part) ? <Summary value={part} /> : <Leaf value={part} />}{' '}
         </span>
       ))}
       {fields.length > PREVIEW_FIELDS && <span class="size">…</span>}
+    </span>
+  );
+}
+
+/** The items of a short list of plain values, or else the size. */
+function Summary({ value }: { value: object }) {
+  const isShort = Array.isArray(value) && value.length <= PREVIEW_ITEMS && !value.some(isBranch);
+  if (!isShort) return <span class="size">{sizeText(value)}</span>;
+  const items = Object.entries(value);
+  return (
+    <span>
+      {items.flatMap(([at, item]) => [at !== '0' && ', ', <Leaf key={at} value={item} />])}
     </span>
   );
 }

@@ -44,6 +44,12 @@ export function countdown(leftMs: number): string {
 export const timeOfDay = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' }).format;
 export const day = new Intl.DateTimeFormat('en-GB', { dateStyle: 'medium' }).format;
 
+/** The date in a field such as `paidAt`, if it holds milliseconds between 2001 and 2286. */
+export function dateIn(name: string, value: unknown): string | undefined {
+  const isTime = /(?:At|_at)$/.test(name) && typeof value === 'number';
+  return isTime && value >= 1e12 && value < 1e13 ? `${day(value)}, ${timeOfDay(value)}` : undefined;
+}
+
 export const NODE_CHARTS: Readonly<Record<string, string>> = {
   'node:cluster': 'Node lifecycle',
   'node:peer': 'Peers',

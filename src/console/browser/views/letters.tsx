@@ -34,7 +34,7 @@ export function LettersPage({ view, place }: { view: LettersView; place: Place }
           <Empty icon="check" title="No dead letters" />
         </div>
       ) : (
-        <Card title={titleOf(machine)} aside={<Buttons machine={machine} suffix=" all" />}>
+        <Card title={titleOf(machine)} aside={<Buttons machine={machine} />}>
           <Letters machine={machine} letters={letters} showsEntity />
           <Pager place={{ ...place, machine }} next={next} />
         </Card>
@@ -43,9 +43,11 @@ export function LettersPage({ view, place }: { view: LettersView; place: Place }
   );
 }
 
-function Buttons({ machine, id, suffix = '' }: { machine: string; id?: string; suffix?: string }) {
+/** Without `letter`, the buttons act on all dead letters of the kind. */
+function Buttons({ machine, letter }: { machine: string; letter?: Pick<Letter, 'id' | 'reason'> }) {
+  const suffix = letter ? '' : ' all';
   const dialog = (action: 'resend' | 'discard') => (
-    <LettersDialog action={action} place={{ machine }} id={id} />
+    <LettersDialog action={action} place={{ machine }} letter={letter} />
   );
   return (
     <div class="buttons">
@@ -91,7 +93,7 @@ export function Letters({ machine, letters, showsEntity }: LettersProps) {
               </p>
               {Object.keys(data).length > 0 && <Tree value={data} />}
             </div>
-            <Buttons machine={machine} id={id} />
+            <Buttons machine={machine} letter={{ id, reason }} />
           </li>
         );
       })}

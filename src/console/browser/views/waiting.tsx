@@ -3,14 +3,16 @@ import type { ComponentChildren } from 'preact';
 import type { InstanceView, Work } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { type Entity, ResolveDialog } from '../actions/entity-dialogs.tsx';
+import { deferredByType } from '../parts/deferred.ts';
 import { Age, Badge, Card, EntityLink, Icon, type IconName } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
 import { Tree } from '../parts/tree.tsx';
-import { countdown, OVERDUE_MS } from '../parts/words.ts';
+import { countdown, number, OVERDUE_MS } from '../parts/words.ts';
 
 export function WaitingCard({ view, entity }: { view: InstanceView; entity: Entity | null }) {
-  const { work, childMachines, delays, deferred } = view;
+  const { work, childMachines, delays } = view;
+  const deferred = deferredByType(view);
   const isHalted = view.halted !== null;
   // A halted entity refuses events until it is resumed.
   const events = view.status === 'active' ? view.events : [];
@@ -55,14 +57,10 @@ export function WaitingCard({ view, entity }: { view: InstanceView; entity: Enti
             </ul>
           </Item>
         )}
-        {deferred.map(({ event, at }) => (
-          <Item key={`${event} ${at}`} icon="letter" aside={<Age since={at} />}>
-            <b>{event}</b> <span class="soft">is deferred</span>
-          </Item>
-        ))}
-        {Object.entries(view.overflow).map(([event, count]) => (
-          <Item key={event} icon="letter">
-            <b>{event}</b> <span class="soft">is deferred {count} more times, in the store</span>
+        {deferred.map(({ event, count, since }) => (
+          <Item key={event} icon="letter" aside={since !== undefined && <Age since={since} />}>
+            <b>{event}</b>{' '}
+            <span class="soft">is deferred{count > 1 && ` ${number(count)} times`}</span>
           </Item>
         ))}
       </ul>

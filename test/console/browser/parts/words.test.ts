@@ -1,5 +1,10 @@
 import { expect, test } from 'vitest';
-import { commandFor, countdown, parseObject } from '../../../../src/console/browser/parts/words.ts';
+import {
+  commandFor,
+  countdown,
+  dateIn,
+  parseObject,
+} from '../../../../src/console/browser/parts/words.ts';
 
 test('an overdue delay is shown as late', () => {
   expect([86_400_000, 65_000, -1_000, -120_000].map(countdown)).toEqual([
@@ -24,4 +29,10 @@ test.each([
   ['[1]', 'The changes must be a JSON object'],
 ])('the typed value %s is refused', (text, message) => {
   expect(() => parseObject(text, 'The changes')).toThrow(message);
+});
+
+test('only milliseconds in a field that is named as a time are shown as a date', () => {
+  const noon = new Date(2027, 0, 5, 12).getTime();
+  expect(dateIn('filedAt', noon)).toBe('5 Jan 2027, 12:00:00');
+  expect([dateIn('format', noon), dateIn('retryAt', 3)]).toEqual([undefined, undefined]);
 });

@@ -58,6 +58,10 @@ export class CrashIsolation {
     if (this.#waiting.size === 1 && this.#waiting.has(slot)) onFirstWaiter();
   }
 
+  isWaiting(slot: Slot): boolean {
+    return this.#waiting.has(slot);
+  }
+
   leave(slot: Slot): void {
     if (this.#waiting.delete(slot)) slot.admitted.resolve();
     else this.#taken -= slot.share;
@@ -140,6 +144,10 @@ export class CrashCounter {
    */
   get isAlone(): boolean {
     return this.#slot?.share === 1;
+  }
+
+  get isWaiting(): boolean {
+    return this.#slot !== null && this.#isolation.isWaiting(this.#slot);
   }
 
   /**

@@ -133,6 +133,10 @@ export class Entity {
     return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
   }
 
+  get waitsInIsolation(): boolean {
+    return this.#recovery.isWaiting;
+  }
+
   get isLeaving(): boolean {
     return this.#leaving !== null;
   }

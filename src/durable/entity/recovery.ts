@@ -26,6 +26,11 @@ export class Recovery {
     return this.#crashes.isAlone;
   }
 
+  /** True if the entity is suspected of crashing the process, and waits for its turn to run. */
+  get isWaiting(): boolean {
+    return this.#crashes.isWaiting;
+  }
+
   /** True while the entity is retrying work that an earlier process left unfinished. */
   get isAttempting(): boolean {
     return this.#crashes.attempts > 0;

@@ -104,7 +104,7 @@ export class Waking {
   }
 
   #wakeNext(): void {
-    // Guard against reentry: waking an entity may unload another, which calls `done`.
+    // Guard against reentry: waking an entity may unload another, which calls `rested`.
     if (this.#isWaking) return;
     this.#isWaking = true;
     for (const [key, hasRows] of this.#waiting) {
@@ -126,15 +126,17 @@ export class Waking {
    * that more can be woken. An entity still counts if it waits for the store to recover, or for
    * room under `maxAwake`. Any further entities would only wait for the same thing.
    *
-   * An entity that is still computing, as with a long inbox, also leaves the `LoadWindow`. That
-   * shrinks the window, so that a slow node admits fewer entities, and not ever more.
+   * Every such entity leaves the `LoadWindow`, or a few that keep failing could fill it. That
+   * shrinks the window, so that a slow node admits fewer entities, and not ever more. An entity
+   * that waits in crash-loop isolation is no load, so it leaves at once and does not shrink it.
    */
   #expireSlots(): void {
+    const { entered } = this.#loading;
+    for (const entity of entered.keys()) if (entity.waitsInIsolation) entered.delete(entity);
     const before = this.#clock.now() - SLOT_TIMEOUT_MS;
     for (const [entity, at] of this.#woken) {
       if (at > before) break;
-      if (entity.isHeldUp) continue;
-      this.#woken.delete(entity);
+      if (!entity.isHeldUp) this.#woken.delete(entity);
       this.#loading.leave(entity);
     }
     this.#wakeNext();

@@ -1,7 +1,8 @@
 import { expect, test } from 'vitest';
-import { assign, createMachine } from 'xstate';
-import { defineKind } from '../../../src/durable/index.ts';
+import { assign, createMachine, fromPromise } from 'xstate';
+import { defineKind, type EntityStore, entities } from '../../../src/durable/index.ts';
 import { LoadWindow } from '../../../src/durable/scheduler/load-window.ts';
+import { StoreError } from '../../../src/errors/stores.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
 /** `round` fills the window, lets all entities finish after `ms`, and returns their number. */
@@ -72,4 +73,61 @@ test('a node that answers a caller loads 32 due entities at a time', { tags: 'sl
   await site.sim.advance(9_500);
   await site.ask(carts, 'c', 'add');
   expect([loading, most]).toEqual([0, 32]);
+});
+
+/** `pinged` has the keys that have run `ping`. After `go`, an entity awaits a promise forever. */
+function jobKind(pinged: string[]) {
+  const machine = createMachine({
+    initial: 'new',
+    on: { ping: { actions: ({ event }) => void pinged.push(event.key) } },
+    states: {
+      new: { on: { go: 'busy' } },
+      busy: { invoke: { src: fromPromise(() => new Promise(() => {})) } },
+    },
+  });
+  return defineKind({ name: 'jobs', machine, input: () => undefined });
+}
+
+test('entities that keep failing do not block the window', { tags: 'slow' }, async () => {
+  const pinged: string[] = [];
+  const jobs = jobKind(pinged);
+  const site = await KindSite.start([]);
+  const open: EntityStore['open'] = async (cluster, clock) => {
+    const session = await site.sim.store.open(cluster, clock);
+    const read = session.read.bind(session);
+    session.read = (request) =>
+      request.key === 'good'
+        ? read(request)
+        : Promise.reject(new StoreError('memory', 'refused', 'undone'));
+    return session;
+  };
+  const { sim } = site;
+  const served = entities(sim.node('n1').cluster, jobs, { store: { name: 'memory', open } });
+  const post = (key: string) => served.get(key).post({ type: 'ping', key });
+  await sim.settle(Promise.all(Array.from({ length: 50 }, (_, n) => post(`${n}`))));
+  await sim.advance(500);
+  await sim.settle(post('good'));
+  await sim.advance(3_000);
+  expect(pinged).toEqual(['good']);
+});
+
+test('entities in crash-loop isolation do not block the window', { tags: 'slow' }, async () => {
+  const pinged: string[] = [];
+  const jobs = jobKind(pinged);
+  const site = await KindSite.start([jobs]);
+  const { sim } = site;
+  const job = (key: string) => site.of(jobs).get(key);
+  await sim.settle(
+    Promise.all(Array.from({ length: 150 }, (_, n) => job(`${n}`).ask({ type: 'go' }))),
+  );
+  for (let crashes = 0; crashes < 4; crashes += 1) {
+    sim.kill('n1', { power: false });
+    sim.start('n1');
+    await sim.settle(job('good').snapshot(), { withinMs: 60_000 });
+    await sim.advance(1_500);
+  }
+  expect(site.troubles[0]).toContain('Crash-loop isolation');
+  await sim.settle(job('good').post({ type: 'ping', key: 'good' }));
+  await sim.advance(500);
+  expect(pinged).toEqual(['good']);
 });

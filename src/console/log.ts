@@ -60,11 +60,9 @@ export class ConsoleLog {
   }
 
   #write(level: keyof Logger, fields: object, message: string): void {
-    try {
-      this.#logger[level](fields, message);
-    } catch {
-      // The action has happened, so its record must not be lost, nor its response.
-      print(fields, message);
-    }
+    // The action has happened, so a logger that throws or rejects must not lose its record, fail
+    // its response, or end the process.
+    const write = async () => this.#logger[level](fields, message);
+    write().catch(() => print(fields, message));
   }
 }

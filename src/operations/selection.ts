@@ -2,6 +2,7 @@
 import type { StateValue } from 'xstate';
 import type { AskOptions } from '../actors/association/association.ts';
 import { fieldsOf } from '../fields.ts';
+import { parseCursor } from './cursor.ts';
 import type { Handle } from './handles.ts';
 
 export type Where = Readonly<Record<string, unknown>>;
@@ -49,7 +50,7 @@ export async function listIndexed(
   { searches, filter, after: cursor = '[0,""]', limit }: IndexQuery,
   options: AskOptions,
 ): Promise<{ readonly entities: readonly IndexedEntity[]; readonly next: string | null }> {
-  const [first, after]: [number, string] = JSON.parse(cursor);
+  const [first, after] = parseCursor<[number, string]>(cursor, ([at]) => Number.isInteger(at));
   const entities: IndexedEntity[] = [];
   for (const [index, where] of searches.entries()) {
     if (index < first) continue;

@@ -149,6 +149,25 @@ describe('reading', () => {
     ]);
   });
 
+  test('the script has the licence of Preact, and the style that of the font', async () => {
+    const load = async (path: string) => (await consoleOf(shop.cluster).send(path)).text();
+    expect(await load('/assets/script')).toMatch(/^\/\*! Includes Preact\.\nThe MIT License/);
+    expect(await load('/assets/style')).toContain('SIL OPEN FONT LICENSE');
+  });
+
+  test.each<Place>([
+    { after: '[0,"a' },
+    { after: '5' },
+    { after: '[0,"a"]', state: 'order.payment' },
+  ])('the cursor in %j is refused by name', async (filter) => {
+    const place = { ...orders, ...filter };
+    const response = await consoleOf(shop.cluster).send('/api/keys', { place });
+    expect([response.status, await response.text()]).toEqual([
+      400,
+      expect.stringContaining('after must be a cursor of this list'),
+    ]);
+  });
+
   test.each(['/none', '/api/none', '/api/constructor', '/entities/%E0%A4%A', '/assets/x'])(
     'there is no page %s',
     async (path) => {
@@ -195,6 +214,29 @@ test('the table finds a rare cause behind many other halted entities', async () 
   expect(await consoleOf(shop.cluster).view('machine', place)).toMatchObject({
     page: { rows: [{ key: 'rare' }], next: null },
   });
+});
+
+test('a sort with a secret name is refused, since its cursors contain its values', async () => {
+  const { view, api } = consoleOf((await ownShop({ secretNames: ['total'] })).cluster);
+  const [place, message] = [
+    { ...orders, sort: 'total' },
+    'the values of the sort total are hidden',
+  ];
+  expect(await view('machine', place)).toMatchObject({ sorts: [], page: { failure: message } });
+  expect(await api('keys', place)).toEqual({ error: { message } });
+});
+
+test('the sender of an event or a dead letter is redacted, as in the command show', async () => {
+  const shop = await ownShop();
+  const order = await shop.place('a');
+  await shop.misdeliver('a', 'hook gateCode=4711');
+  await order.ask({ type: 'cancel' }, { by: 'hook gateCode=4711' });
+  const { view } = consoleOf(shop.cluster);
+  const { timeline, letters } = await view<InstanceView>('instance', { ...orders, key: 'a' });
+  expect([timeline.transitions.at(-1)?.by, letters[0]?.by]).toEqual([
+    'hook gateCode=[hidden]',
+    'hook gateCode=[hidden]',
+  ]);
 });
 
 test('reading wakes no entity', async () => {
@@ -337,6 +379,15 @@ describe('the options', () => {
       503,
       { error: { message: 'Cluster is not running: call Cluster.start() first' } },
     ]);
+  });
+
+  test('a record goes to standard error if an asynchronous logger rejects', async () => {
+    const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    onTestFinished(() => write.mockRestore());
+    const fail = () => Promise.reject(new Error('the audit table is locked'));
+    const options = { ...valid, user: () => ADMIN, logger: { info: fail, error: fail } };
+    await consoleHandler(createCluster(), options)(new Request('http://x/ops/api/reveal'));
+    await vi.waitFor(() => expect(write.mock.calls[0]?.[0]).toContain('"action":"reveal"'));
   });
 
   test('without a logger, an action is one line on standard error, whatever its key', async () => {

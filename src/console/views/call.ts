@@ -57,5 +57,6 @@ export function missingMachine({ scene, place }: Call): Missing {
 }
 
 export function senderIn(call: Call, by: string | null | undefined): Sender {
-  return senderOf(call.user, by, (kind) => totalOf(call, `entity:${kind}`) !== undefined);
+  const sender = senderOf(call.user, by, (kind) => totalOf(call, `entity:${kind}`) !== undefined);
+  return typeof sender === 'string' ? call.world.hide(sender) : sender;
 }

@@ -30,7 +30,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     oldVersions: total.trouble?.oldVersions ?? 0,
     edges: total.edges,
     fields: total.fields ?? [],
-    sorts: total.sorts ?? [],
+    sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),
     problems: machineFindingsOf(total, scene),
     insight: (state && world.insights.of(total.machine, state.id, scene.counts)) ?? null,
     page,

@@ -3,6 +3,7 @@ import type { Chart } from '../../inventory/chart.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { hasCause, listIndexed, meaningsOf } from '../../operations/selection.ts';
 import { Refusal } from '../../web/refusal.ts';
+import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
 import { titleOf } from '../problems/sentences.ts';
 import type { InstanceRow } from '../problems/source.ts';
@@ -31,6 +32,10 @@ export async function listRows(
   const olderThanMs = Number(place.older ?? 0);
   if (!(olderThanMs >= 0)) throw new Refusal('bad_request');
   const sort = sortOf({ ...place, status });
+  // A cursor contains the sort value of its entity.
+  if (sort !== BY_AGE && sort !== BY_KEY && call.world.isSecret(sort)) {
+    throw new Forbidden(`the values of the sort ${sort} are hidden`);
+  }
   const query = { machine, state, olderThanMs, isHalted: status === 'halted', after, limit };
   const { rows, next } =
     sort === BY_AGE

@@ -1,5 +1,6 @@
 /** One page from the pages of several nodes. */
 import type { InstanceRow } from '../../inventory/instances.ts';
+import { parseCursor } from '../cursor.ts';
 
 export type FoundRow = InstanceRow & { readonly machine: string };
 
@@ -20,7 +21,8 @@ export type Cursors = ReadonlyMap<string, string | null>;
 
 /** Undefined for the first page of all nodes. */
 export function readCursors(after: string | undefined): Cursors | undefined {
-  return after === undefined ? undefined : new Map(JSON.parse(after));
+  if (after === undefined) return undefined;
+  return new Map(parseCursor<[string, string | null][]>(after, (all) => all.every(Array.isArray)));
 }
 
 export function onePage(

@@ -46,6 +46,22 @@ describe('reading', () => {
     ]);
   });
 
+  test('the overview and a kind mark the states that have halted or blocked entities', async () => {
+    const { view } = consoleOf(shop.cluster);
+    const marksOf = ({ states }: Overview['machines'][number]) =>
+      states.flatMap(({ path, obstacle }) => (obstacle ? `${path} ${obstacle}` : []));
+    const { machines } = await view<Overview>('overview');
+    expect(machines.flatMap(marksOf).sort()).toEqual([
+      'capturing halted',
+      'payment.charging blocked',
+    ]);
+    expect(marksOf(await view<MachineView>('machine', orders))).toEqual([
+      'payment.charging blocked',
+    ]);
+    const user = { ...ADMIN, kinds: ['orders'] };
+    expect(marksOf(await view<MachineView>('machine', orders, user))).toEqual([]);
+  });
+
   test('an order names the halted child that blocks it, and the child names its parent', async () => {
     const { view } = consoleOf(shop.cluster);
     expect(await view('instance', { ...orders, key: 'a' })).toMatchObject({

@@ -70,6 +70,9 @@ export interface Problem {
   readonly place: Place;
 }
 
+/** Why entities cannot leave a state. A blocked entity waits for a halted one. */
+export type Obstacle = 'halted' | 'blocked';
+
 export interface StateTotal {
   readonly id: string;
   /** The names of the state and its ancestors, such as `paying.card`. */
@@ -80,6 +83,8 @@ export interface StateTotal {
   readonly count: number;
   readonly oldest: number | null;
   readonly stuck: number;
+  /** Set if at least one entity in this leaf state is known to have it. */
+  readonly obstacle?: Obstacle;
   /** True if counting the stuck instances ended at a limit. */
   readonly isAtLeast: boolean;
   readonly usualMs: number | null;

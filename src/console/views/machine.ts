@@ -5,6 +5,7 @@ import { failureOf } from '../access/failure.ts';
 import { machineFindingsOf } from '../problems/findings.ts';
 import type { MachineView, Missing, RowPage } from '../protocol/views.ts';
 import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
+import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { listRows, withBlockers } from './rows.ts';
 import { summaryOf } from './states.ts';
 
@@ -17,11 +18,12 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   const total = totalOf(call, place.machine);
   if (!total) return missingMachine(call);
   const chart = await chartOf(call, total);
+  const obstacles = obstaclesIn(call);
   const page = await pageOf(call, chart).then(
     async (found) => ({ ...found, rows: await withBlockers(call, found.rows) }),
     (error: unknown) => ({ failure: failureOf(error, world.hide).error.message }),
   );
-  const summary = summaryOf(total, chart);
+  const summary = withObstacles(summaryOf(total, chart), await obstacles);
   const state = summary.states.find(({ id, isFinal }) => id === place.state && !isFinal);
   return {
     ...summary,

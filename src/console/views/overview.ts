@@ -5,6 +5,7 @@ import { headlinesOf } from '../problems/headlines.ts';
 import type { MachineTotal } from '../problems/source.ts';
 import type { ClusterView, FeedsView, Frame, LimitsView, Overview } from '../protocol/views.ts';
 import type { Call } from './call.ts';
+import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { summaryOf } from './states.ts';
 
 /** Child machines of entities are reached through their entities. */
@@ -29,9 +30,13 @@ export function frameOf({ scene, user }: Call): Omit<Frame, 'title' | 'showsComm
   };
 }
 
-export async function overview({ scene, world }: Call): Promise<Overview> {
+export async function overview(call: Call): Promise<Overview> {
+  const { scene, world } = call;
+  const obstacles = obstaclesIn(call);
   const listed = scene.counts.machines.filter(isListed);
-  const machines = listed.map(async (total) => summaryOf(total, await world.source.chart(total)));
+  const machines = listed.map(async (total) =>
+    withObstacles(summaryOf(total, await world.source.chart(total)), await obstacles),
+  );
   return { problems: findingsOf(scene), machines: await Promise.all(machines) };
 }
 

@@ -17,8 +17,14 @@ export function CountsChart({ view, place }: { view: MachineView; place: Place }
       const { count = 0, oldest = null, stuck = 0, isLeaf = false, isFinal = false } = state ?? {};
       const age = oldest === null || isFinal ? undefined : span(now() - oldest);
       const isChosen = place.state === id;
-      const look = count === 0 ? 'unused' : isLeaf && stuck > 0 ? 'stuck' : 'occupied';
-      const remarks = [age && `the oldest for ${age}`, stuck > 0 && `${number(stuck)} stuck`];
+      const obstacle = state?.obstacle;
+      const look =
+        count === 0 ? 'unused' : (obstacle ?? (isLeaf && stuck > 0 ? 'stuck' : 'occupied'));
+      const remarks = [
+        age && `the oldest for ${age}`,
+        stuck > 0 && `${number(stuck)} stuck`,
+        obstacle && `with ${obstacle} entities`,
+      ];
       return {
         look: `${look}${isFinal ? ' final' : ''}${isChosen ? ' chosen' : ''}`,
         says: ['', `${number(count)} here`, ...remarks.filter(Boolean)].join(', '),

@@ -41,6 +41,7 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
   const ends = occupied.filter(({ isTop, isFinal }) => isTop && isFinal);
   const finished = ends.reduce((sum, { count }) => sum + count, 0);
   const open = occupied.filter((state) => state.isLeaf && !ends.includes(state));
+  const blocked = open.find(({ obstacle }) => obstacle === 'blocked');
   const most = Math.max(1, ...open.map(({ count }) => count));
   const largest = open.toSorted((a, b) => b.count - a.count).slice(0, MAX_STATES);
   return (
@@ -54,6 +55,11 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
             <Badge tone="alarm">{`${number(halted)} halted`}</Badge>
           </a>
         )}
+        {halted === 0 && blocked && (
+          <a href={href({ machine, state: blocked.id })}>
+            <Badge tone="warn">{`blocked in ${blocked.path}`}</Badge>
+          </a>
+        )}
       </div>
       <p class="figure">
         <b>{number(total - finished)}</b> {machine.startsWith('entity:') ? 'unfinished' : 'running'}
@@ -61,11 +67,11 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
       <ul class="bars">
         {open
           .filter((state) => largest.includes(state))
-          .map(({ id, path, count, stuck }) => (
+          .map(({ id, path, count, stuck, obstacle }) => (
             <li key={id}>
               <a href={href({ machine, state: id })}>
                 <span>{path}</span>
-                <span class={stuck > 0 ? 'bar stuck' : 'bar'}>
+                <span class={`bar ${obstacle ?? (stuck > 0 ? 'stuck' : '')}`}>
                   <i style={{ width: `${(100 * count) / most}%` }} />
                 </span>
                 <span>{number(count)}</span>

@@ -54,6 +54,41 @@ describe('the search finds a bug that depends on', () => {
     await expect(search(machine, { steps })).rejects.toMatchObject(VIOLATION);
   });
 
+  test.for([
+    ['two timestamps that differ', 0, { on: { go: 'deciding' } }],
+    ['a date just after a deadline', 60_000, { after: { 60000: 'deciding' } }],
+  ] as const)('%s', SLOW, async ([, aheadMs, transitions]) => {
+    const isLater = ({ context }: { context: { at: number } }) => now() > context.at;
+    const config: object = {
+      initial: 'idle',
+      states: {
+        idle: { on: { start: 'open' } },
+        open: { entry: assign({ at: () => now() + aheadMs }), ...transitions },
+        deciding: { always: [{ guard: isLater, target: 'bad' }, 'good'] },
+        ...ENDS,
+      },
+    };
+    const start: Parts['start'] = (entities, { may }) =>
+      may('Ann starts', async () => {
+        for (const type of ['start', 'go']) await entities.get('a').ask({ type } as never);
+      });
+    await expect(
+      search(createMachine(config), { start }, { faults: 0, choices: 1 }),
+    ).rejects.toMatchObject(VIOLATION);
+  });
+
+  test('a crash between two posts of one action', SLOW, async () => {
+    const states = { idle: { on: { pay: 'good' } }, good: { on: { pay: 'bad' } }, bad: {} };
+    const start: Parts['start'] = (_, { of, may }) =>
+      may('Ann pays', async () => {
+        const order = of({ name: 'k' } as AnyKind).get('a');
+        for (const type of ['pay', 'a', 'b']) await order.post({ type } as never);
+      });
+    await expect(
+      search(createMachine({ initial: 'idle', states }), { start }, { faults: 1, choices: 1 }),
+    ).rejects.toMatchObject(VIOLATION);
+  });
+
   test('an action that runs only after a choice', SLOW, async () => {
     let world = { mails: 0 };
     const mail = () => {

@@ -170,6 +170,7 @@ export interface ExploreResult {
    *
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
    *   as `tx`. Read entities with `state`.
+   * - An action that makes another call after a `post`. Give each `post` its own action.
    * - A step that may have to wait for its `limit` or `concurrency`.
    * - A fake that is actor logic, or a result that is not plain data.
    *

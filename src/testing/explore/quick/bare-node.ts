@@ -32,6 +32,8 @@ export class BareNode implements RunNode {
   #crash: { readonly isLong: boolean } | null = null;
   /** The number of writes at which the current move counts as endless. */
   #maxWrites: number = EXPLORE.maxWritesPerMove;
+  /** Whether the scenario has posted an event in the current move. Null while `start` runs. */
+  #hasPosted: boolean | null = null;
 
   constructor(host: NodeHost, kinds: readonly AnyKind[], environment: Environment, graphs: Graphs) {
     this.#host = host;
@@ -108,6 +110,7 @@ export class BareNode implements RunNode {
       this.driftMs += EXPLORE.quietMs;
       if (this.#dueCell()) await this.#work();
     }
+    this.#hasPosted = false;
     this.#environment.assertUnchanged();
     return true;
   }
@@ -200,18 +203,35 @@ export class BareNode implements RunNode {
   }
 
   #fire(cell: Cell): void {
-    const driftedMs = Math.max(this.nowMs + this.driftMs, cell.driftedTimerAtMs);
-    this.nowMs = Math.max(this.nowMs, cell.timerAtMs);
+    // On a real node, a delay's transition reads a date after the deadline, and a guard can tell.
+    const lateMs = Number(this.#environment.traits.dated.has(cell.graph.kind.name));
+    const driftedMs = Math.max(this.nowMs + this.driftMs, cell.driftedTimerAtMs + lateMs);
+    this.nowMs = Math.max(this.nowMs, cell.timerAtMs + lateMs);
     this.driftMs = driftedMs - this.nowMs;
     this.#dispatcher.tick(cell);
+  }
+
+  /**
+   * A `post` takes no time here. On a real node, the next call may overtake its event, and a crash
+   * may interrupt the action between the two.
+   */
+  #noteCall(isPost: boolean): void {
+    if (this.#hasPosted) this.#environment.traits.fallBack('an action makes a call after a post()');
+    if (this.#hasPosted === false) this.#hasPosted = isPost;
   }
 
   #newHandles(): Handles {
     const dispatcher = this.#dispatcher;
     return new Handles(
       {
-        call: (kind, key, call) => dispatcher.call(kind, key, call),
-        post: (row) => dispatcher.send([row]),
+        call: (kind, key, call) => {
+          this.#noteCall(false);
+          return dispatcher.call(kind, key, call);
+        },
+        post: (row) => {
+          this.#noteCall(true);
+          dispatcher.send([row]);
+        },
         dropped: this.#host.dropped,
       },
       this.#environment,

@@ -31,7 +31,7 @@ type Task = { readonly cell: Cell } & (
 );
 
 export interface Time {
-  readonly nowMs: number;
+  nowMs: number;
   driftMs: number;
   /** True from a crash until the restart. */
   readonly isDown: boolean;
@@ -48,6 +48,8 @@ export class Dispatcher {
   readonly #limits = new LimitWatch((reason) => this.#environment.traits.fallBack(reason));
   #tasks: Task[] = [];
   #inputs = 0;
+  /** Whether a machine has read the current date. */
+  #isDateRead = false;
 
   constructor(host: NodeHost, environment: Environment, graphs: Graphs, time: Time) {
     this.#host = host;
@@ -95,6 +97,7 @@ export class Dispatcher {
     while (!this.#time.isDown && !isOver()) {
       // An entity that waits for its write takes nothing else.
       const task = this.#tasks.find(({ type, cell }) => type === 'commit' || !cell.state.pending);
+      this.#leaveReadDate();
       if (task === undefined) return;
       const inputs = this.#take(task);
       if (task.type === 'commit') await this.#write(task.cell);
@@ -114,6 +117,16 @@ export class Dispatcher {
       if (task.type !== 'rows') continue;
       await this.#follow(task.cell, [{ type: 'rows', rows: task.rows, isDown: true }]);
     }
+  }
+
+  /**
+   * Lets a millisecond pass once a machine has read the date, so that two transitions get different
+   * timestamps, as on a real node. Time stands still during a write, whose edges are timeless.
+   */
+  #leaveReadDate(): void {
+    if (!this.#isDateRead || this.cells.some(({ state }) => state.pending)) return;
+    this.#isDateRead = false;
+    this.#time.nowMs += 1;
   }
 
   /** Removes the task, with the rows or calls that a real entity would put into the same write. */
@@ -137,7 +150,8 @@ export class Dispatcher {
     if (this.#inputs > EXPLORE.maxQuickInputs) {
       throw this.#environment.traits.fallBack('a run has very many timers or writes');
     }
-    const arrive = ({ to, outputs }: Awaited<typeof edge>) => {
+    const arrive = ({ to, outputs, readsDate }: Awaited<typeof edge>) => {
+      this.#isDateRead ||= readsDate;
       cell.moveTo(to, nowMs, driftMs);
       if (to.pending) this.#tasks.push({ type: 'commit', cell });
       return outputs;

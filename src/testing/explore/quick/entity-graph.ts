@@ -18,6 +18,7 @@ import type { Input, Output } from './signals.ts';
 export interface Edge {
   readonly outputs: readonly Output[];
   readonly to: EntityState;
+  readonly readsDate: boolean;
 }
 
 interface Origin {
@@ -99,7 +100,7 @@ export class EntityGraph {
       ? this.#writing(hosted, origin)
       : this.#idle(hosted.disk, hosted.clock.date, hosted.isLoaded ? hosted : null, origin);
     this.#environment.assertUnchanged();
-    const edge = { outputs, to };
+    const edge = { outputs, to, readsDate: hosted.hasReadDate };
     if (id !== null) from.edges.set(id, edge);
     return edge;
   }

@@ -43,6 +43,8 @@ export class HostedEntity {
   readonly clock: PrivateClock;
   disk: Disk;
   pending: PendingWrite | null = null;
+  /** Whether the machine has read the date while it took its latest inputs. */
+  hasReadDate = false;
   readonly #kind: EntityKind;
   readonly #key: string;
   readonly #environment: Environment;
@@ -76,6 +78,7 @@ export class HostedEntity {
     this.#environment.current = this;
     this.clock.date += elapsedMs;
     this.#outputs = [];
+    this.hasReadDate = false;
     for (const input of inputs) this.#apply(input);
     await drain();
     return this.#outputs;
@@ -198,6 +201,10 @@ export class HostedEntity {
         const seed = length === GENERATION_BYTES ? this.disk.deletions : this.disk.serial;
         const hash = hashOf(`${this.#kind.name}/${this.#key}/${seed}`);
         return Buffer.from(hash, 'hex').subarray(0, length);
+      },
+      dateRead: () => {
+        this.hasReadDate = true;
+        this.#environment.traits.add('dated', this.#kind.name);
       },
       unloaded: () => {
         this.#entity = null;

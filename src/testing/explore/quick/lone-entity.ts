@@ -20,6 +20,7 @@ export interface Surroundings {
   readonly store: Pick<StoreSession, 'read' | 'write'>;
   /** Stands in for random bytes: those of generation ids and of compare-and-swap tags. */
   bytes(length: number): Uint8Array;
+  dateRead(): void;
   unloaded(): void;
 }
 
@@ -33,7 +34,7 @@ export function loneEntity(
   kind: EntityKind,
   key: string,
   { traits, form, references }: Environment,
-  { clock, store, bytes, unloaded }: Surroundings,
+  { clock, store, bytes, dateRead, unloaded }: Surroundings,
 ): Entity {
   const permits = new NodePermits();
   const unlimited = { limit: undefined, concurrency: Number.POSITIVE_INFINITY };
@@ -48,7 +49,7 @@ export function loneEntity(
     }),
     simulation: { clock, random, planned: ignore },
     observer: {
-      dateRead: () => traits.add('dated', kind.name),
+      dateRead,
       actionHeld: (action) => EMPTY_FUNCTION.test(String(action)) || traits.add('live', kind.name),
     },
     clock,

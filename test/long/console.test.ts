@@ -96,6 +96,9 @@ describeBrowser('the console in a browser', () => {
     await click(page, 'Resolve');
     const { steps = [] } = (await shop.charges.get(charge).snapshot()) ?? {};
     expect(await textsOf(page, 'dialog code')).toEqual(steps.map(({ key }) => key));
+    const button = page.getByRole('dialog').getByRole('button', { name: 'Resolve' });
+    expect(await button.isDisabled()).toBe(true);
+    await page.getByLabel('It succeeded').check();
     await page.getByLabel('Output').fill('{ isPaid: true }');
     await confirm(page, 'Resolve');
     await page.getByRole('alert').getByText('The output cannot be read as JSON').waitFor();

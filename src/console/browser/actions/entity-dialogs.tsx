@@ -45,7 +45,8 @@ export function RetryDialog({ entity, error }: { entity: Entity; error: string }
 }
 
 export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) {
-  const [isFailure, setFailure] = useState(false);
+  // No outcome is preselected, or one careless click would record a charge as paid.
+  const [isFailure, setFailure] = useState<boolean>();
   const submit = (fields: (name: string) => string) => {
     const text = fields('output').trim();
     const outcome = isFailure
@@ -55,7 +56,12 @@ export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) 
     return act('resolve', entity, body, `${work.name} of ${idOf(entity)} is resolved.`);
   };
   return (
-    <Dialog title={`Resolve ${work.name} of ${idOf(entity)}`} action="Resolve" submit={submit}>
+    <Dialog
+      title={`Resolve ${work.name} of ${idOf(entity)}`}
+      action="Resolve"
+      isDisabled={isFailure === undefined}
+      submit={submit}
+    >
       {work.idempotencyKey === null ? (
         <p>
           The entity stops waiting, and continues with the outcome that you enter. The real reply is

@@ -325,13 +325,8 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-/** These searches take too long for the ordinary gate. */
-const LONG = [
-  'the saga recipe',
-  'the shop',
-  'the shop with a declined card',
-  'the second version of the shop',
-];
+/** These searches take over 30 CPU seconds, too long for the ordinary gate. */
+const LONG = ['the shop', 'the second version of the shop'];
 
 describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
   test('survives two faults and two choices', {

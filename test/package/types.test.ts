@@ -34,7 +34,7 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
   expect(entries).toContain('./sharding/testing');
   // Proves that the compiler checked: it finds the one mistake, and only that.
   expect(compile(resolution, [...entries, './missing'])).toEqual([
-    expect.stringMatching(/^main\.ts\(10,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
+    expect.stringMatching(/^main\.ts\(11,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
   ]);
 });
 
@@ -42,7 +42,7 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
 test('a CommonJS project with TypeScript 5 finds the types of each entry', () => {
   const compiler = join(unpacked('typescript', '5.9.3'), 'bin/tsc');
   expect(compile('node10', [...entries, './missing'], compiler)).toEqual([
-    expect.stringMatching(/^main\.ts\(10,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
+    expect.stringMatching(/^main\.ts\(11,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
   ]);
 });
 

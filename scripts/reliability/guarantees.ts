@@ -116,7 +116,7 @@ so the latency includes waiting for a CPU.`,
         shown: [['repeated steps', 'steps that called it more than once']],
       },
       'entities-limits': {
-        about: 'Nodes are killed under a limit of 50 calls a second',
+        about: 'Nodes are killed under a limit of 50 calls a second, and during a pause',
         shown: [['most calls in any second', 'calls in any second']],
       },
       rolling: {

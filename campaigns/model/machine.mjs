@@ -3,7 +3,7 @@
 // The machine notes each step that it computes in the diary, and keeps the number of the last step
 // in its context. Answers, messages and effects carry such a number. So whatever leaves an entity
 // proves that this step and all steps before it were stored.
-import { limitOptions } from './limits.mjs';
+import { hasGroupRates, limitOptions } from './limits.mjs';
 import { DONE, FIRST } from './model.mjs';
 
 export function padding({ bytes = 0, values = 0 } = {}) {
@@ -161,8 +161,9 @@ function jobOf(chartmesh, { hasSteps, hasLimit }, { node, process, clock, diary 
   if (!hasSteps) {
     return xstate.fromPromise(({ input, self, signal }) => run(input, invocationKey(self), signal));
   }
+  const hasAllRates = hasGroupRates(chartmesh);
   const runAttempt = ({ input, key, signal }) => {
-    const attempt = { ...input, node, process, hasLimit, at: diary.now() };
+    const attempt = { ...input, node, process, hasLimit, hasAllRates, at: diary.now() };
     diary.attempts.push(attempt);
     if (!hasLimit) return run(input, key, signal);
     // An aborted attempt keeps its permit until it settles.

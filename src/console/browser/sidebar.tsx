@@ -20,7 +20,9 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
           {members.map(({ machine, count, hasProblems }) => (
             <Item
               key={machine}
-              {...{ current, count, hasProblems }}
+              current={current}
+              count={count}
+              hasProblems={hasProblems}
               place={{ machine }}
               icon="chart"
               title={titleOf(machine)}

@@ -133,7 +133,7 @@ export function ChartDrawing({ machine, hash, painter, focus }: Props) {
         ))}
         {painter.overlay?.(lines)}
         {painted.map(({ line, index, look }) => (
-          <Label key={index} {...{ chart, line, look, painter }} />
+          <Label key={index} chart={chart} line={line} look={look} painter={painter} />
         ))}
         {outer.map((each) => (
           <Title key={each.state.id} {...each} />
@@ -171,7 +171,10 @@ function StateBox({ state, parent, box: [x, y, width, height], paint, isOuter }:
   const { id, name, type, invokes } = state;
   const shape = isOuter ? (parent?.type === 'parallel' ? 'outer region' : 'outer') : 'leaf';
   const inset = (by: number) => ({
-    ...{ x: x + by, y: y + by, width: width - 2 * by, height: height - 2 * by },
+    x: x + by,
+    y: y + by,
+    width: width - 2 * by,
+    height: height - 2 * by,
     rx: (isOuter ? 12 : 8) - by,
   });
   const right = x + width - 10;

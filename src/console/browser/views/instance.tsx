@@ -91,7 +91,10 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
   return (
     <>
       {(view.status === 'active' || (isHalted && may('retry'))) && (
-        <ActionButton right="send" dialog={<SendDialog {...{ entity, types, isHalted }} />}>
+        <ActionButton
+          right="send"
+          dialog={<SendDialog entity={entity} types={types} isHalted={isHalted} />}
+        >
           Send event
         </ActionButton>
       )}

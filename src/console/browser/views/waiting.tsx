@@ -93,7 +93,11 @@ function WorkItem({ work, entity, isHalted }: WorkProps) {
   // A running attempt cannot be resolved. For a child that is halted, resolve the child's own step.
   const isResolvable = awaited ? isHalted : idempotencyKey && (isHalted || status !== 'running');
   const resolve = entity && isResolvable && (
-    <ActionButton right="resolve" look="small" dialog={<ResolveDialog {...{ entity, work }} />}>
+    <ActionButton
+      right="resolve"
+      look="small"
+      dialog={<ResolveDialog entity={entity} work={work} />}
+    >
       Resolve
     </ActionButton>
   );

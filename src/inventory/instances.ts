@@ -26,7 +26,7 @@ export interface InstanceRow {
   readonly since: number;
   /** The next delay, or null. */
   readonly due: number | null;
-  /** Why an entity stands still, or null. */
+  /** Why an entity has halted, or null. */
   readonly halted: string | null;
   /** Set for an entity whose only work is steps that wait for a permit. */
   readonly isQueued?: true;

@@ -47,7 +47,7 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
 
 /**
  * Starts the kinds on one node with a virtual clock and a store in memory. The date begins at
- * 1 January 2026, and stands still between the calls of the test.
+ * 1 January 2026, and does not advance between the calls of the test.
  *
  * @example
  * ```ts

@@ -6,7 +6,7 @@ const MAX_SKEW_MS = 1_000;
 let skewMs = 0;
 let frozenAt: number | null = null;
 
-/** The time on the handler's clock. It stands still while offline, when ages are unknown. */
+/** The time on the handler's clock. It does not advance while offline, when ages are unknown. */
 export function now(): number {
   return (frozenAt ?? Date.now()) - skewMs;
 }

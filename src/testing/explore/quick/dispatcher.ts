@@ -121,7 +121,7 @@ export class Dispatcher {
 
   /**
    * Lets a millisecond pass once a machine has read the date, so that two transitions get different
-   * timestamps, as on a real node. Time stands still during a write, whose edges are timeless.
+   * timestamps, as on a real node. No time passes during a write, whose edges have no time.
    */
   #leaveReadDate(): void {
     if (!this.#isDateRead || this.cells.some(({ state }) => state.pending)) return;

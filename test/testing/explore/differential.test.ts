@@ -9,12 +9,6 @@ const IN_GATE = [4, 8, 14, 30];
 /** The full simulation needs only seconds for two faults in these. */
 const SMALL = [3, 5, 7, 15, 16, 22, 29, 32];
 
-/**
- * The engines disagree on this seed. After a restart, a message races with the resumed step of its
- * receiver. Each engine tries one order, so the quick one misses an ending of the full one.
- */
-const RACING = 47;
-
 async function expectAgreement(seed: number, options: ExploreOptions) {
   const { scenario, watched } = generated(seed);
   const full = await outcomeOn('full', scenario, watched, options);
@@ -36,9 +30,7 @@ async function expectAgreement(seed: number, options: ExploreOptions) {
 describe('both engines give a generated scenario the same verdict and the same endings', () => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const tags = IN_GATE.includes(seed) ? 'slow' : 'full';
-    test(`seed ${seed}, with one fault`, { tags, fails: seed === RACING }, () =>
-      expectAgreement(seed, { faults: 1 }),
-    );
+    test(`seed ${seed}, with one fault`, { tags }, () => expectAgreement(seed, { faults: 1 }));
   }
 
   test.for(SMALL)(

@@ -18,6 +18,7 @@ const COMMITS = {
   '66eb89d5': '66eb89d54559c0ec3fb51d5948af2b529a3370bf',
   '1e0283a1': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
   '121bcbef': '121bcbefb535580d472dbec372ddbeb464a5d23e',
+  e7da767b: 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
@@ -26,7 +27,7 @@ const PARTS = [
   ...['examples', 'test/examples/examples.test.ts'],
 ];
 /** Further programs that the tests use: those of the manual, and those that only compile. */
-const PROGRAMS = { '121bcbef': ['docs', 'test/types'] };
+const PROGRAMS = { '121bcbef': ['docs', 'test/types'], e7da767b: ['docs', 'test/types'] };
 /** Packages of the build; the release imports others. */
 const BUILD_TOOLS = ['esbuild', 'typescript', '@types/node'];
 

@@ -61,7 +61,7 @@ export class Halting {
       // The last argument clears the row's due time (when to wake the entity), but only for
       // `halted`. An unreadable entity keeps it, because the next version of the application may be
       // able to read the record.
-      await record.mark(
+      await record.rewrite(
         { status, halted, attempts: 0 },
         { ...NO_PARTS, notes },
         status === 'halted',

@@ -60,7 +60,7 @@ export async function purge(
  * write. The rows become dead letters, which the deletion erases. So if the deletion is interrupted
  * and the entity lives on, no event has vanished.
  *
- * @throws the errors of `StoredEntity.mark`
+ * @throws the errors of `StoredEntity.rewrite`
  */
 export async function purgeDeferred(
   record: StoredEntity,
@@ -72,7 +72,7 @@ export async function purgeDeferred(
       const refusal = { at: clock.wallNow(), reason: 'forgotten', error: 'forget has removed it' };
       const refused = inbox.map(({ id }) => ({ id, ...refusal }));
       const messages = refusalsOf(inbox, record, form);
-      await record.mark({}, { receipts: [], messages, queue, consumed: inbox, refused });
+      await record.rewrite({}, { receipts: [], messages, queue, consumed: inbox, refused });
       isEmpty = !hasMore;
     }
   }

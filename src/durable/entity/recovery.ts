@@ -114,7 +114,7 @@ export class Recovery {
     const { deaths } = this.#crashes;
     if (deaths >= MAX_ATTEMPTS) return this.#quarantine(new PoisonError(deaths), halt);
     await this.#crashes.begin(
-      (attempts) => record.mark({ attempts }),
+      (attempts) => record.rewrite({ attempts }),
       () => this.#parts.host.troubled(record.id, new ProbationError()),
     );
     return 'admitted';

@@ -21,7 +21,8 @@ import { answerTo, type Outgoing, writeMessage } from '../record/message.ts';
 import { isPersistent } from '../record/request-id.ts';
 import { FORGET_EVENT, writeContext } from '../record/transition-entry.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
-import { generationOf, type Parts, type StoredEntity } from './stored-entity.ts';
+import { generationOf } from './next-row.ts';
+import type { Parts, StoredEntity } from './stored-entity.ts';
 import { feedsOf, rowsOfTransitions } from './transition-rows.ts';
 
 const EMPTY = new Uint8Array();

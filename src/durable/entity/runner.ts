@@ -599,7 +599,7 @@ export class Runner {
       return record.save(written, batch.execution.generation, attempts, batch.partsWith(written));
     }
     if (batch.hasParts || attempts !== record.attempts)
-      return record.mark({ attempts }, batch.parts);
+      return record.rewrite({ attempts }, batch.parts);
     // There is nothing to write, so no compare-and-swap would reveal that another node has taken
     // over and changed the entity. Check with a read instead, so that no reply comes from a stale
     // state. Skip the check if the last read began after this batch's requests arrived.

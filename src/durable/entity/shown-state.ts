@@ -7,8 +7,8 @@ import type { StoredDelay } from '../record/entity-record.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
+import type { Row } from './next-row.ts';
 import { failed, type Outcome } from './outcome.ts';
-import type { Row } from './stored-entity.ts';
 
 /** Maximum number of delayed events in `ShownState.delays`. An entity may have thousands. */
 const MAX_SHOWN_EVENTS = 32;

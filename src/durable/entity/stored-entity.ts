@@ -27,10 +27,10 @@ import { backoffMs, pause } from '../support/timers.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { fieldsFrom, indexChanges, leasesWithSignature } from './indexed-fields.ts';
 import { withKeptAwake } from './kept-awake.ts';
+import { type Kept, nextRow, type Row } from './next-row.ts';
 import type { RefusedCall } from './refusals.ts';
 import { retentionOf } from './retention.ts';
 import { shardOf } from './shard-of.ts';
-import { feedsOf, rowsOfTransitions } from './transition-rows.ts';
 
 /**
  * Thrown when this node's view of an entity is stale: the store has a different record, or an inbox
@@ -39,13 +39,6 @@ import { feedsOf, rowsOfTransitions } from './transition-rows.ts';
 export class OutdatedError extends Error {}
 /** Thrown when another node serves the entity, or is about to. */
 export class MovedError extends Error {}
-
-/** An entity's row. `body` is null if the entity was forgotten or has never been created. */
-export interface Row {
-  readonly body: Uint8Array | null;
-  readonly due: number | null;
-  readonly columns: RecordColumns;
-}
 
 /** The other changes that a write commits atomically with the entity's row. */
 export interface Parts {
@@ -93,9 +86,6 @@ export type RowHost = Pick<
   | 'rewound'
   | 'troubled'
 >;
-
-/** The columns that `migrateAll` preserves when it rewrites a record. */
-export type Kept = Pick<RecordColumns, 'since' | 'halted'>;
 
 export class StoredEntity {
   /** The entity, as `kind/key`. */
@@ -278,77 +268,25 @@ export class StoredEntity {
    * are derived from it, such as `state`, `status` and the values of the indexes.
    */
   async save(written: Written, generation: string, attempts: number, parts: Parts, kept?: Kept) {
-    const { body, due, nextDelay, awaitedUntil, snapshot } = written;
-    const { version } = this.#assignment.kind;
+    const { kind, leaseId: writer } = this.#assignment;
+    const { due, nextDelay, snapshot } = written;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = parts.erases === undefined ? this.envelope : null;
-    const state = textOf(snapshot);
-    // `since` is the time at which the machine entered its state, so it is reset only if:
-    // - A transition has changed the state (`hasMoved`).
-    // - The state's name differs within one machine version. Between versions, a migration may
-    //   merely have renamed the state.
-    const isSameState =
-      before && !written.hasMoved && (state === before.state || version !== before.version);
-    const since = kept?.since ?? (isSameState ? before.since : this.#host.clock.wallNow());
-    const halted = kept?.halted ?? null;
+    const columns = this.row?.columns;
     const isOver = snapshot.status === 'done';
-    // Do not let a finished entity expire while it still has deferred events (events kept for a
-    // later state). They become dead letters by passing through its inbox. If the entity were
-    // deleted first, such an inbox row would create it again.
-    const expires = isOver && !written.hasDeferred;
-    const keepMs = expires
-      ? retentionOf(this.#assignment.kind, this.#host.leases?.()).keepMs
-      : null;
-    const forgetAt = keepMs === null ? null : Math.max(since + keepMs, awaitedUntil);
-    const inputHash = before?.inputHash ?? parts.inputHash ?? null;
-    const feeds = feedsOf(this.#assignment.kind, this.row?.columns.feeds);
-    const notes = this.#notesWith(parts) ?? before?.notes;
-    const transitions =
-      written.transitions &&
-      rowsOfTransitions(
-        this.#assignment,
-        written.transitions,
-        before?.lastTransition,
-        feeds,
-        version,
-        notes,
-      );
-    const envelope = {
-      version,
-      inputHash,
-      isOver,
-      state,
-      since,
-      due: due ?? forgetAt,
-      record: body,
-      lastTransition: transitions?.last ?? before?.lastTransition,
-      notes: transitions ? undefined : notes,
-    };
-    const bytes = this.#host.envelopes.write(envelope, written.format);
-    const revision = (before ? (this.row?.columns.revision ?? 0) : 0) + 1;
-    const working = isOver ? 'done' : 'active';
-    const status = halted === null ? working : 'halted';
-    const born = (before && this.row?.columns.born) ?? generationOf(generation);
-    const columns = {
-      state,
-      since,
-      version,
-      halted,
-      status,
-      born,
-      revision,
+    const { row, envelope, transitions } = nextRow(this.#assignment, this.#host.envelopes, {
+      written,
+      before,
+      columns,
+      generation,
       attempts,
-      feeds: feeds.length === 0 ? undefined : feeds.join('/'),
-      fields: this.#fieldsFrom(snapshot.context, before ? this.row?.columns.fields : undefined),
-    } as const;
-    // Point `envelope.record` to the copy of `body` inside `bytes`, to save memory. `body` itself
-    // is a slice of a larger buffer that other records share, and the envelope would keep that
-    // whole buffer alive.
-    envelope.record =
-      envelope.lastTransition || envelope.notes
-        ? this.#host.envelopes.read(bytes).record
-        : bytes.subarray(bytes.length - body.length);
-    const row = { body: bytes, due: halted === null ? envelope.due : null, columns };
+      kept,
+      now: this.#host.clock.wallNow(),
+      keepMs: isOver ? retentionOf(kind, this.#host.leases?.()).keepMs : null,
+      inputHash: parts.inputHash ?? null,
+      notes: this.#notesWith(parts),
+      fields: this.#fieldsFrom(snapshot.context, before ? columns?.fields : undefined),
+    });
     const all = transitions
       ? {
           ...parts,
@@ -356,7 +294,6 @@ export class StoredEntity {
           history: transitions.history,
         }
       : parts;
-    const { kind, leaseId: writer } = this.#assignment;
     const noted = leasesWithSignature(this.#host.store, kind);
     await this.#write(row, all, envelope, !noted.has(writer));
     noted.add(writer);
@@ -380,16 +317,20 @@ export class StoredEntity {
    * commit `parts`, such as stored replies and deletions from the inbox. `isNeverDue` also clears
    * the entity's wake-up time (`due`).
    */
-  async mark(columns: Partial<RecordColumns>, parts = NO_PARTS, isNeverDue = false): Promise<void> {
+  async rewrite(
+    columns: Partial<RecordColumns>,
+    parts = NO_PARTS,
+    isNeverDue = false,
+  ): Promise<void> {
     const row = this.#sameRow();
     const notes = this.#notesWith(parts);
     const body = notes && row.body ? this.#host.envelopes.withNotes(row.body, notes) : row.body;
-    const marked = {
+    const rewritten = {
       body,
       due: isNeverDue ? null : row.due,
       columns: { ...row.columns, ...columns },
     };
-    await this.#write(marked, parts, notes ? null : this.#envelope);
+    await this.#write(rewritten, parts, notes ? null : this.#envelope);
   }
 
   /** The stored notes and the new ones. Undefined if there are no new ones, or no history. */
@@ -648,15 +589,4 @@ function isBefore(found: RecordColumns | null, known: RecordColumns | undefined)
  */
 function storedId(id: string): string {
   return typeOfId(id) === 'format1' ? id.slice(id.lastIndexOf('/') + 1) : id;
-}
-
-/** Converts an entity's generation id, 48 random bits, to the number in the column `born`. */
-export function generationOf(generation: string): number {
-  return Buffer.from(generation.padEnd(8, 'A'), 'base64url').readUIntBE(0, 6);
-}
-
-/** Converts the machine's state to a string for the column `state`, on which `list` filters. */
-function textOf({ value, status }: Written['snapshot']): string {
-  if (value === undefined) return status;
-  return typeof value === 'string' ? value : JSON.stringify(value);
 }

@@ -2,6 +2,7 @@
 
 import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { NodeInfo } from '../membership/node-info.ts';
+import { storeLinksIn } from '../operations/inventory/examined.ts';
 import { adopt } from './adopt.ts';
 import { backfill } from './backfill.ts';
 import type { Command, Examination, StoreCommand } from './call.ts';
@@ -17,7 +18,7 @@ import { pause, resume } from './limits.ts';
 import { ls } from './ls.ts';
 import { forget, retry } from './manage.ts';
 import { move } from './move.ts';
-import { askNode, storeLinksIn } from './nodes.ts';
+import { askNode } from './nodes.ts';
 import { page } from './page.ts';
 import { repair } from './repair.ts';
 import { resolve } from './resolve.ts';

@@ -7,33 +7,27 @@ import { unservedIn } from '../durable/admin/unserved.ts';
 import { limits } from '../durable/limits.ts';
 import type { LimitStatus } from '../durable/permits/limit-queries.ts';
 import type { EntityStore } from '../durable/store/entity-store.ts';
+import { textOf } from '../errors/short-text.ts';
 import { ClusterError, ConnectError } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
-import type { Diagnosis, Trouble } from '../inspect/diagnosis.ts';
 import { LISTING } from '../limits.ts';
 import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
+import { type LimitListing, limitFindingsIn } from '../operations/diagnosis/limit-findings.ts';
+import { isFault, machineFindingsIn } from '../operations/diagnosis/machine-findings.ts';
+import { nodeFindingsIn } from '../operations/diagnosis/node-findings.ts';
+import { type Examined, examine } from '../operations/inventory/examined.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import { type MachineTotal, silentIn } from '../operations/inventory/totals.ts';
 import type { ClusterStore } from '../ports.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemResolver } from '../system/resolver.ts';
 import type { Examination } from './call.ts';
-import {
-  type Compared,
-  connectFinding,
-  differences,
-  type Finding,
-  finding,
-  troubleFinding,
-} from './findings.ts';
-import { isServed } from './kind-names.ts';
+import { connectFinding, type Finding, finding, nodeFinding } from './findings.ts';
+import { isServed, kindOfMachine } from './kind-names.ts';
 import { pauseLines } from './limits.ts';
-import { askNode, storeLinksIn } from './nodes.ts';
-import { causeLines, isFault, type KindTrouble, remedyLines, troublesIn } from './troubles.ts';
+import { askNode } from './nodes.ts';
+import { causeLines, type KindTrouble, remedyLines, troublesIn } from './troubles.ts';
 import { type VisitConfig, visit } from './visit.ts';
-
-type Examined = Diagnosis & Compared;
 
 /** No node was dialled, so no port is to blame. A kind may have another store than its nodes. */
 const NONE_LISTED = {
@@ -66,15 +60,17 @@ export const doctor: Examination = {
     let nodes: readonly Examined[] = [];
     let lost: readonly string[] = [];
     let troubles: readonly KindTrouble[] = [];
-    let paused: readonly LimitStatus[] = [];
+    let listing: LimitListing<LimitStatus> = {};
     if (guest) {
       try {
         nodes = await examineAll(guest, options, found);
         const counting = new InventoryReader(guest).counts(options);
-        // A failure here is a silent store, which the counts report, or a release without pauses.
         const limiting = limits(guest)
           .list(options)
-          .catch(() => []);
+          .then(
+            (all) => ({ limits: all }),
+            (limitsError: unknown) => ({ limitsError }),
+          );
         lost = await lostIn(guest, options);
         const { machines, nodes: counted } = await counting;
         // A node that reports its store as failed says more than the missing counts.
@@ -84,7 +80,7 @@ export const doctor: Examination = {
         const isSure = entityStore && silentIn(counted).length === 0;
         const stored = isSure ? await unserved(entityStore, clusterName, machines) : [];
         troubles = troublesIn(machines, systemClock.wallNow(), stored);
-        paused = (await limiting).filter((limit) => limit.paused);
+        if (machines.some(({ machine }) => kindOfMachine(machine))) listing = await limiting;
       } finally {
         await guest.stop();
       }
@@ -98,14 +94,23 @@ export const doctor: Examination = {
       const details = [...causeLines(each), ...remedyLines(each)];
       printer.say([each.says, ...details.map((line) => `  ${line}`)], each);
     }
-    for (const limit of paused) printer.say(pauseLines(limit), { limit });
+    const ofLimits = limitFindingsIn(listing);
+    for (const each of ofLimits) {
+      if (each.type === 'paused') printer.say(pauseLines(each.limit), { limit: each.limit });
+      // A silent node or store is reported above, and is also the cause of this.
+      else if (found.length === 0) {
+        const cause = textOf(each.error);
+        const says = 'the limits cannot be read, so paused limits are unknown';
+        printer.say([says, `  cause: ${cause}`], { says, cause });
+      }
+    }
     if (found.length === 0) {
       const ids = nodes.map(({ id }) => id);
       const verdict =
-        troubles.length + paused.length > 0 ? 'no problem in the nodes' : 'no problem found';
+        troubles.length + ofLimits.length > 0 ? 'no problem in the nodes' : 'no problem found';
       printer.say([`${verdict}; nodes that answer: ${ids.join(', ')}`], { nodes: ids });
     }
-    for (const { id, storeLinks = [] } of nodes) {
+    for (const { id, storeLinks } of nodes) {
       const line = `${id} has links through the store to ${storeLinks.join(', ')}`;
       if (storeLinks.length > 0) printer.say([line], { node: id, storeLinks });
     }
@@ -116,7 +121,8 @@ export const doctor: Examination = {
       printer.say([first, advice], { lost });
     }
     if (!guest) return 3;
-    return found.length > 0 || (flags.strict && troubles.some(isFault)) ? 1 : 0;
+    const hasFault = troubles.some(({ trouble }) => isFault(trouble));
+    return found.length > 0 || (flags.strict && hasFault) ? 1 : 0;
   },
 };
 
@@ -126,8 +132,10 @@ function subjectOf({ mistake, at, cause }: Finding): string {
 }
 
 function uncountedIn(machines: readonly MachineTotal[]): readonly Finding[] {
-  return machines.flatMap(({ machine, total }) =>
-    total === null ? finding('uncounted', machine, `no answer from the store of ${machine}`) : [],
+  return machineFindingsIn(machines, systemClock.wallNow()).flatMap(({ type, machine }) =>
+    type === 'uncounted'
+      ? finding('uncounted', machine, `no answer from the store of ${machine}`)
+      : [],
   );
 }
 
@@ -189,10 +197,7 @@ async function examineAll(
     guest.getNodeIds().map((id) => examineNode(guest, id, options, found)),
   );
   const nodes = examined.filter((node) => node !== null);
-  for (const { id, troubles } of nodes) {
-    found.push(...troubles.flatMap((trouble) => troubleFinding(id, trouble) ?? []));
-  }
-  found.push(...differences(nodes));
+  found.push(...nodeFindingsIn(nodes).flatMap((each) => nodeFinding(each) ?? []));
   return nodes;
 }
 
@@ -216,10 +221,7 @@ async function examineNode(
 ): Promise<Examined | null> {
   try {
     if (!guest.isNodeConnected(id)) await guest.connect(id, options);
-    const askedAt = systemClock.wallNow();
-    const answer = readDiagnosis(await askNode(guest, id, ['diagnose'], options));
-    const halfWay = (askedAt + systemClock.wallNow()) / 2;
-    return answer && { id, ...answer, aheadMs: answer.wallMs - halfWay };
+    return await examine(id, systemClock, () => askNode(guest, id, ['diagnose'], options));
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     const isConnect = error instanceof ConnectError;
@@ -227,18 +229,4 @@ async function examineNode(
     found.push(each.mistake === 'port_shut' ? { ...each, remedy: SILENT_MEMBER } : each);
     return null;
   }
-}
-
-/** Another node may answer anything. */
-function readDiagnosis(answer: unknown): Diagnosis | null {
-  const { release, troubles, wallMs } = fieldsOf(answer);
-  if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
-  const known = Array.isArray(troubles) ? troubles.filter(isTrouble) : [];
-  return { release, wallMs, troubles: known, storeLinks: storeLinksIn(answer) };
-}
-
-function isTrouble(value: unknown): value is Trouble {
-  const { reason, text, type } = fieldsOf(value);
-  const isReason = reason === null || typeof reason === 'string';
-  return typeof type === 'string' && typeof text === 'string' && isReason;
 }

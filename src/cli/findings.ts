@@ -1,6 +1,6 @@
 /** The usual mistakes in a cluster, and the remedy of each. */
 import type { ConnectError, ConnectReason } from '../errors.ts';
-import type { Trouble } from '../inspect/diagnosis.ts';
+import type { NodeFinding } from '../operations/diagnosis/node-findings.ts';
 
 const MISTAKES = {
   port_shut: {
@@ -92,13 +92,6 @@ const BY_REASON: { readonly [R in ConnectReason]?: Mistake } = {
   name_conflict: 'same_name',
 };
 
-const BY_EVENT: { readonly [T in Trouble['type']]?: Mistake } = {
-  'name.conflict': 'same_name',
-  'address.unreachable': 'address',
-  'store.failed': 'store',
-  'store.rewound': 'store_rewound',
-};
-
 export function finding(mistake: Mistake, at: string, cause: string): Finding {
   return { mistake, at, cause, ...MISTAKES[mistake] };
 }
@@ -108,43 +101,27 @@ export function connectFinding(at: string, { message, reason }: ConnectError): F
   return finding(BY_REASON[reason] ?? 'busy', at, message);
 }
 
-/** Null for a trouble that only a later release knows. */
-export function troubleFinding(at: string, { reason, text, type }: Trouble): Finding | null {
-  const mistake = BY_EVENT[type] ?? (reason === null ? null : mistakeOf(reason));
-  return mistake ? finding(mistake, at, text) : null;
-}
-
-function mistakeOf(reason: string): Mistake | undefined {
-  return Object.entries(BY_REASON).find(([name]) => name === reason)?.[1];
-}
-
-/** What all nodes should have in common. */
-export interface Compared {
-  readonly id: string;
-  readonly release: string;
-  /** How far the clock of the node is ahead of the clock of this machine. */
-  readonly aheadMs: number;
-}
-
-/** More than the way of an answer takes. */
-const MAX_APART_MS = 2_000;
-
-export function differences(nodes: readonly Compared[]): readonly Finding[] {
-  return [...clockDifference(nodes), ...releaseDifference(nodes)];
-}
-
-function clockDifference(nodes: readonly Compared[]): readonly Finding[] {
-  const clocks = [{ id: 'this machine', aheadMs: 0 }, ...nodes];
-  const sorted = clocks.sort((a, b) => a.aheadMs - b.aheadMs);
-  const [first, last] = [sorted[0], sorted.at(-1)];
-  if (!first || !last || last.aheadMs - first.aheadMs <= MAX_APART_MS) return [];
-  const seconds = Math.round((last.aheadMs - first.aheadMs) / 1_000);
-  return [finding('clock', last.id, `its clock is ${seconds} s ahead of that of ${first.id}`)];
-}
-
-function releaseDifference(nodes: readonly Compared[]): readonly Finding[] {
-  const releases = [...new Set(nodes.map(({ release }) => release))].sort();
-  if (releases.length < 2) return [];
-  const text = nodes.map(({ id, release }) => `${id} has ${release}`).join(', ');
-  return [finding('release', releases.join(' and '), text)];
+/** Null for a refusal with a reason that has no remedy here. */
+export function nodeFinding(found: NodeFinding): Finding | null {
+  switch (found.type) {
+    case 'store':
+    case 'store_rewound':
+    case 'same_name':
+    case 'address':
+      return finding(found.type, found.node, found.text);
+    case 'refused': {
+      const mistake = Object.entries(BY_REASON).find(([name]) => name === found.reason)?.[1];
+      return mistake ? finding(mistake, found.node, found.text) : null;
+    }
+    case 'clock': {
+      const [ahead, behind] = [found.ahead ?? 'this machine', found.behind ?? 'this machine'];
+      const seconds = Math.round(found.apartMs / 1_000);
+      return finding('clock', ahead, `its clock is ${seconds} s ahead of that of ${behind}`);
+    }
+    case 'release': {
+      const releases = [...new Set(found.nodes.map(({ release }) => release))].sort();
+      const text = found.nodes.map(({ id, release }) => `${id} has ${release}`).join(', ');
+      return finding('release', releases.join(' and '), text);
+    }
+  }
 }

@@ -1,6 +1,7 @@
 /** `ls`: what exists in the cluster, in which states, since when. */
 
 import { ClusterError } from '../errors.ts';
+import { isFault } from '../operations/diagnosis/machine-findings.ts';
 import { NotKnownError } from '../operations/inventory/not-known.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import { isAtLeast, type MachineTotal } from '../operations/inventory/totals.ts';
@@ -12,7 +13,7 @@ import { kindOfMachine } from './kind-names.ts';
 import { letters } from './letters.ts';
 import { listLimits } from './limits.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';
-import { isFault, TroubleError, troublesIn } from './troubles.ts';
+import { TroubleError, troublesIn } from './troubles.ts';
 import { readerFor } from './where.ts';
 
 const LISTS: ReadonlyMap<string, (call: Call) => Promise<void>> = new Map(
@@ -75,7 +76,7 @@ async function machines(call: BaseCall & Pick<Listing, 'reader'>): Promise<void>
     ['machine', 'state'],
   );
   for (const trouble of troublesIn(counts.machines, now)) {
-    (isFault(trouble) ? call.warn : call.note)(new TroubleError(trouble));
+    (isFault(trouble.trouble) ? call.warn : call.note)(new TroubleError(trouble));
   }
   const uncounted = counts.machines.flatMap(({ machine, total }) =>
     total === null ? machine : [],

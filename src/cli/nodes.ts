@@ -5,7 +5,6 @@ import type { ServiceAsk } from '../actors/association/service-messages.ts';
 import type { LocalCluster } from '../api/cluster.ts';
 import { AskError } from '../errors/actors.ts';
 import { ClusterError } from '../errors.ts';
-import { fieldsOf } from '../fields.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { isCalled } from '../operations/inventory/ids.ts';
 import { NotFoundError } from './failures.ts';
@@ -29,12 +28,6 @@ export function findNode(guest: LocalCluster, text: string): NodeId {
   const ids = guest.getNodeIds();
   const known = ids.length > 0 ? `The nodes are ${ids.join(', ')}.` : 'There is no node.';
   throw new NotFoundError(`no node is called ${text}`, known);
-}
-
-/** The nodes that a diagnosis lists as linked through the store. A node may answer anything. */
-export function storeLinksIn(diagnosis: unknown): readonly string[] {
-  const { storeLinks } = fieldsOf(diagnosis);
-  return Array.isArray(storeLinks) ? storeLinks.filter((id) => typeof id === 'string') : [];
 }
 
 /** Rejects with AskError, NotAllowedError or NotFoundError. */

@@ -1,25 +1,22 @@
-/** What is wrong with the entities of each kind, for `ls` and `doctor`. */
+/** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
 
 import { ClusterError } from '../errors.ts';
-import { LAGGING_MS, LONG_STATE, type Unserved } from '../inventory/stored.ts';
+import type { Unserved } from '../inventory/stored.ts';
 import { DURABLE } from '../limits/durable.ts';
-import { type MachineTotal, unservedOf } from '../operations/inventory/totals.ts';
+import {
+  type MachineFinding,
+  machineFindingsIn,
+} from '../operations/diagnosis/machine-findings.ts';
+import type { MachineTotal } from '../operations/inventory/totals.ts';
 import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 import { kindOfMachine } from './kind-names.ts';
 
+/** A store that does not answer is no property of a kind: each command reports it in its own way. */
+type Worded = Exclude<MachineFinding, { type: 'uncounted' }>;
+
 export interface KindTrouble {
-  readonly trouble:
-    | 'unserved'
-    | 'halted'
-    | 'unreadable'
-    | 'dead_letters'
-    | 'failed_attempts'
-    | 'late'
-    | 'stuck'
-    | 'feed'
-    | 'long_states'
-    | 'old_versions';
+  readonly trouble: Worded['type'];
   readonly kind: string;
   readonly count: number;
   /** Set if there are more than `count`. */
@@ -40,11 +37,9 @@ export function troublesIn(
   now: number,
   unserved: readonly Unserved[] = [],
 ): readonly KindTrouble[] {
-  const ofServed = machines.flatMap((total) => {
-    const kind = kindOfMachine(total.machine);
-    return kind === undefined ? [] : troublesOf(kind, total, now).filter(({ count }) => count > 0);
-  });
-  return [...unservedOf(machines, unserved).map(unservedTrouble), ...ofServed];
+  return machineFindingsIn(machines, now, unserved).flatMap((finding) =>
+    finding.type === 'uncounted' ? [] : troubleOf(finding, now),
+  );
 }
 
 function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
@@ -69,87 +64,82 @@ function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
   };
 }
 
-/** Entities with an old version or a long state work as they should, and fail no `--strict`. */
-export function isFault({ trouble }: KindTrouble): boolean {
-  return trouble !== 'old_versions' && trouble !== 'long_states';
-}
-
-function troublesOf(kind: string, total: MachineTotal, now: number): readonly KindTrouble[] {
+function troubleOf(finding: Worded, now: number): KindTrouble {
+  const { type: trouble, machine } = finding;
+  const kind = kindOfMachine(machine) ?? machine;
   const name = quoted(kind);
-  // Nodes of earlier releases report only how many are halted.
-  const {
-    halted = total.halted,
-    unreadable = 0,
-    causes = [],
-    deadLetters = 0,
-  } = total.trouble ?? {};
-  const { late = 0, lateSince = null, oldVersions = null, feeds = [] } = total.trouble ?? {};
-  const one = (trouble: KindTrouble['trouble'], count: number, what: string, remedy: string) => {
-    const own = causes.filter(
-      ({ isUnreadable }) => trouble === (isUnreadable ? 'unreadable' : 'halted'),
-    );
+  const one = (count: number, what: string, remedy: string): KindTrouble => {
+    const causes = 'causes' in finding ? finding.causes : [];
     const says = `${kind}: ${count.toLocaleString('en')} ${what}`;
-    return { trouble, kind, count, says, causes: own, remedy };
+    return { trouble, kind, count, says, causes, remedy };
   };
-  const stuck = Object.entries(total.states).flatMap(([state, { stuck: count, declaredMs }]) => {
-    if (declaredMs === undefined) return [];
-    const filters = `--state ${quoted(state)} --older ${Math.floor(declaredMs / 1_000)}s`;
-    const remedy = `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
-    return one('stuck', count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
-  });
-  const failing = (total.failing ?? []).map(({ step, attempts, since, at, key, error }) => {
-    const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
-    const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
-    // The entity may have used up its retries since, and halted.
-    const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
-    return one('failed_attempts', attempts, `${what}; ${latest}`, remedy);
-  });
-  const lagging = feeds.flatMap(({ name: feed, waiting, heldUp, since }) => {
-    if (since === null || now - since < LAGGING_MS) return [];
-    const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - since)}`;
-    const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
-    const remedy =
-      heldUp > 0
-        ? 'Its handler fails. The nodes that consume the feed log the error.'
-        : `Check its consumer. If the feed is no longer used, run: ${drop}`;
-    return one('feed', waiting, what, remedy);
-  });
-  return [
-    one('halted', halted, 'halted', `Remove the cause, then run: chartmesh retry ${name} --halted`),
-    one(
-      'unreadable',
-      unreadable,
-      'unreadable',
-      'Deploy a migration for these records, or use `chartmesh repair`.',
-    ),
-    one(
-      'dead_letters',
-      deadLetters,
-      'in the dead letters',
-      `See them with: chartmesh ls dead-letters ${name}`,
-    ),
-    ...failing,
-    one(
-      'late',
-      late,
-      `with a delay or message that is overdue, by up to ${durationText(now - (lateSince ?? now))}`,
-      'Look at the load of the nodes and of the store, at `maxAwake`, at open transactions, and at the `cluster` of posts from plain SQL.',
-    ),
-    ...stuck,
-    ...lagging,
-    one(
-      'long_states',
-      total.states[LONG_STATE]?.count ?? 0,
-      `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
-      'Find those that wait by `ls entities --state S --older TIME`, or shorten the names of states.',
-    ),
-    one(
-      'old_versions',
-      oldVersions ?? 0,
-      'of old versions',
-      'Run `chartmesh migrate` before you remove their migration.',
-    ),
-  ];
+  switch (finding.type) {
+    case 'unserved':
+      return unservedTrouble(finding);
+    case 'halted':
+      return one(
+        finding.count,
+        'halted',
+        `Remove the cause, then run: chartmesh retry ${name} --halted`,
+      );
+    case 'unreadable':
+      return one(
+        finding.count,
+        'unreadable',
+        'Deploy a migration for these records, or use `chartmesh repair`.',
+      );
+    case 'dead_letters':
+      return one(
+        finding.count,
+        'in the dead letters',
+        `See them with: chartmesh ls dead-letters ${name}`,
+      );
+    case 'failed_attempts': {
+      const { step, attempts, since, at, key, error } = finding;
+      const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
+      const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
+      // The entity may have used up its retries since, and halted.
+      const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
+      return one(attempts, `${what}; ${latest}`, remedy);
+    }
+    case 'late':
+      return one(
+        finding.count,
+        `with a delay or message that is overdue, by up to ${durationText(now - (finding.since ?? now))}`,
+        'Look at the load of the nodes and of the store, at `maxAwake`, at open transactions, and at the `cluster` of posts from plain SQL.',
+      );
+    case 'stuck': {
+      const { count, state, declaredMs } = finding;
+      const filters = `--state ${quoted(state)} --older ${Math.floor(declaredMs / 1_000)}s`;
+      const remedy =
+        kind === machine
+          ? 'See them in the console: chartmesh page'
+          : `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
+      return one(count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
+    }
+    case 'feed': {
+      const { name: feed, waiting, heldUp, since } = finding;
+      const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - (since ?? now))}`;
+      const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
+      const remedy =
+        heldUp > 0
+          ? 'Its handler fails. The nodes that consume the feed log the error.'
+          : `Check its consumer. If the feed is no longer used, run: ${drop}`;
+      return one(waiting, what, remedy);
+    }
+    case 'long_states':
+      return one(
+        finding.count,
+        `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
+        'Find those that wait by `ls entities --state S --older TIME`, or shorten the names of states.',
+      );
+    case 'old_versions':
+      return one(
+        finding.count,
+        'of old versions',
+        'Run `chartmesh migrate` before you remove their migration.',
+      );
+  }
 }
 
 /** For `doctor`, which has room for more than the usual remedy. */

@@ -1,10 +1,19 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { differences } from '../../src/cli/findings.ts';
+import { nodeFinding } from '../../src/cli/findings.ts';
 import { RELEASE } from '../../src/inspect/diagnosis.ts';
+import { nodeFindingsIn } from '../../src/operations/diagnosis/node-findings.ts';
 
-const found = (...nodes: Parameters<typeof differences>[0]) =>
-  differences(nodes).map(({ mistake, at, cause }) => [mistake, at, cause]);
+const found = (...nodes: { id: string; release: string; aheadMs: number; errorMs?: number }[]) =>
+  nodeFindingsIn(nodes.map((node) => ({ errorMs: 0, troubles: [], storeLinks: [], ...node })))
+    .flatMap((each) => nodeFinding(each) ?? [])
+    .map(({ mistake, at, cause }) => [mistake, at, cause]);
+
+test('a slow answer is not a wrong clock', () => {
+  const slow = { id: 'a@h:1', release: '1.0.0', aheadMs: 2_500, errorMs: 2_500 };
+  expect(found(slow)).toEqual([]);
+  expect(found({ ...slow, aheadMs: 5_000 })).toHaveLength(1);
+});
 
 test('clocks may be two seconds apart', () => {
   const a = { id: 'a@h:1', release: '1.0.0', aheadMs: -1_000 };

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { brokenIn } from '../../src/console/problems/broken.ts';
 import { FailingSteps } from '../../src/inventory/failing-steps.ts';
+import { machineFindingsIn } from '../../src/operations/diagnosis/machine-findings.ts';
 import { totalsOf } from '../../src/operations/inventory/totals.ts';
 import { A, B, machine } from '../console/problems/stand-in.ts';
 
@@ -31,7 +32,7 @@ test('the page adds up the attempts of all nodes, and links to the latest entity
     { node: A, machines: mails(9_000, 3, 2_000) },
     { node: B, machines: mails(5_000, 4, 1_000) },
   ]);
-  expect(brokenIn(totals, 10_000)).toEqual([
+  expect(brokenIn(machineFindingsIn(totals, 10_000))).toEqual([
     {
       kind: 'failing',
       title: '7 failed attempts of the step send in mails',

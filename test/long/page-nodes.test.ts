@@ -24,7 +24,7 @@ test('a frozen node is a column of the matrix, and the only finding', async () =
   ]);
   const names = shortNames(mesh.nodes);
   const around = { now: sim.clock.wallNow(), counts, mesh, names, news: [] };
-  expect(findingsOf({ ...around, commonIn: () => undefined })).toMatchObject([
+  expect(findingsOf(around)).toMatchObject([
     { title: 'n5 is silent', detail: '15 of 15 nodes receive nothing from it' },
   ]);
 });

@@ -1,17 +1,11 @@
-/** What is broken in the kinds of entities. The overview leads with it. */
+/** The console's wording of the findings in kinds and other machines. */
 
 import { shortened } from '../../errors/short-text.ts';
-import {
-  type FeedLag,
-  LAGGING_MS,
-  MAX_MESSAGES,
-  type StoredTrouble,
-  type Unserved,
-} from '../../inventory/stored.ts';
-import { unservedOf } from '../../operations/inventory/totals.ts';
+import { spanText } from '../../inventory/labels.ts';
+import type { Unserved } from '../../inventory/stored.ts';
+import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import type { Problem } from '../protocol/views.ts';
 import { instances, several, titleOf } from './sentences.ts';
-import type { MachineTotal } from './source.ts';
 
 /** The causes of one kind on the overview. The kind's own view has more. */
 const MAX_CAUSES = 3;
@@ -22,61 +16,103 @@ const MAX_FILTER_LENGTH = 300;
 /** The same for all unreadable entities, and said by the word. */
 const PREFACE = /^The stored entity cannot be restored: (?:.*? does not fit the machine: )?/;
 
-type Counted = readonly [count: number, finding: Problem];
+type Stopped = Extract<MachineFinding, { readonly causes: unknown }>;
+type Counted = readonly [count: number, problem: Problem];
 
-/** First the halted entities, the largest cause first, whatever its kind. */
+/** First the unserved kinds, then the halted entities: the largest cause first, whatever its kind. */
 export function brokenIn(
-  machines: readonly MachineTotal[],
-  now: number,
+  findings: readonly MachineFinding[],
   maxCauses = MAX_CAUSES,
 ): readonly Problem[] {
-  const stopped = machines
-    .flatMap((total) => stoppedOf(total, maxCauses))
+  const stopped = findings
+    .flatMap((finding) => ('causes' in finding ? byCause(finding, maxCauses) : []))
     .sort(([a], [b]) => b - a);
+  const others = findings.flatMap((finding) => ('causes' in finding ? [] : problemOf(finding)));
   return [
-    ...unservedOf(machines).map(withoutNode),
-    ...stopped.map(([, finding]) => finding),
-    ...machines.flatMap(uncountedOf),
-    ...machines.flatMap(failingOf),
-    ...machines.flatMap(({ machine, trouble }) => (trouble ? behindOf(machine, trouble, now) : [])),
+    ...others.filter(({ kind }) => kind === 'unserved'),
+    ...stopped.map(([, problem]) => problem),
+    ...others.filter(({ kind }) => kind !== 'unserved'),
   ];
 }
 
-export function isLagging({ heldUp, since }: FeedLag, now: number): boolean {
-  return heldUp > 0 || now - (since ?? now) >= LAGGING_MS;
+function byCause({ type: kind, machine, count: all, causes }: Stopped, most: number): Counted[] {
+  const place = { machine, status: 'halted' };
+  const remedy =
+    kind === 'halted' ? 'Fix the cause, then retry' : 'Fix the migration, or roll back';
+  const named = causes.slice(0, most).map(({ count, text }): Counted => {
+    const why = shortened(text.replace(PREFACE, ''), MAX_CAUSE_LENGTH);
+    const title = `${instances(count, machine)} ${kind}: ${why}`;
+    const cause = [...text].slice(0, MAX_FILTER_LENGTH).join('');
+    return [count, { kind, title, detail: remedy, since: null, place: { ...place, cause } }];
+  });
+  const rest = named.reduce((left, [count]) => left - count, all);
+  if (rest <= 0) return named;
+  const other = named.length > 0 ? ' with other errors' : '';
+  const title = `${instances(rest, machine)} ${rest === 1 ? 'is' : 'are'} ${kind}${other}`;
+  const detail = 'The list of halted entities has their errors';
+  return [...named, [named.length > 0 ? 0 : rest, { kind, title, detail, since: null, place }]];
 }
 
-function stoppedOf(
-  { machine, halted, trouble }: MachineTotal,
-  maxCauses: number,
-): readonly Counted[] {
-  const place = { machine, status: 'halted' };
-  const counted = (
-    count: number,
-    title: string,
-    detail: string,
-    more?: Partial<Problem>,
-  ): Counted => [count, { kind: 'halted', title, detail, since: null, place, ...more }];
-  const areHalted = (count: number) => (count === 1 ? 'is halted' : 'are halted');
-  // A released node reports no causes.
-  if (trouble === undefined) {
-    const title = `${instances(halted, machine)} ${areHalted(halted)}`;
-    const detail = 'The machine threw an error: fix the cause, then retry';
-    return halted > 0 ? [counted(halted, title, detail)] : [];
+function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
+  const { machine } = finding;
+  const [name, place] = [titleOf(machine), { machine }];
+  switch (finding.type) {
+    case 'unserved':
+      return withoutNode(finding);
+    case 'uncounted': {
+      const title = `The store of ${name} does not answer in time`;
+      const detail = 'Its counts are unknown or old, so problems may be hidden';
+      return { kind: 'mute', title, detail, since: null, place };
+    }
+    case 'failed_attempts': {
+      const { step, attempts, since, key, error } = finding;
+      const title = `${several(attempts, 'failed attempt')} of the step ${step} in ${name}`;
+      const detail = `The latest: ${shortened(error, MAX_CAUSE_LENGTH)}`;
+      return { kind: 'failing', title, detail, since, place: { machine, key } };
+    }
+    case 'dead_letters': {
+      const title = `${several(finding.count, 'dead letter')} of ${name}`;
+      const detail = 'Refused messages: resend those that should still run, and discard the others';
+      return { kind: 'dead', title, detail, since: null, place: { view: 'dead-letters', machine } };
+    }
+    case 'late': {
+      const title = `${atLeast(finding)} ${finding.count === 1 ? 'has' : 'have'} a late delay or message`;
+      const detail =
+        'Look at the load of the nodes and of the store, and at the cluster that posts name';
+      return { kind: 'late', title, detail, since: finding.since, place };
+    }
+    case 'stuck': {
+      const { count, state, since, declaredMs } = finding;
+      // Unless a state has an id of its own, its id begins with that of the machine.
+      const path = state.slice(state.indexOf('.') + 1);
+      const title = `${atLeast(finding)} ${count === 1 ? 'is' : 'are'} stuck in ${path}`;
+      const detail = `It should take at most ${spanText(declaredMs)}`;
+      return { kind: 'pile', title, detail, since, place: { machine, state } };
+    }
+    case 'feed': {
+      const { waiting, heldUp, since } = finding;
+      const title = `The feed ${finding.name} of ${name} is ${several(waiting, 'transition')} behind`;
+      const detail =
+        heldUp > 0
+          ? `Its handler fails for ${instances(heldUp, machine)}; its nodes log the error`
+          : 'Check that a node consumes it, and how long its handler takes';
+      return { kind: 'feed', title, detail, since, place: { view: 'feeds' } };
+    }
+    case 'long_states': {
+      const title = `${instances(finding.count, machine)} with a state that is too long to count`;
+      const detail = 'They never count as stuck: filter by state and age, or shorten the names';
+      return { kind: 'note', title, detail, since: null, place };
+    }
+    case 'old_versions': {
+      const title = `${instances(finding.count, machine)} of an older version`;
+      const detail = 'Run chartmesh migrate before you remove their migration';
+      return { kind: 'note', title, detail, since: null, place };
+    }
   }
-  const named = trouble.causes.slice(0, maxCauses).map(({ count, isUnreadable, text }) => {
-    const why = shortened(text.replace(PREFACE, ''), MAX_CAUSE_LENGTH);
-    const title = `${instances(count, machine)} ${isUnreadable ? 'unreadable' : 'halted'}: ${why}`;
-    const remedy = isUnreadable ? 'Fix the migration, or roll back' : 'Fix the cause, then retry';
-    const cause =
-      text.length > MAX_FILTER_LENGTH ? [...text].slice(0, MAX_FILTER_LENGTH).join('') : text;
-    const kind = isUnreadable ? 'unreadable' : 'halted';
-    return counted(count, title, remedy, { kind, place: { ...place, cause } });
-  });
-  const rest = named.reduce((left, [count]) => left - count, trouble.halted + trouble.unreadable);
-  if (rest <= 0) return named;
-  const title = `${instances(rest, machine)} ${areHalted(rest)} with other errors`;
-  return [...named, counted(0, title, 'The list of halted entities has their errors')];
+}
+
+function atLeast(found: { machine: string; count: number; isAtLeast: boolean }): string {
+  return `${found.isAtLeast ? 'At least ' : ''}${instances(found.count, found.machine)}`;
 }
 
 function withoutNode({ kind, count, isCapped }: Unserved): Problem {
@@ -88,53 +124,4 @@ function withoutNode({ kind, count, isCapped }: Unserved): Problem {
         ]
       : [`Messages wait for ${kind}, which no node serves`, 'Check the name, or start a node'];
   return { kind: 'unserved', title, detail, since: null, place: {} };
-}
-
-function uncountedOf({ machine, total }: MachineTotal): readonly Problem[] {
-  if (total !== null) return [];
-  const title = `The store of ${titleOf(machine)} does not answer in time`;
-  const detail = 'Only entities in memory are counted, so problems may be hidden';
-  return [{ kind: 'mute', title, detail, since: null, place: { machine } }];
-}
-
-function failingOf({ machine, failing = [] }: MachineTotal): readonly Problem[] {
-  return failing.map(({ step, attempts, since, key, error }) => ({
-    kind: 'failing',
-    title: `${several(attempts, 'failed attempt')} of the step ${step} in ${titleOf(machine)}`,
-    detail: `The latest: ${shortened(error, MAX_CAUSE_LENGTH)}`,
-    since,
-    place: { machine, key },
-  }));
-}
-
-function behindOf(machine: string, trouble: StoredTrouble, now: number): readonly Problem[] {
-  const { deadLetters, late, lateSince, feeds } = trouble;
-  const [kind, place] = [titleOf(machine), { machine }];
-  const found: Problem[] = [];
-  if (deadLetters > 0) {
-    const title = `${several(deadLetters, 'dead letter')} of ${kind}`;
-    const detail = 'Refused messages: resend those that should still run, and discard the others';
-    found.push({
-      kind: 'dead',
-      title,
-      detail,
-      since: null,
-      place: { view: 'dead-letters', machine },
-    });
-  }
-  if (late > 0) {
-    const many = `${late >= MAX_MESSAGES ? 'At least ' : ''}${instances(late, machine)}`;
-    const title = `${many} ${late === 1 ? 'has' : 'have'} a late delay or message`;
-    const detail = 'The nodes or the store do not keep up, or a post names a wrong cluster';
-    found.push({ kind: 'late', title, detail, since: lateSince, place });
-  }
-  for (const { name, waiting, heldUp, since } of feeds.filter((feed) => isLagging(feed, now))) {
-    const title = `The feed ${name} of ${kind} is ${several(waiting, 'transition')} behind`;
-    const detail =
-      heldUp > 0
-        ? `Its handler fails for ${instances(heldUp, machine)}; its nodes log the error`
-        : 'Its handler is slow, or no node consumes it';
-    found.push({ kind: 'feed', title, detail, since, place: { view: 'feeds' } });
-  }
-  return found;
 }

@@ -1,17 +1,22 @@
 /** The problems of a cluster, each with a title and the place that shows more. */
 
-import { spanText } from '../../inventory/labels.ts';
-import { isAtLeast } from '../../operations/inventory/totals.ts';
+import { limitFindingsIn } from '../../operations/diagnosis/limit-findings.ts';
+import {
+  isFault,
+  machineFindingsIn,
+  ownFindingsOf,
+} from '../../operations/diagnosis/machine-findings.ts';
+import { nodeFindingsIn } from '../../operations/diagnosis/node-findings.ts';
+import type { Examined } from '../../operations/inventory/examined.ts';
 import type { LimitRow, Problem } from '../protocol/views.ts';
 import { brokenIn } from './broken.ts';
 import { type Mesh, pair } from './mesh.ts';
-import { pausesOf, unknownPausesOf } from './pauses.ts';
+import { limitProblem } from './pauses.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
-import { instances, several } from './sentences.ts';
+import { reportedProblems } from './reported.ts';
+import { several } from './sentences.ts';
 import type { ClusterCounts, ClusterNews, MachineTotal } from './source.ts';
 
-/** So many instances that stay unusually long are a finding. A declared time needs one. */
-const PILE = 5;
 const MAX_OWN_CAUSES = 20;
 /** Older refusals are no news. */
 const REFUSED_MS = 15 * 60_000;
@@ -27,11 +32,11 @@ const TROUBLE = ['peer.connected.suspect', 'peer.disconnected.waiting', 'seed.wa
 export function troubleIn({ machine, states }: MachineTotal, state: string): number {
   const { count = 0, stuck = 0, declaredMs } = states[state] ?? {};
   if (isOwn(machine)) return TROUBLE.includes(state) ? count : 0;
-  return stuck >= PILE || declaredMs !== undefined ? stuck : 0;
+  return declaredMs === undefined ? 0 : stuck;
 }
 
 export function hasTrouble(total: MachineTotal, now: number): boolean {
-  if (brokenIn([total], now).some(({ kind }) => kind !== 'unserved')) return true;
+  if (ownFindingsOf(total, now).some(({ type }) => isFault(type))) return true;
   return Object.keys(total.states).some((state) => troubleIn(total, state) > 0);
 }
 
@@ -45,55 +50,33 @@ export interface Around {
   readonly limits?: readonly LimitRow[] | undefined;
   /** Why the limits cannot be read. */
   readonly limitsError?: unknown;
-  /** What the stuck instances of a state have in common, if that is known. */
-  readonly commonIn: (machine: string, state: string) => string | undefined;
+  /** The nodes that have reported on themselves. */
+  readonly examined?: readonly Examined[];
 }
 
 export function findingsOf(around: Around): readonly Problem[] {
-  const { counts } = around;
+  const found = machineFindingsIn(around.counts.machines, around.now);
   return [
-    ...brokenIn(counts.machines, around.now),
-    ...troublesOf(around),
-    ...pausesOf(around.limits ?? []),
-    ...unknownPausesOf(around.limitsError),
-    ...counts.machines.flatMap((total) => pilesOf(total, around)),
-    ...seedsOf(counts.machines),
-    ...refusalsOf(around),
+    ...brokenIn(found.filter(({ type }) => isFault(type))),
+    ...limitFindingsIn(around).map(limitProblem),
+    ...nodeFindingsOf(around),
   ];
 }
 
-/** The problems of one machine, with more of its causes than the overview has. */
-export function machineFindingsOf(total: MachineTotal, around: Around): readonly Problem[] {
-  const broken = brokenIn([total], around.now, MAX_OWN_CAUSES);
-  return [...broken.filter(({ kind }) => kind !== 'unserved'), ...pilesOf(total, around)];
+/** The problems of one machine, with more of its causes than the overview has, and its notes. */
+export function machineFindingsOf(total: MachineTotal, { now }: Around): readonly Problem[] {
+  // The view's heading has the old versions.
+  const found = ownFindingsOf(total, now).filter(({ type }) => type !== 'old_versions');
+  return brokenIn(found, MAX_OWN_CAUSES);
 }
 
 export function nodeFindingsOf(around: Around): readonly Problem[] {
-  return [...troublesOf(around), ...seedsOf(around.counts.machines), ...refusalsOf(around)];
-}
-
-function pilesOf(total: MachineTotal, { commonIn }: Around): Problem[] {
-  const { machine, states } = total;
-  if (isOwn(machine)) return [];
-  const piled = Object.keys(states).filter((state) => troubleIn(total, state) > 0);
-  return Object.entries(states).flatMap(([state, { oldest, usualMs, declaredMs }]): Problem[] => {
-    const stuck = troubleIn(total, state);
-    // The innermost state says most.
-    if (stuck === 0 || piled.some((inner) => inner.startsWith(`${state}.`))) return [];
-    const usual = `90% leave within ${Math.max(1, Math.round((usualMs ?? 0) / 1_000))} s`;
-    const expected = declaredMs === undefined ? usual : `It should take ${spanText(declaredMs)}`;
-    // All ids begin with that of the machine.
-    const path = state.slice(state.indexOf('.') + 1);
-    return [
-      {
-        kind: 'pile',
-        title: `${isAtLeast(total, state) ? 'At least ' : ''}${instances(stuck, machine)} ${stuck === 1 ? 'is' : 'are'} stuck in ${path}`,
-        detail: commonIn(machine, state) ?? expected,
-        since: oldest,
-        place: { machine, state },
-      },
-    ];
-  });
+  return [
+    ...troublesOf(around),
+    ...reportedProblems(nodeFindingsIn(around.examined ?? []), around.names),
+    ...seedsOf(around.counts.machines),
+    ...refusalsOf(around),
+  ];
 }
 
 /** Nodes in trouble with many others, then single connections. */

@@ -3,7 +3,6 @@ import { stuckAfterMs } from '../../inventory/stuck-rule.ts';
 import type { Clock } from '../../ports.ts';
 import type { Insight } from '../protocol/views.ts';
 import { insightOf } from './insight.ts';
-import { titleOf } from './sentences.ts';
 import type { ClusterCounts, Source } from './source.ts';
 
 const FRESH_MS = 10_000;
@@ -18,13 +17,6 @@ export class Insights {
   constructor(source: Source, clock: Clock) {
     this.#source = source;
     this.#clock = clock;
-  }
-
-  commonIn(machine: string, state: string, counts: ClusterCounts): string | undefined {
-    const [shared] = this.of(machine, state, counts)?.shared ?? [];
-    if (!shared) return undefined;
-    const [same, all] = shared.stuck;
-    return `${same} of ${all} sampled ${titleOf(machine)} have ${shared.field} ${shared.value}`;
   }
 
   /** Returns the last result at once, and starts a new one for a later request if that is old. */

@@ -64,7 +64,18 @@ export interface Live<TView> {
 export interface Problem {
   readonly kind:
     | ('halted' | 'unreadable' | 'unserved' | 'dead' | 'failing' | 'late' | 'feed' | 'pile')
-    | ('paused' | 'silent' | 'lost' | 'cut' | 'mute' | 'refused' | 'seed');
+    | (
+        | 'paused'
+        | 'silent'
+        | 'lost'
+        | 'cut'
+        | 'mute'
+        | 'refused'
+        | 'seed'
+        | 'store'
+        | 'node'
+        | 'note'
+      );
   readonly title: string;
   readonly detail: string;
   /** When it began; null if that is not known. */

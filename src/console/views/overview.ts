@@ -1,6 +1,7 @@
 /** The views that need nothing but the scene: navigation, overview, feeds, limits and cluster. */
+
+import { isLagging } from '../../operations/diagnosis/machine-findings.ts';
 import { hasCap } from '../../operations/inventory/totals.ts';
-import { isLagging } from '../problems/broken.ts';
 import { findingsOf, hasTrouble, isOwn, nodeFindingsOf } from '../problems/findings.ts';
 import { headlinesOf } from '../problems/headlines.ts';
 import type { MachineTotal } from '../problems/source.ts';

@@ -29,7 +29,7 @@ const LIMITS_CACHE = { leastMs: 500, mostMs: 5_000 };
 /** The cluster as one user may see it. */
 export type Scene = Around;
 
-interface Reading extends Omit<Around, 'commonIn' | 'limits'> {
+interface Reading extends Omit<Around, 'limits'> {
   readonly listing: { readonly all?: readonly LimitStatus[]; readonly error?: unknown };
 }
 
@@ -76,11 +76,9 @@ export class World {
       limits: listing.all && visibleLimits(listing.all, user),
       limitsError: listing.error && visibleError(listing.error, user),
     };
-    const commonIn = (machine: string, state: string) =>
-      this.insights.commonIn(machine, state, all.counts);
-    if (user.kinds === undefined) return { ...all, commonIn };
+    if (user.kinds === undefined) return all;
     const mesh = { nodes: [], rows: [], since: new Map() };
-    return { ...all, commonIn, mesh, news: [], counts: restricted(all.counts, user) };
+    return { ...all, mesh, news: [], examined: [], counts: restricted(all.counts, user) };
   }
 
   async handleOf(kind: string): Promise<Handle> {
@@ -95,12 +93,16 @@ export class World {
 
   async #read(): Promise<Reading> {
     const { source } = this;
-    const reads = [source.counts(), source.news(), this.#learnSecrets()] as const;
-    const [counts, news] = await Promise.all(reads);
+    const [counts, news, examined] = await Promise.all([
+      source.counts(),
+      source.news(),
+      this.#reader.examined(QUICKLY),
+      this.#learnSecrets(),
+    ]);
     const [links, listing] = await Promise.all([readMesh(source, counts), this.#listing(counts)]);
     const mesh = withLosses(links, news);
     const names = shortNames(mesh.nodes);
-    return { now: this.clock.wallNow(), counts, mesh, names, news, listing };
+    return { now: this.clock.wallNow(), counts, mesh, names, news, examined, listing };
   }
 
   /** Never rejects: the other views must work while a kind does not answer, or runs on 0.2.0. */

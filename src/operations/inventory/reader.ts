@@ -20,6 +20,8 @@ import type { NewsItem } from '../../inventory/news.ts';
 import type { StoredTotals } from '../../inventory/stored.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { NodeId } from '../../membership/node-id.ts';
+import type { Clock } from '../../ports.ts';
+import { type Examined, examine } from './examined.ts';
 import { type InstancePage, type NodePage, onePage, readCursors } from './merged-pages.ts';
 import { NotKnownError } from './not-known.ts';
 import { Reach, type ReadCluster } from './reach.ts';
@@ -54,6 +56,7 @@ export interface FindOptions {
 /** All times are by the clock of this process. */
 export class InventoryReader {
   readonly #reach: Reach;
+  readonly #clock: Clock;
   readonly #times: NodeTimes;
   /** By hash. */
   readonly #charts = new Map<string, Chart>();
@@ -67,6 +70,7 @@ export class InventoryReader {
     const internals = ActorsOwner.internals(cluster.actors);
     if (internals === undefined) throw new TypeError('the reader needs a cluster or a guest');
     this.#reach = new Reach(cluster, internals);
+    this.#clock = internals.clock;
     this.#times = new NodeTimes(internals.clock);
   }
 
@@ -195,6 +199,16 @@ export class InventoryReader {
       return items.map((item) => ({ ...item, node: node.nodeId, at: item.at + offset }));
     });
     return (await Promise.all(all)).flat().sort((a, b) => b.at - a.at);
+  }
+
+  /** The reports of the nodes that answer. */
+  async examined(options?: AskOptions): Promise<readonly Examined[]> {
+    const all = (await this.#reach.nodes()).map((node) =>
+      examine(node.nodeId, this.#clock, () => node.askService(['diagnose'], options)).catch(
+        () => null,
+      ),
+    );
+    return (await Promise.all(all)).filter((each) => each !== null);
   }
 
   /** The option `secretNames` of each node. Null for a node that has not answered yet. */

@@ -35,7 +35,6 @@ function findings(
     names,
     news: [],
     limitsError,
-    commonIn: () => undefined,
   });
 }
 
@@ -65,21 +64,41 @@ test('a broken connection names both ends', () => {
   ]);
 });
 
-test('instances that stay too long are found in their innermost state', () => {
-  const stuck = inState(9, { stuck: 7, usualMs: 5_000, oldest: 2_000 });
-  const orders = machine('entity:orders', { 'order.paying': stuck, 'order.paying.card': stuck });
+test('instances are stuck only in a state that declares its time', () => {
+  const stuck = inState(9, { stuck: 7, declaredMs: 5_000, oldest: 2_000 });
+  const orders = machine('entity:orders', { 'order.paying.card': stuck });
   expect(findings([], [orders])).toEqual([
     {
       ...{ kind: 'pile', title: '7 orders are stuck in paying.card', since: 2_000 },
-      detail: '90% leave within 5 s',
+      detail: 'It should take at most 5 s',
       place: { machine: 'entity:orders', state: 'order.paying.card' },
     },
   ]);
   // A store stops counting at this number.
-  const many = machine('entity:orders', { 'order.open': inState(900, { stuck: 200 }) });
-  expect(findings([], [many])).toMatchObject([{ title: 'At least 200 orders are stuck in open' }]);
-  const few = machine('entity:orders', { 'order.open': inState(9, { stuck: 4, usualMs: 5_000 }) });
-  expect(findings([], [few])).toEqual([]);
+  const open = inState(900, { stuck: 200, declaredMs: 5_000 });
+  expect(findings([], [machine('entity:orders', { 'order.open': open })])).toMatchObject([
+    { title: 'At least 200 orders are stuck in open' },
+  ]);
+  // Nodes up to 0.3.0 also count those that stay longer than usual.
+  const slow = machine('entity:orders', { 'order.open': inState(9, { stuck: 9, usualMs: 5_000 }) });
+  expect(findings([], [slow])).toEqual([]);
+});
+
+test('the console lists what doctor does: lost commits, clocks and releases', () => {
+  const counts = countsOf([], [A, B]);
+  const rewound = { type: 'store.rewound', reason: null, text: 'pg has lost commits' } as const;
+  const node = { errorMs: 1, troubles: [rewound], storeLinks: [] };
+  const examined = [
+    { ...node, id: A, release: '0.3.0', aheadMs: -10 },
+    { ...node, id: B, release: '0.4.0', aheadMs: 30_000 },
+  ];
+  const mesh = meshOf(counts, [], true);
+  const around = { now: 0, counts, mesh, names: shortNames(mesh.nodes), news: [], examined };
+  expect(findingsOf(around).map(({ title }) => title)).toEqual([
+    'A store has lost commits',
+    'The clock of b is 30 s ahead of that of a',
+    'The nodes run different releases of chartmesh: 0.3.0 and 0.4.0',
+  ]);
 });
 
 test('halted entities and unresponsive seeds are findings', () => {
@@ -155,12 +174,12 @@ test('failures come first, by cause, regardless of the names of the kinds', () =
     '3 orders halted: b',
     '2 orders halted: c',
     '3 orders are halted with other errors',
-    'The store of parcels does not answer in time',
     '1 dead letter of claims',
+    '1 instance of claims is stuck in review',
     '2 orders have a late delay or message',
     'The feed mail of orders is 40 transitions behind',
     'The feed bills of orders is 2 transitions behind',
-    '1 instance of claims is stuck in review',
+    'The store of parcels does not answer in time',
   ]);
   expect(findings([], [machine('entity:orders', {}, { trouble: WELL })])).toEqual([]);
 });
@@ -175,7 +194,7 @@ test('a refused program is detected from the log message', () => {
   const mesh = meshOf(counts, [], true);
   const around = { now: 10_000, counts, mesh, names: shortNames(mesh.nodes) };
   const news = [{ ...told, text: describe(event) }];
-  expect(findingsOf({ ...around, news, commonIn: () => undefined })).toMatchObject([
+  expect(findingsOf({ ...around, news })).toMatchObject([
     { title: 'A program at 10.0.0.9 was refused', detail: '2 times: the proof is wrong' },
   ]);
 });

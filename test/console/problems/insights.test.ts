@@ -6,7 +6,7 @@ import { countsOf, inState, instance, machine, row, standIn } from './stand-in.t
 test('only twenty of many stuck states are compared, and not at every poll', () => {
   const clock = new TestClock();
   const names = Array.from({ length: 30 }, (_, index) => `order.s${index}`);
-  const stuck = inState(9, { stuck: 9, usualMs: 1 });
+  const stuck = inState(9, { stuck: 9, declaredMs: 1 });
   const states = Object.fromEntries(names.map((name) => [name, stuck]));
   const compared: unknown[] = [];
   const list = async ({ state }: { state?: string | undefined }) => {
@@ -16,7 +16,7 @@ test('only twenty of many stuck states are compared, and not at every poll', () 
   const insights = new Insights(standIn({ list }), clock);
   const counts = countsOf([machine('entity:orders', states)]);
   for (let second = 0; second < 5; second += 1) {
-    for (const name of names) insights.commonIn('entity:orders', name, counts);
+    for (const name of names) insights.of('entity:orders', name, counts);
     clock.advance(1_000);
   }
   expect(compared).toEqual(names.slice(0, 20));
@@ -25,7 +25,7 @@ test('only twenty of many stuck states are compared, and not at every poll', () 
 test('a later poll gets what the stuck instances have in common', async () => {
   const clock = new TestClock();
   const since = clock.wallNow() - 60_000;
-  const paying = inState(10, { stuck: 10, usualMs: 1 });
+  const paying = inState(10, { stuck: 10, declaredMs: 1 });
   const orders = machine('entity:orders', { 'order.paying': paying, 'order.riding': inState(10) });
   const source = standIn({
     list: async ({ state = '' }) => {
@@ -36,6 +36,6 @@ test('a later poll gets what the stuck instances have in common', async () => {
   });
   const insights = new Insights(source, clock);
   await expect
-    .poll(() => insights.commonIn('entity:orders', 'order.paying', countsOf([orders])))
-    .toBe('10 of 10 sampled orders have isPaid false');
+    .poll(() => insights.of('entity:orders', 'order.paying', countsOf([orders]))?.shared)
+    .toEqual([{ field: 'isPaid', value: 'false', stuck: [10, 10], others: [0, 10] }]);
 });

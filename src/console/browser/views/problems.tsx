@@ -6,7 +6,14 @@ import { Age, Icon } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 
 /** Work has stopped, and does not resume by itself. */
-const SEVERE: readonly Problem['kind'][] = ['halted', 'unreadable', 'unserved', 'lost', 'cut'];
+const SEVERE: readonly Problem['kind'][] = [
+  'halted',
+  'unreadable',
+  'unserved',
+  'lost',
+  'cut',
+  'store',
+];
 
 export function Problems({ problems }: { problems: readonly Problem[] }) {
   if (problems.length === 0) return null;

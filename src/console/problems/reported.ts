@@ -1,0 +1,48 @@
+/** The console's wording of what the nodes report about themselves. */
+import { spanText } from '../../inventory/labels.ts';
+import type { NodeFinding } from '../../operations/diagnosis/node-findings.ts';
+import type { Problem } from '../protocol/views.ts';
+
+/** Several nodes may report the same event, which is one problem. */
+export function reportedProblems(
+  findings: readonly NodeFinding[],
+  names: ReadonlyMap<string, string>,
+): readonly Problem[] {
+  const nameOf = (id: string | null) => (id === null ? 'this console' : (names.get(id) ?? id));
+  const problems = findings.flatMap((finding): readonly Problem[] => {
+    const [title, detail] = wordsOf(finding, nameOf) ?? [];
+    if (title === undefined || detail === undefined) return [];
+    const kind = finding.type === 'store' || finding.type === 'store_rewound' ? 'store' : 'node';
+    return [{ kind, title, detail, since: null, place: { view: 'cluster' } }];
+  });
+  return [...new Map(problems.map((each) => [`${each.title} ${each.detail}`, each])).values()];
+}
+
+function wordsOf(
+  finding: NodeFinding,
+  nameOf: (id: string | null) => string,
+): readonly [title: string, detail: string] | null {
+  switch (finding.type) {
+    case 'store':
+      return [`The entities of ${nameOf(finding.node)} wait for their store`, finding.text];
+    case 'store_rewound':
+      return ['A store has lost commits', finding.text];
+    case 'same_name':
+      return ['Two running nodes have one id', finding.text];
+    case 'address':
+      return ['An advertised address does not lead to its node', finding.text];
+    // The news have these refusals too, with their times and those of guests.
+    case 'refused':
+      return null;
+    case 'clock': {
+      const { ahead, behind, apartMs } = finding;
+      const title = `The clock of ${nameOf(ahead)} is ${spanText(Math.round(apartMs / 1_000) * 1_000)} ahead of that of ${nameOf(behind)}`;
+      return [title, 'Synchronize the clocks of all machines with NTP'];
+    }
+    case 'release': {
+      const releases = [...new Set(finding.nodes.map(({ release }) => release))].sort();
+      const title = `The nodes run different releases of chartmesh: ${releases.join(' and ')}`;
+      return [title, 'Mixed releases are meant only for a rolling upgrade'];
+    }
+  }
+}

@@ -1,0 +1,105 @@
+/**
+ * Decides what is a problem in a kind or another machine. The commands word these findings in
+ * `cli/troubles.ts`, and the console in `console/problems/broken.ts`.
+ */
+import type { Cause } from '../../inventory/causes.ts';
+import type { FailingStep } from '../../inventory/failing-steps.ts';
+import {
+  type FeedLag,
+  LAGGING_MS,
+  LONG_STATE,
+  MAX_MESSAGES,
+  type Unserved,
+} from '../../inventory/stored.ts';
+import { isAtLeast, type MachineTotal, unservedOf } from '../inventory/totals.ts';
+
+/** `machine` is the name in the inventory, such as `entity:orders`. */
+export type MachineFinding = { readonly machine: string } & (
+  | ({ readonly type: 'unserved' } & Unserved)
+  /** The store has not answered, so the kind's other findings are unknown. */
+  | { readonly type: 'uncounted' }
+  | {
+      readonly type: 'halted' | 'unreadable';
+      readonly count: number;
+      /** The most frequent first. Their counts may add up to less than `count`. */
+      readonly causes: readonly Cause[];
+    }
+  | { readonly type: 'dead_letters'; readonly count: number }
+  | ({ readonly type: 'failed_attempts' } & FailingStep)
+  | {
+      readonly type: 'late';
+      readonly count: number;
+      readonly isAtLeast: boolean;
+      readonly since: number | null;
+    }
+  | {
+      readonly type: 'stuck';
+      /** The id of the state that declares `stuckAfterMs`. */
+      readonly state: string;
+      readonly count: number;
+      readonly isAtLeast: boolean;
+      readonly declaredMs: number;
+      /** When the oldest instance entered the state. */
+      readonly since: number;
+    }
+  | ({ readonly type: 'feed' } & FeedLag)
+  | { readonly type: 'long_states' | 'old_versions'; readonly count: number }
+);
+
+/** Machine by machine, and of each the worst first. `unserved`: what the caller has read in a store. */
+export function machineFindingsIn(
+  machines: readonly MachineTotal[],
+  now: number,
+  unserved: readonly Unserved[] = [],
+): readonly MachineFinding[] {
+  return [
+    ...unservedOf(machines, unserved).map(
+      (each): MachineFinding => ({ type: 'unserved', machine: `entity:${each.kind}`, ...each }),
+    ),
+    ...machines.flatMap((total) => ownFindingsOf(total, now)),
+  ];
+}
+
+/** The findings of one machine, without the unserved kinds that its store also has. */
+export function ownFindingsOf(total: MachineTotal, now: number): readonly MachineFinding[] {
+  const { machine, trouble, failing = [] } = total;
+  // Nodes of earlier releases report only how many are halted.
+  const { halted = total.halted, unreadable = 0, causes = [], deadLetters = 0 } = trouble ?? {};
+  const { late = 0, lateSince = null, oldVersions = null, feeds = [] } = trouble ?? {};
+  const causesOf = (isUnreadable: boolean) =>
+    causes.filter((cause) => cause.isUnreadable === isUnreadable);
+  const all: readonly MachineFinding[] = [
+    ...(total.total === null ? [{ type: 'uncounted', machine } as const] : []),
+    { type: 'halted', machine, count: halted, causes: causesOf(false) },
+    { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
+    { type: 'dead_letters', machine, count: deadLetters },
+    ...failing.map((step) => ({ type: 'failed_attempts', machine, ...step }) as const),
+    { type: 'late', machine, count: late, isAtLeast: late >= MAX_MESSAGES, since: lateSince },
+    ...stuckIn(total),
+    ...feeds
+      .filter((feed) => isLagging(feed, now))
+      .map((feed) => ({ type: 'feed', machine, ...feed }) as const),
+    { type: 'long_states', machine, count: total.states[LONG_STATE]?.count ?? 0 },
+    { type: 'old_versions', machine, count: oldVersions ?? 0 },
+  ];
+  return all.filter((finding) => !('count' in finding) || finding.count > 0);
+}
+
+/** Entities with an old version or a long state work as they should. */
+export function isFault(type: MachineFinding['type']): boolean {
+  return type !== 'old_versions' && type !== 'long_states';
+}
+
+/** A feed is a finding as soon as its handler fails, as a step is. */
+export function isLagging({ heldUp, since }: FeedLag, now: number): boolean {
+  return heldUp > 0 || now - (since ?? now) >= LAGGING_MS;
+}
+
+function stuckIn(total: MachineTotal): readonly MachineFinding[] {
+  const { machine, states } = total;
+  return Object.entries(states).flatMap(([state, { stuck: count, declaredMs, oldest: since }]) => {
+    if (declaredMs === undefined) return [];
+    const facts = { state, count, isAtLeast: isAtLeast(total, state), declaredMs, since };
+    return { type: 'stuck', machine, ...facts } as const;
+  });
+}

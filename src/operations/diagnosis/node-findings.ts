@@ -1,0 +1,70 @@
+/**
+ * Decides what is a problem in the nodes' own reports. `doctor` words these findings in
+ * `cli/findings.ts`, and the console in `console/problems/reported.ts`.
+ */
+import type { Trouble } from '../../inspect/diagnosis.ts';
+import type { Examined } from '../inventory/examined.ts';
+
+export type NodeFinding =
+  | {
+      readonly type: 'store' | 'store_rewound' | 'same_name' | 'address';
+      readonly node: string;
+      /** As the node has logged it. */
+      readonly text: string;
+    }
+  | {
+      readonly type: 'refused';
+      readonly node: string;
+      readonly text: string;
+      readonly reason: string;
+    }
+  | {
+      readonly type: 'clock';
+      /** The ids of two nodes. Null is the process that has asked them. */
+      readonly ahead: string | null;
+      readonly behind: string | null;
+      readonly apartMs: number;
+    }
+  | { readonly type: 'release'; readonly nodes: readonly Pick<Examined, 'id' | 'release'>[] };
+
+const BY_EVENT = new Map<string, 'store' | 'store_rewound' | 'same_name' | 'address'>([
+  ['name.conflict', 'same_name'],
+  ['address.unreachable', 'address'],
+  ['store.failed', 'store'],
+  ['store.rewound', 'store_rewound'],
+]);
+
+const MAX_APART_MS = 2_000;
+
+export function nodeFindingsIn(nodes: readonly Examined[]): readonly NodeFinding[] {
+  return [
+    ...nodes.flatMap(({ id, troubles }) => troubles.flatMap((each) => reportedBy(id, each))),
+    ...clockDifference(nodes),
+    ...releaseDifference(nodes),
+  ];
+}
+
+/** Empty for a trouble that only a later release knows. */
+function reportedBy(node: string, { type: event, reason, text }: Trouble): readonly NodeFinding[] {
+  const type = BY_EVENT.get(event);
+  if (type) return [{ type, node, text }];
+  return reason === null ? [] : [{ type: 'refused', node, text, reason }];
+}
+
+/** Only a difference that no round trip explains: a slow answer is not a wrong clock. */
+function clockDifference(nodes: readonly Examined[]): readonly NodeFinding[] {
+  const clocks = [{ id: null, aheadMs: 0, errorMs: 0 }, ...nodes];
+  type Reading = (typeof clocks)[number];
+  const earliest = ({ aheadMs, errorMs }: Reading) => aheadMs - errorMs;
+  const latest = ({ aheadMs, errorMs }: Reading) => aheadMs + errorMs;
+  const ahead = clocks.reduce((a, b) => (earliest(b) > earliest(a) ? b : a));
+  const behind = clocks.reduce((a, b) => (latest(b) < latest(a) ? b : a));
+  if (earliest(ahead) - latest(behind) <= MAX_APART_MS) return [];
+  const apartMs = ahead.aheadMs - behind.aheadMs;
+  return [{ type: 'clock', ahead: ahead.id, behind: behind.id, apartMs }];
+}
+
+function releaseDifference(nodes: readonly Examined[]): readonly NodeFinding[] {
+  if (new Set(nodes.map(({ release }) => release)).size < 2) return [];
+  return [{ type: 'release', nodes: nodes.map(({ id, release }) => ({ id, release })) }];
+}

@@ -60,6 +60,8 @@ export type WarningCode =
   | 'CHARTMESH_WEB_FAILED'
   /** HTTP requests were still running when the node stopped. */
   | 'CHARTMESH_REQUESTS_CUT_OFF'
+  /** Asks or a `terminate` were still running when the node stopped. Raise `leaveTimeoutMs`. */
+  | 'CHARTMESH_DRAIN_TIMEOUT'
   /** The process outlives its node after a signal that has another listener. Exit in your own. */
   | 'CHARTMESH_NO_EXIT'
   /** chartmesh is loaded twice. */

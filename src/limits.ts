@@ -145,6 +145,8 @@ export const FIXED = {
   /** Size of one signed record, without its header and authentication tag. */
   maxRecordBytes: 65_536,
   maxHandshakeExtBytes: 256,
+  /** The names and values of the option `metadata`, as UTF-8. Each new link carries them. */
+  maxMetadataBytes: 1_024,
   /** A node warns after this long without any peer. Nodes started together connect sooner. */
   aloneAfterMs: 60_000,
   /**

@@ -1,5 +1,5 @@
 /** `cluster.actors`: the public methods for actors. */
-import { Observable } from 'rxjs';
+import { distinctUntilChanged, Observable } from 'rxjs';
 import type { AnyActorRef } from 'xstate';
 import { ActorsOwner } from '../actors/actor-owners.ts';
 import type { Actors, SpawnOptions } from '../actors/actors.ts';
@@ -11,7 +11,7 @@ import type { NameLost } from '../actors/names/directory-watch.ts';
 import { checkName, type NameScope, Naming } from '../actors/naming.ts';
 import { EntityRef } from '../actors/refs/entity-ref.ts';
 import type { MessageOf } from '../actors/refs/messages.ts';
-import { eventsOf } from '../actors/refs/observe.ts';
+import { currentAndChanges, eventsOf } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
 import type { Behaviors } from '../actors/running/behaviors.ts';
 import { InvalidArgumentError } from '../errors/actors.ts';
@@ -249,6 +249,33 @@ export class ClusterActors extends ActorsOwner {
     if (on !== undefined) return this.#naming.holderOn(name, on, askOptions);
     checkName(name);
     return this.#naming.holder(name, scope);
+  }
+
+  /**
+   * Emits the actor that holds a name of scope 'cluster', or undefined, on subscription and at each
+   * change. Use it to wait for a service that starts later. Changes are emitted at the end of the
+   * tick. Emits undefined while this node is not running, and never completes.
+   *
+   * @example
+   * ```ts
+   * import { Cluster } from 'chartmesh';
+   * import { filter, firstValueFrom, timeout } from 'rxjs';
+   *
+   * const found$ = Cluster.actors.whereis$('mailer').pipe(filter(Boolean), timeout(30_000));
+   * const mailer = await firstValueFrom(found$);
+   * mailer.send({ type: 'welcome' });
+   * ```
+   *
+   * @throws NameError
+   */
+  whereis$<TBehavior = unknown>(name: string): Observable<Ref<MessagesOf<TBehavior>> | undefined>;
+  whereis$(name: string): Observable<Ref | undefined> {
+    checkName(name);
+    const holders$ = currentAndChanges(
+      () => this.#naming.holder(name, 'cluster'),
+      (changed) => this.#actors.directoryWatch.onName(name, changed),
+    );
+    return holders$.pipe(distinctUntilChanged((a, b) => a?.id === b?.id));
   }
 
   /**

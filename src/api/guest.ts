@@ -16,7 +16,10 @@ import type { ClusterConfig } from './config/config.ts';
 
 const LISTENING = ['host', 'port', 'advertiseHost', 'advertisePort'] as const;
 
-type GuestOptions = Omit<ClusterConfig, 'nodeName' | 'ifRunning' | (typeof LISTENING)[number]> & {
+type GuestOptions = Omit<
+  ClusterConfig,
+  'nodeName' | 'ifRunning' | 'metadata' | (typeof LISTENING)[number]
+> & {
   /** The prefix of the name in the guest's id. Default 'guest'. */
   readonly nodeName?: string | undefined;
 };

@@ -13,6 +13,8 @@ export type NodeDownReason =
 
 export interface NodeInfo {
   readonly id: NodeId;
+  /** The name in the id, `name@host:port`. Several nodes may have the same name. */
+  readonly name: string;
   readonly host: string;
   readonly port: number;
   readonly status: NodeStatus;
@@ -22,6 +24,11 @@ export interface NodeInfo {
   readonly lastHeartbeatAt: number;
   /** The node's uptime, as of its last heartbeat. */
   readonly uptimeMs: number;
+  /**
+   * The node's option `metadata`. Empty for a node of a release before 0.4.0, and for a node known
+   * only by gossip, as a guest knows the nodes to which it has had no link.
+   */
+  readonly metadata: Readonly<Record<string, string>>;
 }
 
 /** A guest: a client process that is connected to the cluster but is not a node. */

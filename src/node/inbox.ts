@@ -80,6 +80,7 @@ function greeted(parts: Parts, session: Session, hello: Of<'hello'>): void {
   if (session.hasGreeted) return;
   const { exchange, members, nodes, sessionLifecycle } = parts;
   if (session.isGuest) return sessionLifecycle.greeted(session);
+  nodes.receiveMetadata(session, hello.metadata);
   nodes.receiveVitals(session, hello);
   if (hello.knownIncarnation > 0) members.raiseIncarnationAbove(hello.knownIncarnation);
   sessionLifecycle.greeted(session);

@@ -1,4 +1,5 @@
 /** The control messages, in which nodes inform each other about the cluster. */
+import type { Metadata } from '../membership/metadata.ts';
 
 export interface WireEntry {
   readonly id: string;
@@ -23,6 +24,8 @@ export type ControlMessage =
       readonly digest: string;
       readonly entries: readonly WireEntry[];
       readonly services: readonly string[];
+      /** Absent if the sender has none. On the wire, a trailing list of `[name, value]`. */
+      readonly metadata?: Metadata;
     }
   | {
       readonly type: 'heartbeat';

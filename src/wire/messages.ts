@@ -2,6 +2,7 @@
  * Converts control messages to records and back. A body is `[type, fields, type, fields, ...]`.
  * Later releases may append to the array `fields`; a receiver ignores fields unknown to it.
  */
+import { type Metadata, readMetadata } from '../membership/metadata.ts';
 import { decode, encode } from './codec.ts';
 import {
   DIGEST_BYTES,
@@ -53,7 +54,17 @@ function fieldsOf(message: ControlMessage): readonly unknown[] {
       const entryFields = message.entries.map(toFields);
       const known = fromHex(message.digest);
       const up = wholeMs(uptimeMs);
-      return [incarnation, knownIncarnation, up, processCount, known, entryFields, services];
+      const fields = [
+        incarnation,
+        knownIncarnation,
+        up,
+        processCount,
+        known,
+        entryFields,
+        services,
+      ];
+      const metadata = Object.entries(message.metadata ?? {});
+      return metadata.length > 0 ? [...fields, metadata] : fields;
     }
     case 'heartbeat':
       return [
@@ -115,6 +126,7 @@ function readHello(fields: readonly unknown[]): ControlMessage | null {
   const [incarnation, knownIncarnation, uptimeMs, processCount, digest, entryFields, services] =
     fields;
   const entries = toEntries(entryFields);
+  const metadata = toMetadata(fields[7]);
   if (!isCount(incarnation) || !isCount(knownIncarnation) || !isFrom(uptimeMs, 0)) return null;
   if (!isCount(processCount) || !isRaw(digest, DIGEST_BYTES) || !entries || !areTexts(services))
     return null;
@@ -127,7 +139,19 @@ function readHello(fields: readonly unknown[]): ControlMessage | null {
     digest: toHex(digest),
     entries,
     services,
+    ...(metadata && { metadata }),
   };
+}
+
+/** Invalid metadata is ignored, so that a later release can raise the limit and still join. */
+function toMetadata(field: unknown): Metadata | null {
+  if (!Array.isArray(field) || !field.every(isNamed)) return null;
+  const metadata = readMetadata(field);
+  return typeof metadata === 'string' ? null : metadata;
+}
+
+function isNamed(pair: unknown): pair is readonly [string, unknown] {
+  return Array.isArray(pair) && typeof pair[0] === 'string';
 }
 
 function readHeartbeat(fields: readonly unknown[]): ControlMessage | null {

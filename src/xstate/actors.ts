@@ -8,7 +8,7 @@ export function parentOf(actor: ActorRefLike): AnyActorRef | undefined {
 }
 
 /** Inspectors draw the tree of actors from the parents' session ids. */
-export function setParent(actor: ActorRefLike, parent: ActorRefLike): void {
+export function setParent(actor: ActorRefLike, parent: Pick<ActorRefLike, 'sessionId'>): void {
   Object.defineProperty(actor, '_parent', { value: parent });
 }
 
@@ -56,7 +56,7 @@ export function sourcesOf(actor: AnyActorRef): readonly string[] {
 }
 
 /** Only the actor itself knows its logic: `src` may be a name. */
-export function logicOf(actor: AnyActorRef): AnyActorLogic | undefined {
+export function logicOf(actor: ActorRefLike): AnyActorLogic | undefined {
   return Reflect.get(actor, 'logic');
 }
 

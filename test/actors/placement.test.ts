@@ -14,7 +14,7 @@ const [A, B, C] = ['a@10.0.0.1:1', 'b@10.0.0.2:1', 'c@10.0.0.3:1'].map((id) => N
 function node(id: NodeId | undefined, processCount = 0): NodeInfo {
   if (!id) throw new Error('three ids were made');
   const rest = { host: '', port: 1, status: 'connected', lastHeartbeatAt: 0, uptimeMs: 0 } as const;
-  return { ...rest, id, processCount };
+  return { ...rest, id, name: NodeId.getName(id), metadata: {}, processCount };
 }
 
 const NODES = [node(A), node(B), node(C)];

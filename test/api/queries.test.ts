@@ -124,6 +124,8 @@ describe('the info about a node', () => {
     await world.advance(1_000);
     expect(a.cluster.getLocalNodeInfo()).toEqual({
       id: 'a@10.0.0.1:4369',
+      name: 'a',
+      metadata: {},
       host: '10.0.0.1',
       port: 4369,
       status: 'connected',

@@ -34,6 +34,7 @@ const ONE_OF_EACH: readonly ControlMessage[] = [
     digest: DIGEST,
     entries: [ENTRY, { ...ENTRY, state: 'alive', ageMs: 0 }, { ...ENTRY, state: 'left' }],
     services: ['actors'],
+    metadata: { role: 'gateway', note: '' },
   },
   HEARTBEAT,
   { type: 'view', after: '', upTo: null, pull: true, entries: [] },

@@ -13,19 +13,34 @@ export interface NameLost {
 /** Listeners to changes of names and groups. They stay when the node restarts. */
 export class DirectoryWatch {
   readonly nameLost = new Listeners<NameLost>();
-  readonly #groups = new Map<string, Listeners<string>>();
+  readonly #groups: ListenersByName = new Map();
+  readonly #names: ListenersByName = new Map();
 
   onGroup(group: string, listener: () => void): () => void {
-    const listeners = this.#groups.get(group) ?? new Listeners<string>();
-    this.#groups.set(group, listeners);
-    const remove = listeners.add(listener);
-    return () => {
-      remove();
-      if (listeners.size === 0 && this.#groups.get(group) === listeners) this.#groups.delete(group);
-    };
+    return listen(this.#groups, group, listener);
   }
 
   groupChanged(group: string): void {
-    this.#groups.get(group)?.notify(group);
+    this.#groups.get(group)?.notify();
   }
+
+  onName(name: string, listener: () => void): () => void {
+    return listen(this.#names, name, listener);
+  }
+
+  nameChanged(name: string): void {
+    this.#names.get(name)?.notify();
+  }
+}
+
+type ListenersByName = Map<string, Listeners<void>>;
+
+function listen(all: ListenersByName, name: string, listener: () => void): () => void {
+  const listeners = all.get(name) ?? new Listeners<void>();
+  all.set(name, listeners);
+  const remove = listeners.add(listener);
+  return () => {
+    remove();
+    if (listeners.size === 0 && all.get(name) === listeners) all.delete(name);
+  };
 }

@@ -47,10 +47,8 @@ export class Directory extends Registry implements ServicePart {
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
   readonly #lost: NameLost[] = [];
-  /**
-   * Emits group changes once per tick: listeners read whole lists, and thousands may leave at once.
-   */
-  readonly #planGroups: () => void;
+  /** Emits changes once per tick: listeners read whole groups, and thousands may leave at once. */
+  readonly #planChanges: () => void;
 
   constructor(node: DirectoryHost) {
     const { limits, ports, refHost, self } = node;
@@ -59,7 +57,7 @@ export class Directory extends Registry implements ServicePart {
     this.#ownEntries = new OwnEntries({ limits, ports, registry: this, self });
     const askAgain = () => this.#askAgain();
     this.#refusalPause = pauseBefore(askAgain, ports.clock, REFUSAL_PAUSE_MS);
-    this.#planGroups = oncePerTurn(ports.clock, () => this.#emitGroupChanges());
+    this.#planChanges = oncePerTurn(ports.clock, () => this.#emitChanges());
   }
 
   readonly sends = {
@@ -123,7 +121,7 @@ export class Directory extends Registry implements ServicePart {
     for (const peer of this.#peers.values()) this.clear(peer);
     this.#peers.clear();
     this.#announce();
-    this.#emitGroupChanges();
+    this.#emitChanges();
   }
 
   #register(kind: 'name' | 'local', name: unknown, number: unknown): EnterAnswer {
@@ -245,14 +243,17 @@ export class Directory extends Registry implements ServicePart {
    * Notifies listeners. Call it after all changes, since they may read names and groups at once.
    */
   #announce(): void {
-    if (this.groups.changed.size > 0) this.#planGroups();
+    if (this.groups.changed.size + this.names.changed.size > 0) this.#planChanges();
     for (const lost of this.#lost.splice(0)) this.#node.directoryWatch.nameLost.notify(lost);
   }
 
-  #emitGroupChanges(): void {
-    const changed = [...this.groups.changed];
+  #emitChanges(): void {
+    const { directoryWatch } = this.#node;
+    const [groups, names] = [[...this.groups.changed], [...this.names.changed]];
     this.groups.changed.clear();
-    for (const group of changed) this.#node.directoryWatch.groupChanged(group);
+    this.names.changed.clear();
+    for (const group of groups) directoryWatch.groupChanged(group);
+    for (const name of names) directoryWatch.nameChanged(name);
   }
 }
 

@@ -66,6 +66,8 @@ export class Registry {
 /** The cluster-wide names, each with its claims in order of precedence. The first claim wins. */
 export class NameTable {
   readonly #claims = new Map<string, readonly Claim<Ref>[]>();
+  /** Names with changes not yet emitted to the listeners. */
+  readonly changed = new Set<string>();
 
   holder(name: string): Ref | undefined {
     return this.#claims.get(name)?.[0]?.ref;
@@ -76,6 +78,7 @@ export class NameTable {
     const others = this.#others(name, claim.ref);
     const before = others.filter((other) => precedes(other, claim));
     this.#claims.set(name, [...before, claim, ...others.slice(before.length)]);
+    this.changed.add(name);
   }
 
   /** Removes the claim of the actor's node. */
@@ -83,6 +86,7 @@ export class NameTable {
     const others = this.#others(name, ref);
     if (others.length > 0) this.#claims.set(name, others);
     else this.#claims.delete(name);
+    this.changed.add(name);
   }
 
   /** The holder of each name, sorted by name. */

@@ -5,10 +5,12 @@ import type { InspectionEvent, Observer } from 'xstate';
 import { hasMethods } from '../../actors/refs/behavior.ts';
 import { isBytes } from '../../codec/realm.ts';
 import { InvalidNodeIdError } from '../../errors.ts';
+import { isPlain } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
+import { readMetadata } from '../../membership/metadata.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
 import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';
@@ -130,6 +132,17 @@ export function environmentFault(name: string): string | null {
   return /^[!-~]{1,64}$/.test(name) ? null : 'must have 1 to 64 ASCII characters, without spaces';
 }
 
+const metadata = v.pipe(
+  v.custom<object>(isPlain, "must be an object of strings, such as { role: 'gateway' }"),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
+    const given = Object.entries(dataset.value).filter(([, value]) => value !== undefined);
+    const read = readMetadata(given);
+    if (typeof read !== 'string') return read;
+    addIssue({ message: read });
+    return NEVER;
+  }),
+);
+
 const logger = v.custom<Logger | false>(
   (value) => value === false || hasMethods(value, 'debug', 'info', 'warn', 'error'),
   'must have the methods debug, info, warn and error',
@@ -230,6 +243,7 @@ export const CONFIG_SCHEMA = {
   leaseMs: v.optional(integer(DURABLE.minLeaseMs, DURABLE.maxLeaseMs), CLUSTER_DEFAULTS.LEASE_MS),
   entityCacheBytes: v.optional(integer(1, Number.MAX_SAFE_INTEGER)),
   environment: v.optional(text('must be a string', environmentFault)),
+  metadata: v.optional(metadata, {}),
   flapDamping: v.optional(v.boolean('must be true or false'), true),
   phiAccrual: v.optional(phiAccrual, false),
   guestsMayManage: v.optional(v.boolean('must be true or false'), false),

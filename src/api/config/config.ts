@@ -225,6 +225,15 @@ export interface ClusterConfig {
    */
   readonly environment?: string | undefined;
   /**
+   * Strings that other nodes read in `NodeInfo.metadata`, such as this node's role, version or HTTP
+   * port. Default: none. Names and values may have 1,024 bytes of UTF-8 in all, and are fixed until
+   * the node stops. An undefined value is left out.
+   *
+   * Every peer and guest receives the metadata, and commands and the console show it, so keep
+   * secrets out of it.
+   */
+  readonly metadata?: Readonly<Record<string, string | undefined>> | undefined;
+  /**
    * Delays nodeUp for flapping nodes. Default true. If a node goes up or down more than five times
    * in a minute, its next nodeUp comes after 1, 2, 4 ... 60 s, provided that it is still connected.
    * Queries and `connectedNodes$` show the node without delay.
@@ -473,6 +482,9 @@ function refuseContradictions(config: ResolvedConfig): void {
   }
   if (config.isGuest && config.seeds.length === 0 && config.store === null) {
     throw new InvalidClusterConfigError('seeds must name a node: a guest cannot be alone');
+  }
+  if (config.isGuest && Object.keys(config.metadata).length > 0) {
+    throw new InvalidClusterConfigError('metadata describes a node: leave it out for a guest');
   }
   if (config.store !== null && !requiresAuth(config) && !isLoopback(config.host)) {
     throw new InvalidClusterConfigError(

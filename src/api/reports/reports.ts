@@ -28,7 +28,10 @@ import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
 
 type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'>;
-type ReportConfig = Pick<ResolvedConfig, 'inspect' | 'logger' | 'limits' | 'secretNames' | 'store'>;
+type ReportConfig = Pick<
+  ResolvedConfig,
+  'inspect' | 'logger' | 'limits' | 'nodeName' | 'secretNames' | 'store'
+>;
 
 export class Reports implements CoreOwner {
   readonly onUp = new Callbacks<[NodeInfo]>(this.failureOf('onNodeUp'));
@@ -42,6 +45,7 @@ export class Reports implements CoreOwner {
   /** Schedules one `refresh` at the end of the tick, however often it is called. */
   readonly changed: () => void;
   readonly #ports: ReportPorts;
+  readonly #lists: NodeLists;
   #alarms: Alarms;
   #logger: Logger | undefined;
   /** The default log. Null if the option `logger` is set, and in a simulation. */
@@ -54,6 +58,7 @@ export class Reports implements CoreOwner {
 
   constructor(ports: ReportPorts, lists: NodeLists) {
     this.#ports = ports;
+    this.#lists = lists;
     this.streams = new Streams(() => (this.#isMuted ? undefined : lists()));
     this.changed = oncePerTurn(ports.clock, () => this.refresh());
     this.troubles = new Troubles(ports.clock);
@@ -64,7 +69,8 @@ export class Reports implements CoreOwner {
   }
 
   /** Begins a run of the node: announcements wait until `release`. The inspector sees `chart`. */
-  begin(chart: AnyActorRef, { logger, inspect, limits, secretNames, store }: ReportConfig): void {
+  begin(chart: AnyActorRef, config: ReportConfig): void {
+    const { logger, inspect, limits, nodeName, secretNames, store } = config;
     const { clock, print } = this.#ports;
     const isSecret = (name: string) => isSecretName(name) || secretNames.includes(name);
     const hasStore = store !== null;
@@ -73,7 +79,8 @@ export class Reports implements CoreOwner {
       logger === undefined && print
         ? new DefaultLog({ clock, print, isSecret, hasStore, intervalMs: limits.reportIntervalMs })
         : null;
-    this.inspector.attach(chart, inspect);
+    // A node that fails to bind its port never gets an id.
+    this.inspector.attach(chart, inspect, () => this.#lists()?.self.id ?? nodeName);
     this.#alarms = new Alarms(this.#ports.warn);
     this.troubles.clear();
     this.#isMuted = false;

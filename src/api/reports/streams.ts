@@ -14,7 +14,7 @@ export interface NodeDown {
 }
 
 /** Returns the node lists behind the queries, or undefined while the node is not running. */
-export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others'> | undefined;
+export type NodeLists = () => Pick<KnownNodes, 'connected' | 'others' | 'self'> | undefined;
 
 export class Streams {
   readonly status = new BehaviorSubject<ClusterStatus>('stopped');

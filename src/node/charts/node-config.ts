@@ -1,11 +1,13 @@
 import type { Limits } from '../../limits.ts';
 import type { Seed } from '../../membership/address.ts';
+import type { Metadata } from '../../membership/metadata.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore } from '../../ports.ts';
 
 /** The validated configuration of a node, with all defaults applied. */
 export interface NodeConfig {
   readonly nodeName: string;
+  readonly metadata: Metadata;
   /** The address to bind to, without brackets. */
   readonly host: string;
   readonly port: number;

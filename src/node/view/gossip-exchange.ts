@@ -57,6 +57,7 @@ export class GossipExchange extends Part<Parts> {
         : members.view.digestWith({ id, uid, incarnation: peerIncarnation }),
       entries: first?.entries ?? [],
       services: [],
+      metadata: config.metadata,
     });
     sendView(session, rest);
   }

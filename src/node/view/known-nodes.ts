@@ -1,4 +1,5 @@
 import { withPort } from '../../membership/address.ts';
+import { type Metadata, NO_METADATA } from '../../membership/metadata.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestInfo, NodeInfo } from '../../membership/node-info.ts';
 import type { RunIdentity } from '../../membership/view.ts';
@@ -7,18 +8,23 @@ import { Part } from '../charts/part.ts';
 import type { Session } from '../session/session.ts';
 import type { Members } from './members.ts';
 
-interface Parts extends Pick<BaseParts, 'changed' | 'clock' | 'counters' | 'peers' | 'sessions'> {
+interface Parts
+  extends Pick<BaseParts, 'changed' | 'clock' | 'config' | 'counters' | 'peers' | 'sessions'> {
   readonly members: Members;
 }
 
 /** The figures that a node reports about itself in `hello` and in each heartbeat. */
 type Vitals = Pick<NodeInfo, 'processCount' | 'uptimeMs'>;
 
+type Details = Omit<NodeInfo, 'id' | 'metadata' | 'status'>;
+
 /** Answers the queries of users about this node and its peers. */
 export class KnownNodes extends Part<Parts> {
   readonly #startedAt = this.parts.clock.now();
   /** A cache, since every change lists all nodes, and parsing an id is slow. */
-  readonly #details = new Map<NodeId, Omit<NodeInfo, 'id' | 'status'>>();
+  readonly #details = new Map<NodeId, Details>();
+  /** The metadata of each node, with the run that has sent it. */
+  readonly #metadata = new Map<NodeId, { readonly uid: string; readonly metadata: Metadata }>();
 
   get self(): RunIdentity {
     return this.parts.members.self;
@@ -41,13 +47,18 @@ export class KnownNodes extends Part<Parts> {
     // Date the heartbeat by its arrival, since this process may have been paused after that.
     const ageMs = clock.now() - liveness.lastReceivedAt;
     const lastHeartbeatAt = Math.floor(clock.wallNow() - ageMs);
-    const { host, port } = this.#detailsOf(peerId);
-    this.#details.set(peerId, { host, port, processCount, lastHeartbeatAt, uptimeMs });
+    const { name, host, port } = this.#detailsOf(peerId);
+    this.#details.set(peerId, { name, host, port, processCount, lastHeartbeatAt, uptimeMs });
     members.updateIncarnation(peerId, peerUid, incarnation);
     changed();
   }
 
+  receiveMetadata({ peerId, peerUid: uid }: Session, metadata = NO_METADATA): void {
+    this.#metadata.set(peerId, { uid, metadata });
+  }
+
   forget(id: NodeId): void {
+    this.#metadata.delete(id);
     this.#details.delete(id);
   }
 
@@ -69,16 +80,25 @@ export class KnownNodes extends Part<Parts> {
 
   infoOf(id: NodeId): NodeInfo {
     const status = this.parts.peers.statusOf(id);
-    const { host, port, processCount, lastHeartbeatAt, uptimeMs } = this.#detailsOf(id);
+    const { name, host, port, processCount, lastHeartbeatAt, uptimeMs } = this.#detailsOf(id);
+    const metadata = this.#metadataOf(id);
     // Field by field: V8 is slow at objects with a spread behind other fields.
-    return { id, status, host, port, processCount, lastHeartbeatAt, uptimeMs };
+    return { id, name, status, host, port, processCount, lastHeartbeatAt, uptimeMs, metadata };
   }
 
-  #detailsOf(id: NodeId): Omit<NodeInfo, 'id' | 'status'> {
+  #metadataOf(id: NodeId): Metadata {
+    const { config, members } = this.parts;
+    if (id === this.self.id) return config.metadata;
+    const known = this.#metadata.get(id);
+    // The view may already hold a later run of the node, whose metadata has yet to arrive.
+    return known && known.uid === members.view.get(id)?.uid ? known.metadata : NO_METADATA;
+  }
+
+  #detailsOf(id: NodeId): Details {
     const known = this.#details.get(id);
     if (known) return known;
-    const { host, port } = NodeId.components(id);
-    const details = { host, port, processCount: 0, lastHeartbeatAt: 0, uptimeMs: 0 };
+    const { name, host, port } = NodeId.components(id);
+    const details = { name, host, port, processCount: 0, lastHeartbeatAt: 0, uptimeMs: 0 };
     this.#details.set(id, details);
     return details;
   }

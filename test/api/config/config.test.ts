@@ -51,6 +51,7 @@ it('fills in every default', () => {
     stopOnSignals: false,
     logger: undefined,
     inspect: undefined,
+    metadata: {},
     limits: LIMITS,
   };
   expect(parseConfig({ nodeName: 'app1' })).toStrictEqual(expected);
@@ -354,7 +355,7 @@ describe('refuses, naming option, value and rule', () => {
       'unknown option "whatever"; known are nodeName, host, port, seeds, store, links, clusterSecret, ' +
         'heartbeatIntervalMs, heartbeatMissThreshold, reconnectBaseDelayMs, ' +
         'reconnectMaxDelayMs, advertiseHost, advertisePort, clusterName, joinTimeoutMs, ' +
-        'leaveTimeoutMs, leaseMs, entityCacheBytes, environment, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
+        'leaveTimeoutMs, leaseMs, entityCacheBytes, environment, metadata, flapDamping, phiAccrual, guestsMayManage, collectGarbage, secretNames, ifRunning, stopOnSignals, logger, inspect, limits, tls',
     );
   });
 });

@@ -1,7 +1,17 @@
 import { describe, expect, it } from 'vitest';
-import { createMachine, type InspectionEvent, sendTo } from 'xstate';
+import {
+  createActor,
+  createMachine,
+  fromCallback,
+  type InspectionEvent,
+  SimulatedClock,
+  sendTo,
+} from 'xstate';
 import type { Ref } from '../../../src/actors/refs/ref.ts';
+import { InspectorFilter } from '../../../src/api/reports/inspector-filter.ts';
 import type { ClusterEvent } from '../../../src/inspect/events.ts';
+import { seedMachine } from '../../../src/machines/seed.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
 import { A, B, virtualWorld } from '../virtual-nodes.ts';
 
 /** Two connected nodes; both are inspected. */
@@ -26,12 +36,13 @@ const created = (events: readonly InspectionEvent[]) =>
 const idOf = (actorRef: object): unknown => Reflect.get(actorRef, 'id');
 
 describe('inspect', () => {
-  it('receives the actors of all charts, the root first', async () => {
+  it('receives the charts of the node, the root first and named by its id', async () => {
     const { seen } = await inspectedPair();
-    const ids = created(seen.b).map(idOf);
-    expect(ids).toContain('seed:a@10.0.0.1:4369');
-    expect(ids).toContain('peer:a@10.0.0.1:4369');
-    expect(ids).toContain('listener');
+    expect(created(seen.b).map(idOf)).toEqual([
+      'b@10.0.0.2:4369',
+      'seed:a@10.0.0.1:4369',
+      'peer:a@10.0.0.1:4369',
+    ]);
     expect(created(seen.b)[0]?.sessionId).toBe(seen.b[0]?.rootId);
   });
 
@@ -85,12 +96,64 @@ describe('inspect', () => {
     expect([parent, kid].map((actor) => actor && idOf(actor))).toEqual(['mine', 'kid']);
     expect(others).toEqual([]);
     expect(kid && Reflect.get(kid, '_parent')).toBe(parent);
+    expect(parent && Reflect.get(parent, '_parent').sessionId).toBe(seen.b[0]?.rootId);
     ref.send({ type: 'tell', to: ref });
     await world.advance(5);
     const told = seen.b.find(
       (event) => event.type === '@xstate.event' && event.event.type === 'told',
     );
     expect(told && idOf(told.actorRef)).toBe(ref.id);
+  });
+
+  it('names the node anew at each start, and by its name if it cannot bind', async () => {
+    const world = virtualWorld();
+    const [first, second] = [world.node(A), world.node(A)];
+    const seen: string[] = [];
+    const inspect = (event: InspectionEvent) => {
+      if (event.type === '@xstate.actor') seen.push(String(idOf(event.actorRef)));
+    };
+    await world.start(first, { host: A });
+    const refused = second.cluster.start({ nodeName: 'late', host: A, inspect }).catch((e) => e);
+    await world.advance(5);
+    expect(await refused).toMatchObject({ reason: 'port_in_use' });
+    await world.start(second, { nodeName: 'late', host: A, port: 4370, inspect });
+    expect(seen).toEqual(['late', 'late@10.0.0.1:4370']);
+  });
+
+  it('receives nothing from idle nodes that have themselves as seeds', {
+    tags: 'slow',
+  }, async () => {
+    const seen: InspectionEvent[] = [];
+    const seeds = ['a:4369', 'b:4369', 'c:4369'];
+    const sim = createSimulation({
+      nodes: ['a', 'b', 'c'].map((name) => ({ name, seeds })),
+      config: { inspect: (event) => seen.push(event) },
+    });
+    sim.start();
+    await sim.advance(60_000);
+    expect(created(seen)).toHaveLength(18);
+    seen.length = 0;
+    await sim.advance(600_000);
+    expect(seen).toEqual([]);
+  });
+
+  it('shows a seed again once it leads to another node', () => {
+    const filter = new InspectorFilter();
+    const [clock, states] = [new SimulatedClock(), [] as unknown[]];
+    const seed = createActor(seedMachine.provide({ actors: { round: fromCallback(() => {}) } }), {
+      clock,
+      input: { seed: 'balancer:4369', silenceLimitMs: 1_000, backoff: () => 10 },
+      inspect: (event) => {
+        const passed = filter.pass(event);
+        if (passed?.type === '@xstate.snapshot') states.push(Reflect.get(passed.snapshot, 'value'));
+      },
+    }).start();
+    for (let round = 0; round < 3; round++) {
+      seed.send({ type: 'round.self' });
+      clock.increment(10);
+    }
+    seed.send({ type: 'round.met', nodes: [] });
+    expect(states).toEqual(['dialing', 'itself', 'held']);
   });
 
   it('that throws changes nothing and is reported once', async () => {

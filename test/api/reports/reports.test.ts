@@ -11,6 +11,8 @@ import { seededRandom } from '../../../src/testing/clock/random.ts';
 function info(name: string): NodeInfo {
   return {
     id: NodeId.parse(`${name}@10.0.0.1:4369`),
+    name,
+    metadata: {},
     host: '10.0.0.1',
     port: 4369,
     status: 'connected',
@@ -29,6 +31,7 @@ function announcer() {
   let nodes: readonly NodeInfo[] = [];
   const clock = new TestClock().node();
   const all = new Reports({ clock, random: seededRandom(1), warn: () => {} }, () => ({
+    self: { id: info('a').id, uid: '', incarnation: 1 },
     others: () => nodes,
     connected: () => nodes,
   }));

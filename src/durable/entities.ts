@@ -146,7 +146,11 @@ export function entities(
       service.router.deliver(name, checkKey(key), event, options),
     ...deadLetterCalls(service, name),
     list: (query: object = {}, options?: AskOptions) =>
-      wholePage(query, (part) => service.router.query(name, 'list', part, options)),
+      wholePage(
+        query,
+        (part) => service.router.query(name, 'list', part, options),
+        () => service.mayNameCursors,
+      ),
     count: async (filter: object = {}, options?: AskOptions) => {
       checkFilter('count', filter);
       return service.router.query(name, 'count', { ...filter }, options);

@@ -314,6 +314,8 @@ export interface SortedPage<TSort extends string> {
   readonly below?: number | undefined;
   /**
    * The `cursor` of the last item of the previous page. It stays valid if that entity is gone.
+   * A cursor of another sort is refused, unless it was issued in a cluster with a release before
+   * 0.4.0.
    */
   readonly after?: string | undefined;
   /** The maximum number of items on the page. Default: 100. At most 1,000. */

@@ -1,6 +1,7 @@
 /** The caller's side of `list`: assembles one page from as many replies as it needs. */
 import { withMatches } from '../../actors/refs/matches.ts';
 import { EntityError } from '../../errors/durable.ts';
+import { namedCursor, withPosition } from './cursor.ts';
 import { checkFilter } from './filter.ts';
 import type { ListedItem, PagePart } from './listing.ts';
 
@@ -8,13 +9,18 @@ import type { ListedItem, PagePart } from './listing.ts';
  * Fetches one page of `list`. A reply holds only as many items as fit into one message, so this
  * calls `ask` until the page is full. The page is shorter than `limit` only at the end of the list.
  *
+ * Cursors name their sort only if `mayNameCursors`. During an upgrade, the request for the next
+ * page may reach a process that would refuse such a cursor.
+ *
  * @throws EntityError, InvalidEntityOptionError
  */
 export async function wholePage(
-  query: object,
+  given: object,
   ask: (query: object) => Promise<PagePart>,
+  mayNameCursors: () => boolean,
 ): Promise<ListedItem[]> {
-  const { limit, after: first } = checkFilter('list', query);
+  const query = withPosition(given);
+  const { limit, sort, after: first } = checkFilter('list', query);
   const items = new Map<string, ListedItem>();
   for (let [after, most] = [first, limit]; items.size < limit; ) {
     const wanted = Math.min(most, limit - items.size);
@@ -35,5 +41,8 @@ export async function wholePage(
       most = Math.ceil(wanted / 4);
     }
   }
-  return [...items.values()];
+  if (sort === null || !mayNameCursors()) return [...items.values()];
+  return [...items.values()].map(({ cursor = '', ...item }) =>
+    withMatches({ ...item, cursor: namedCursor(sort, cursor) }),
+  );
 }

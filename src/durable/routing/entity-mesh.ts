@@ -1,9 +1,11 @@
 /** The network endpoint for entities: exchanges requests, replies and notifications with nodes. */
+
 import type { ActorNode } from '../../actors/actor-node.ts';
 import type { Association } from '../../actors/association/association.ts';
 import type { Endpoint, EndpointHandler, LocalEndpoint } from '../../actors/endpoints/endpoints.ts';
 import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
+import { fieldsOf } from '../../fields.ts';
 import { type OwnershipMessage, ownerMessage } from '../ownership/messages.ts';
 import { keyFault } from '../store/storable.ts';
 import { ShortLivedMap } from '../support/short-lived-map.ts';
@@ -142,8 +144,14 @@ export class EntityMesh implements EndpointHandler {
 
   /** Announces to all nodes which kinds this node serves. */
   announce(served: StoreIds): void {
-    const notice = { kinds: [...served.keys()], stores: [...served.values()] };
+    const notice = { kinds: [...served.keys()], stores: [...served.values()], namesCursors: true };
     this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
+  }
+
+  /** Whether all connected processes accept a cursor that names its sort (see `query/cursor.ts`). */
+  get mayNameCursors(): boolean {
+    const { routes } = this;
+    return routes.nodes.every((node) => fieldsIn(routes.endpointOf(node)?.notice).namesCursors);
   }
 
   /** Sends a request. Returns false if it cannot be sent now. @throws NotSerializableError */
@@ -362,14 +370,19 @@ function trySend(
 
 function servedIn(notice: Uint8Array): StoreIds {
   const served = new Map<string, string | null>();
+  const { kinds, stores } = fieldsIn(notice);
+  for (const [index, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
+    const id: unknown = Array.isArray(stores) ? stores[index] : null;
+    if (typeof kind === 'string') served.set(kind, typeof id === 'string' ? id : null);
+  }
+  return served;
+}
+
+/** A notice that is missing or malformed has no fields. */
+function fieldsIn(notice: Uint8Array = new Uint8Array()) {
   try {
-    const { kinds, stores } = JSON.parse(Buffer.from(notice).toString());
-    for (const [index, kind] of Array.isArray(kinds) ? kinds.entries() : []) {
-      const id: unknown = stores?.[index];
-      if (typeof kind === 'string') served.set(kind, typeof id === 'string' ? id : null);
-    }
-    return served;
+    return fieldsOf(JSON.parse(Buffer.from(notice).toString()));
   } catch {
-    return served;
+    return fieldsOf(undefined);
   }
 }

@@ -74,7 +74,7 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
   expect(await check(kind, { store })).toMatchObject({ total: 2, outdated: 0 });
   expect(await orders.list(of2026)).toMatchObject([{ key: 'o-17' }]);
   expect(await orders.list({ ...of2026, sort: 'placed', descending: true })).toMatchObject([
-    { key: 'o-17', cursor: 'bff0000000000000:o-17' },
+    { key: 'o-17', cursor: 'placed~bff0000000000000:o-17' },
   ]);
   expect(await rows(STORED)).toEqual([
     { field: '', value: '*', own: null },

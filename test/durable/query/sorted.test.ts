@@ -58,6 +58,18 @@ test('a cursor continues among ties, outlives its entity, and respects the range
   expect(await keys(shop, { after: a, below: 9, descending: true })).toBe('c');
 });
 
+test('a cursor of another sort is refused, and one of release 0.3.0 is accepted', async () => {
+  const shop = await filled();
+  await shop.add('x~y', { customer: 1, total: -5 });
+  const [first] = await page(shop, {});
+  expect(first?.matches('open')).toBe(true);
+  await expect(
+    page(shop, { sort: 'own', where: { customer: 1 }, after: first?.cursor }),
+  ).rejects.toThrow('after is a cursor of the sort "total", not of "own"');
+  expect(await keys(shop, { after: first?.cursor })).toBe('c b d a');
+  expect(await keys(shop, { after: '3febffffffffffff:x~y' })).toBe('c b d a');
+});
+
 test('a sorted list has each answered event', async () => {
   const shop = await filled();
   await set(shop, 'e', { total: 0 });

@@ -1,0 +1,28 @@
+/**
+ * The cursor that an application gets is the name of its sort, a tilde, and the position that nodes
+ * exchange. The caller of `list` adds and removes the name, so the node that answers needs no
+ * knowledge of it. Releases before 0.4.0 issue and accept only the position.
+ */
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+
+/** A position has a colon before its key, which may contain a tilde. */
+const NAMED = /^([^:~]+)~(.*)$/s;
+
+export const namedCursor = (sort: string, position: string) => `${sort}~${position}`;
+
+/**
+ * Returns the query with only the position in `after`.
+ *
+ * @throws InvalidEntityOptionError if the cursor belongs to another sort
+ */
+export function withPosition(query: object): object {
+  const { sort, after } = fieldsOf(query);
+  if (typeof sort !== 'string' || typeof after !== 'string') return query;
+  const [, name, position] = NAMED.exec(after) ?? [];
+  if (!position) return query;
+  if (name === sort) return { ...query, after: position };
+  const problem = `after is a cursor of the sort ${preview(name)}, not of ${preview(sort)}`;
+  throw new InvalidEntityOptionError(`list(): ${problem}: leave it out when the sort changes`);
+}

@@ -17,6 +17,7 @@ export const COMMANDS = {
     'entities-rolling': 'campaigns/entities/rolling.mjs',
     'entities-steps': 'campaigns/entities/steps.mjs',
     'entities-versions': 'campaigns/entities/versions.mjs',
+    explore: 'campaigns/explore/run.mjs',
     flap: 'campaigns/flap/run.mjs',
     'hostile-codec': 'campaigns/hostile/codec.mjs',
     'hostile-frames': 'campaigns/hostile/frames.mjs',

@@ -4,10 +4,17 @@ import type { ExploreOptions, Scenario } from '../../../src/testing/index.ts';
 import { describeState, outcomeOn } from './engines.ts';
 import { generated } from './generated.ts';
 
+/** The campaign `explore` sets this variable, and runs all seeds. */
+const isCampaign = process.env.CHARTMESH_EXPLORE === 'all';
+
 /** The full simulation needs about a second for each of these. */
-const IN_GATE = [4, 8, 14, 30];
+const QUICK = [4, 8, 14, 30];
+/** Seed 47 needs both orders of the work that a restart resumes. */
+const ONE_FAULT = isCampaign
+  ? Array.from({ length: 60 }, (_, index) => index + 1)
+  : [...QUICK, 3, 5, 7, 15, 16, 47];
 /** The full simulation needs only seconds for two faults in these. */
-const SMALL = [3, 5, 7, 15, 16, 22, 29, 32];
+const TWO_FAULTS = isCampaign ? [3, 5, 7, 15, 16, 22, 29, 32] : [22, 29];
 
 async function expectAgreement(seed: number, options: ExploreOptions) {
   const { scenario, watched } = generated(seed);
@@ -28,12 +35,12 @@ async function expectAgreement(seed: number, options: ExploreOptions) {
 }
 
 describe('both engines give a generated scenario the same verdict and the same endings', () => {
-  for (let seed = 1; seed <= 60; seed += 1) {
-    const tags = IN_GATE.includes(seed) ? 'slow' : 'full';
+  for (const seed of ONE_FAULT) {
+    const tags = QUICK.includes(seed) ? 'slow' : 'full';
     test(`seed ${seed}, with one fault`, { tags }, () => expectAgreement(seed, { faults: 1 }));
   }
 
-  test.for(SMALL)(
+  test.for(TWO_FAULTS)(
     'seed %i, with two faults and a choice',
     { tags: 'full', timeout: 900_000 },
     (seed) => expectAgreement(seed, { faults: 2, choices: 1 }),

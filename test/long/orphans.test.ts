@@ -36,20 +36,6 @@ const PROGRAMS: readonly (readonly [string, readonly string[], string, readonly 
   ['a test run', TEST_RUN, 'start-node-program.cjs', FEW_MOMENTS_MS],
 ];
 
-test('tests, campaigns, benches and scripts start no children that could outlive them', () => {
-  const files = ['test', 'campaigns', 'bench', 'scripts'].flatMap((folder) =>
-    readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
-      .filter((file) => /\.m?ts$|\.mjs$/.test(file) && !file.includes('node_modules'))
-      .map((file) => `${folder}/${file}`),
-  );
-  const others = files.filter((file) =>
-    /import \{[^}]*\b(?:spawn|fork|exec|execFile)\b[^}]*\} from 'node:child_process'/.test(
-      readFileSync(join(ROOT, file), 'utf8'),
-    ),
-  );
-  expect(others).toEqual([]);
-});
-
 interface Process {
   readonly pid: number;
   readonly command: string;

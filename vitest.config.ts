@@ -35,6 +35,7 @@ const mocking = [
 const plugins = [compiledSources];
 
 const CHILDREN = 'test/support/child-bundle.ts';
+const TARBALL = 'test/package/pack.ts';
 
 /**
  * Without the certificates of the machine, which Node.js and `openssl` would read at each start.
@@ -87,7 +88,7 @@ export default defineConfig({
         },
       },
       { extends: true, test: { name: 'unit-mocking', env, include: mocking } },
-      { extends: true, plugins, test: { name: 'gate', include: users } },
+      { extends: true, plugins, test: { name: 'gate', include: users, globalSetup: TARBALL } },
       {
         extends: true,
         plugins,
@@ -95,7 +96,7 @@ export default defineConfig({
           name: 'gate-compatibility',
           env,
           include: compatibility,
-          globalSetup: 'test/compatibility/release.ts',
+          globalSetup: [TARBALL, 'test/compatibility/release.ts'],
         },
       },
       {
@@ -114,7 +115,7 @@ export default defineConfig({
         test: {
           name: 'gate-quiet',
           include: quiet,
-          globalSetup: CHILDREN,
+          globalSetup: [CHILDREN, TARBALL],
           env,
           fileParallelism: false,
           sequence: { groupOrder: 1 },

@@ -1,3 +1,4 @@
+// @module-tag full
 /** Nodes of each release and nodes of today's build form one cluster. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -47,7 +48,7 @@ const start = async (build: Build, config: ClusterConfig) => {
 afterAll(() => Promise.all(started.map((member) => member.kill())));
 
 // The gate tests the releases before and after 66eb89d5.
-describeReleases('clusters with nodes of release', testClusters, { full: ['66eb89d5'] });
+describeReleases('clusters with nodes of release', testClusters);
 
 function testClusters(release: Release): void {
   const orders: readonly (readonly [first: Build, second: Build])[] = [

@@ -1,18 +1,14 @@
-/** Nodes and guests of 0.2.0 and of today share limits, deferred events, sorts and feeds. */
+// @module-tag full
+/** Nodes and guests of a release and of today share limits, deferred events, sorts and feeds. */
 import { expect, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import type { ClusterConfig } from '../../src/index.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import { expectAuditOfJobs, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeReleases } from './release.ts';
 import { describePostgresSites, describeStores, type Site, sqliteSite } from './site.ts';
-
-const OLD = '121bcbef';
-const ORDERS: readonly (readonly [Build, Build])[] = [
-  [OLD, 'today'],
-  ['today', OLD],
-];
 
 async function startBoth(site: Site, [first, second]: readonly [Build, Build], more = {}) {
   // On a busy machine, a shorter lease could move an entity to the other build.
@@ -28,9 +24,16 @@ function peakOf(site: Site): number {
   return Math.max(...site.effects().map(({ what }) => (running += what === 'start' ? 1 : -1)));
 }
 
-describeRelease(OLD, 'jobs in one cluster with release', () => {
+describeReleases('jobs in one cluster with release', testJobs, { since: '121bcbef' });
+
+function testJobs(release: Release): void {
+  const orders: readonly (readonly [Build, Build])[] = [
+    [release, 'today'],
+    ['today', release],
+  ];
+
   describeStores((openSite) => {
-    test.each(ORDERS)('%s holds all permits, and %s waits for them', async (first, second) => {
+    test.each(orders)('%s holds all permits, and %s waits for them', async (first, second) => {
       const site = await openSite();
       const { a, b, keyOn } = await startBoth(site, [first, second]);
       const [viaA, viaB] = [jobsAt(a), jobsAt(b)];
@@ -81,8 +84,8 @@ describeRelease(OLD, 'jobs in one cluster with release', () => {
 
     test('a guest of each build calls the entities of both, and posts while no node runs', async () => {
       const site = await openSite();
-      const { a, b, keyOn } = await startBoth(site, [OLD, 'today']);
-      const builds = [OLD, 'today'] as const;
+      const { a, b, keyOn } = await startBoth(site, [release, 'today']);
+      const builds = [release, 'today'] as const;
       const guests = await Promise.all(builds.map((build) => site.startGuest(build, jobsProgram)));
       const [resting, calls] = [keyOn(a), guests.map(jobsAt)];
       for (const jobs of calls) {
@@ -108,7 +111,9 @@ describeRelease(OLD, 'jobs in one cluster with release', () => {
 
   describePostgresSites((openSite) => {
     test('nodes of both builds link through the store', async () => {
-      const { a, b, keyOn } = await startBoth(await openSite(), [OLD, 'today'], { links: 'store' });
+      const { a, b, keyOn } = await startBoth(await openSite(), [release, 'today'], {
+        links: 'store',
+      });
       for (const [caller, owner] of [[a, b] as const, [b, a] as const]) {
         const key = keyOn(owner);
         await jobsAt(caller).create(key);
@@ -117,8 +122,8 @@ describeRelease(OLD, 'jobs in one cluster with release', () => {
     });
   });
 
-  describeSqlite('the commands that the release added', () => {
-    test.each(ORDERS)('work from %s with an entity on %s', async (caller, owner) => {
+  describeSqlite('the commands that 0.2.0 added', () => {
+    test.each(orders)('work from %s with an entity on %s', async (caller, owner) => {
       const site = sqliteSite();
       const node = await site.startApp(owner, 'a', jobsProgram);
       const jobs = jobsAt(node);
@@ -149,4 +154,4 @@ describeRelease(OLD, 'jobs in one cluster with release', () => {
       expect(await jobsAt(await start('staging')).history('j')).toHaveLength(2);
     });
   });
-});
+}

@@ -1,11 +1,12 @@
-/** 0.2.0 and today's build take turns on a store with format 3, limits, progress and sorts. */
+// @module-tag full
+/** A release and today's build take turns on a store with format 3, limits, progress and sorts. */
 import { expect, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import { expectAuditOfJobs, type JobsApp, jobsAt, jobsProgram, postsTaken } from './jobs.ts';
 import type { Build } from './member.ts';
-import { describeRelease } from './release.ts';
+import { describeReleases } from './release.ts';
 import { describeStores, type Site } from './site.ts';
 
-const OLD = '121bcbef';
 /** A killed node keeps its permits for `input` milliseconds. */
 const OPTIONS = { input: 3_000, config: { environment: 'production', leaseMs: 600_000 } };
 
@@ -32,11 +33,13 @@ async function leaveWork(site: Site, app: JobsApp, build: Build, round: number) 
   };
 }
 
-describeRelease(OLD, 'the jobs of release', () => {
+describeReleases('the jobs of release', testJobs, { since: '121bcbef' });
+
+function testJobs(release: Release): void {
   describeStores((openSite) => {
     test('survive an upgrade, a rollback and another upgrade', async () => {
       const site = await openSite();
-      let build: Build = OLD;
+      let build: Build = release;
       let app = await site.startApp(build, 'a', jobsProgram, OPTIONS);
       const deploy = async (next: Build) => {
         await app.kill();
@@ -45,7 +48,7 @@ describeRelease(OLD, 'the jobs of release', () => {
         return jobsAt(app);
       };
 
-      for (const [round, next] of (['today', OLD, 'today'] as const).entries()) {
+      for (const [round, next] of (['today', release, 'today'] as const).entries()) {
         const leaver = build;
         // The three rounds use up the rate, so a further mail has to wait.
         await jobsAt(app).create(`${round}-mail`, -1);
@@ -84,4 +87,4 @@ describeRelease(OLD, 'the jobs of release', () => {
       await expect(stranger).rejects.toThrow('production');
     }, 300_000);
   });
-});
+}

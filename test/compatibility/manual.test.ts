@@ -1,21 +1,23 @@
-/** The manual's programs, the type tests and the HTTP routes of 0.2.0, on today's package. */
+// @module-tag full
+/** The manual's programs, the type tests and the HTTP routes of releases, on today's package. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { transformSync } from 'esbuild';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
-import { type Consumer, installConsumer, packTarball } from '../package/packed.ts';
+import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
+import { type Consumer, installConsumer, packedTarball } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
+import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
-import { describeRelease } from './release.ts';
-
-const OLD = '121bcbef';
-const folder = releaseFolder(OLD);
+import { describeReleases } from './release.ts';
 
 /** The recipes that need no database server. */
 const RECIPES = [
   ...['agent', 'approval', 'child-workflows', 'debounce', 'erasure', 'fan-out', 'pause'],
-  ...['retry', 'saga', 'schedule', 'upgrading', 'webhook'],
+  ...['retry', 'saga', 'schedule', 'webhook'],
 ];
+/** 0.3.0 has these, too. */
+const POSTGRES_RECIPES = ['archive', 'own-tables', 'reports'];
 
 const SERVER = `
   import { createServer } from 'node:http';
@@ -24,23 +26,23 @@ const SERVER = `
   createServer(toNode(api)).listen(port, '127.0.0.1', () => console.log('listening'));`;
 
 /** The first block in this language, on a page of the release, that contains these words. */
-function releasedBlock(page: string, language: string, words = ''): string {
-  const text = readFileSync(join(folder, 'docs', `${page}.md`), 'utf8');
+function blockIn(release: Release, page: string, language: string, words = ''): string {
+  const text = readFileSync(join(releaseFolder(release), 'docs', `${page}.md`), 'utf8');
   const blocks = [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)];
   const [, , code] = blocks.find((each) => each[1] === language && each[2]?.includes(words)) ?? [];
   if (code === undefined) throw new Error(`${page} has no block in ${language} with '${words}'`);
   return code;
 }
 
-describeRelease(OLD, 'the manual of release', () => {
+describeReleases('the manual of release', testManual, { since: '121bcbef' });
+
+function testManual(release: Release): void {
+  const folder = releaseFolder(release);
+  const releasedBlock = (page: string, language: string, words?: string) =>
+    blockIn(release, page, language, words);
   let consumer: Consumer;
   beforeAll(() => {
-    const tarball = packTarball();
-    consumer = installConsumer(tarball.path);
-    tarball.remove();
-    for (const file of ['subscription.mjs', 'payment.mjs']) {
-      consumer.write(file, releasedBlock('machines', 'js', `// ${file}`));
-    }
+    consumer = installConsumer(packedTarball().path, ['pg']);
   });
   afterAll(() => consumer?.remove());
 
@@ -53,30 +55,53 @@ describeRelease(OLD, 'the manual of release', () => {
   }
 
   /** Ignores stderr, where a later release may report more. */
-  async function outputOf(source: string): Promise<string> {
-    const program = start(source);
+  async function outputOf(source: string, env = {}): Promise<string> {
+    const program = start(source, env);
     expect(await program.exit(), program.log).toBe(0);
     return program.stdout;
   }
 
-  test.each(RECIPES)('its recipe %s prints the same', async (name) => {
+  async function expectRecipe(name: string, env = {}): Promise<void> {
     const page = `recipes/${name}`;
-    expect(await outputOf(releasedBlock(page, 'js'))).toBe(releasedBlock(page, 'text'));
-  });
+    const source = releasedBlock(page, release === '121bcbef' ? 'js' : 'ts');
+    const { code } = transformSync(source, { loader: 'ts' });
+    expect(await outputOf(code, env)).toBe(releasedBlock(page, 'text'));
+  }
 
-  test('its sorted list prints the same', async () => {
-    expect(await outputOf(releasedBlock('lists', 'js', 'cups tea'))).toBe('cups tea\n');
-  });
+  test.each(RECIPES)('its recipe %s prints the same', (name) => expectRecipe(name));
 
-  test.each(['SimulatedClock()', 'withDeferred(payment)'])(
-    'its test in plain XState with %s passes',
-    async (words) => expect(await outputOf(releasedBlock('machines', 'js', words))).toBe(''),
-  );
+  if (release === '121bcbef') {
+    beforeAll(() => {
+      for (const file of ['subscription.mjs', 'payment.mjs']) {
+        consumer.write(file, releasedBlock('machines', 'js', `// ${file}`));
+      }
+    });
 
-  test('its scenario of `explore` passes', async () => {
-    const scenario = releasedBlock('explore', 'js', '// subscription.test.mjs');
-    expect(await outputOf(scenario)).toMatch(/^# pass 1$/m);
-  });
+    test('its recipe upgrading prints the same', () => expectRecipe('upgrading'));
+
+    test('its sorted list prints the same', async () => {
+      expect(await outputOf(releasedBlock('lists', 'js', 'cups tea'))).toBe('cups tea\n');
+    });
+
+    test.each(['SimulatedClock()', 'withDeferred(payment)'])(
+      'its test in plain XState with %s passes',
+      async (words) => expect(await outputOf(releasedBlock('machines', 'js', words))).toBe(''),
+    );
+
+    test('its scenario of `explore` passes', async () => {
+      const scenario = releasedBlock('explore', 'js', '// subscription.test.mjs');
+      expect(await outputOf(scenario)).toMatch(/^# pass 1$/m);
+    });
+  } else {
+    describePostgres('on PostgreSQL', () => {
+      test.each(POSTGRES_RECIPES)('its recipe %s prints the same', async (name) => {
+        const server = await PostgresServer.start();
+        onTestFinished(() => server.stop());
+        const { host, user } = server.options;
+        await expectRecipe(name, { PG_URL: `postgres://${user}@/postgres?host=${host}` });
+      });
+    });
+  }
 
   // machine.ts adds to the interface `Kinds`, so it is a program of its own.
   test.each([
@@ -128,4 +153,4 @@ describeRelease(OLD, 'the manual of release', () => {
       { error: { reason: 'unauthenticated', delivered: 'no' } },
     ]);
   });
-});
+}

@@ -119,7 +119,8 @@ export class Member {
     task: (scene: Scene, ...args: TArgs) => TResult,
     ...args: TArgs
   ): Promise<Awaited<TResult>> {
-    if (!this.isRunning) throw new Error(`the process has ended\n${this.#log}`);
+    const ending = this.#process.exitCode ?? this.#process.signalCode;
+    if (ending !== null) throw new Error(`the process has ended with ${ending}\n${this.#log}`);
     this.#tasks += 1;
     const replied = this.#reply(this.#tasks, String(task));
     // A process that ends fails the reply, so the error of the channel adds nothing.

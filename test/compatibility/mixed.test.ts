@@ -6,7 +6,7 @@ import { describeSqlite } from '../support/sqlite.ts';
 import { command } from './command.ts';
 import type { Build, StartedMember } from './member.ts';
 import { expectAuditOfHistories, ordersAt } from './orders.ts';
-import { describeReleases, fullIf } from './release.ts';
+import { describeReleases } from './release.ts';
 import { describeStores, type Site, sqliteSite } from './site.ts';
 
 const PROBES = Array.from({ length: 16 }, (_, index) => `o-${index}`);
@@ -34,9 +34,7 @@ describeReleases('entities in one cluster with release', testEntities, { since: 
 function testEntities(release: Release): void {
   describeStores((openSite) => {
     test('the release starts first, and is killed later', () => shareOrders(release));
-    test('today starts first, and is killed later', { tags: fullIf(release === '1e0283a1') }, () =>
-      shareOrders('today'),
-    );
+    test('today starts first, and is killed later', { tags: 'full' }, () => shareOrders('today'));
 
     async function shareOrders(first: Build): Promise<void> {
       const site = await openSite();
@@ -103,7 +101,7 @@ function testEntities(release: Release): void {
     });
 
     test('lists the same entities in the same order, whichever build answers', {
-      tags: fullIf(release === '1e0283a1'),
+      tags: 'full',
     }, async () => {
       const site = sqliteSite();
       const old = await site.startShop(release, 'a');

@@ -6,7 +6,7 @@ import { run } from '../../campaigns/support/child-process.mjs';
 import type { AppScene } from './app.ts';
 import type { Place } from './kinds.mjs';
 import { folderOf } from './member.ts';
-import { describeRelease, fullIf } from './release.ts';
+import { describeRelease } from './release.ts';
 import { describePostgresSites, type Site, sqliteSite, stop } from './site.ts';
 
 type Sent = { type: string; n: unknown };
@@ -130,7 +130,7 @@ async function rowsOfParcels(site: Site) {
 describePostgresSites((openSite) => {
   for (const type of ['PostgreSQL', 'SQLite']) {
     const name = `a kind moves from ${type} through a kill at each phase, while others send to it`;
-    test(name, { tags: fullIf(type === 'SQLite'), timeout: 300_000 }, async () => {
+    test(name, { tags: 'full', timeout: 300_000 }, async () => {
       const from = type === 'SQLite' ? sqliteSite() : await openSite();
       const to = await openSite();
       const node = await from.startApp('today', 'a', program, { input: to.store });

@@ -1,11 +1,12 @@
+// @module-tag full
 /** A process dies in an inline action, and another release runs what it has left. */
 import { expect, onTestFinished, test } from 'vitest';
-import { releaseFolder } from '../../campaigns/support/release.mjs';
+import { type Release, releaseFolder } from '../../campaigns/support/release.mjs';
 import { ROOT } from '../package/packed.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
-import { describeRelease } from './release.ts';
+import { describeReleases } from './release.ts';
 
 /** A reply to a plain actor is a pending action, too, and its source code is the release's. */
 const PROGRAM = `
@@ -50,23 +51,11 @@ async function expectToContinue(before: string, after: string): Promise<void> {
 }
 
 describePostgres('pending inline actions', () => {
-  describeRelease('121bcbef', 'and the release', () => {
-    test('run after an upgrade', () => expectToContinue(releaseFolder('121bcbef'), ROOT));
-    test('run after a rollback', { tags: 'full' }, () =>
-      expectToContinue(ROOT, releaseFolder('121bcbef')),
-    );
-  });
-
-  describeRelease('1e0283a1', 'and the release', () => {
-    test('run after an upgrade', () => expectToContinue(releaseFolder('1e0283a1'), ROOT));
-    test('run after a rollback', { tags: 'full' }, () =>
-      expectToContinue(ROOT, releaseFolder('1e0283a1')),
-    );
-  });
-
-  describeRelease('66eb89d5', 'and the release', () => {
-    test('run after an upgrade', { tags: 'full' }, () =>
-      expectToContinue(releaseFolder('66eb89d5'), ROOT),
-    );
-  });
+  describeReleases('and the release', testDeploys, { since: '66eb89d5' });
 });
+
+function testDeploys(release: Release): void {
+  test('run after an upgrade', () => expectToContinue(releaseFolder(release), ROOT));
+  if (release === '66eb89d5') return;
+  test('run after a rollback', () => expectToContinue(ROOT, releaseFolder(release)));
+}

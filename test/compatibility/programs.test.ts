@@ -1,3 +1,4 @@
+// @module-tag full
 /** Programs that were written for a release compile and run with today's package. */
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
@@ -6,11 +7,11 @@ import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RELEASES, type Release, releaseFolder } from '../../campaigns/support/release.mjs';
-import { type Consumer, installConsumer, packTarball } from '../package/packed.ts';
+import { type Consumer, installConsumer, packedTarball } from '../package/packed.ts';
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { namesProgram } from './names.ts';
-import { describeReleases, fullIf } from './release.ts';
+import { describeReleases } from './release.ts';
 
 const OLD_NAME = 'chartmesh-release';
 const PACKAGES = [
@@ -55,14 +56,23 @@ function readExamples(folder: string): [name: string, lines: readonly string[]][
   return Object.entries(JSON.parse(runInNewContext(`JSON.stringify(${table})`)));
 }
 
-/** Whether the next release has the same example, which makes the tests of this one redundant. */
+/** Since 0.3.0, the examples lie in a folder for each topic. */
+function examplePath(release: Release, name: string): string | undefined {
+  const folders = ['', 'actors/', 'cluster/', 'entities/', 'keyed-requests/'];
+  return folders
+    .map((each) => `examples/${each}${name}.ts`)
+    .find((path) => existsSync(join(releaseFolder(release), path)));
+}
+
+/** Whether the next release has the same example, which would be the same test again. */
 function isUnchanged(release: Release, name: string): boolean {
   const next = RELEASES[RELEASES.indexOf(release) + 1];
-  const sourceIn = (each: Release) => {
-    const file = join(releaseFolder(each), 'examples', `${name}.ts`);
-    return existsSync(file) ? readFileSync(file, 'utf8') : null;
+  const testIn = (each: Release) => {
+    const path = examplePath(each, name);
+    const lines = new Map(readExamples(releaseFolder(each))).get(name);
+    return path && `${readFileSync(join(releaseFolder(each), path), 'utf8')}${lines}`;
   };
-  return next !== undefined && sourceIn(next) === sourceIn(release);
+  return next !== undefined && testIn(next) === testIn(release);
 }
 
 /** The commands and flags that `chartmesh --help` of a build lists. */
@@ -76,9 +86,7 @@ describeReleases('programs written for release', (release) => {
   const folder = releaseFolder(release);
   let consumer: Consumer;
   beforeAll(() => {
-    const tarball = packTarball();
-    consumer = installConsumer(tarball.path, PACKAGES);
-    tarball.remove();
+    consumer = installConsumer(packedTarball().path, PACKAGES);
     symlinkSync(folder, join(consumer.folder, 'node_modules', OLD_NAME), 'dir');
     const examples = join(consumer.folder, 'examples');
     cpSync(join(folder, 'examples'), examples, { recursive: true });
@@ -88,8 +96,9 @@ describeReleases('programs written for release', (release) => {
         changed.replace(`from '${from}'`, `from '${to}'`);
       consumer.write(`examples/${name}`, ENTRIES.reduce(imports, text));
     }
+    const entryPoints = readExamples(folder).flatMap(([name]) => examplePath(release, name) ?? []);
     buildSync({
-      ...{ absWorkingDir: consumer.folder, entryPoints: ['examples/*.ts'], outdir: 'built' },
+      ...{ absWorkingDir: consumer.folder, entryPoints, entryNames: '[name]', outdir: 'built' },
       ...{ bundle: true, packages: 'external', platform: 'node', format: 'esm' },
     });
   });
@@ -137,7 +146,7 @@ describeReleases('programs written for release', (release) => {
     });
   }
 
-  if (release === '1e0283a1' || release === '121bcbef') {
+  if (existsSync(join(folder, SHOP))) {
     test('compile and pass their tests, like its shop', () => {
       expect(compile(SHOP, `${SHOP}/tsconfig.json`)).toEqual([]);
       consumer.bundle(`${SHOP}/shop.test.ts`, 'built/shop.js', ['chartmesh', 'xstate']);
@@ -150,7 +159,8 @@ describeReleases('programs written for release', (release) => {
   // An example looks for free ports before it listens, and another one may take them meanwhile.
   const retry = { count: 2, condition: /EADDRINUSE/ };
   for (const [name, lines] of readExamples(folder)) {
-    const options = { concurrent: true, retry, tags: fullIf(isUnchanged(release, name)) };
+    if (isUnchanged(release, name)) continue;
+    const options = { concurrent: true, retry };
     test(`behave as before, like its example ${name}`, options, async (context) => {
       const { expect, onTestFinished, skip } = context;
       if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
@@ -159,8 +169,8 @@ describeReleases('programs written for release', (release) => {
       const example = new Program([quiet, join(consumer.folder, 'built', `${name}.js`)]);
       onTestFinished(() => example.dispose());
       expect(await example.exit(), example.log).toBe(0);
-      // The default log of 0.2.0 reports the process that this example kills.
-      const logged = release === '121bcbef' && name === 'orders';
+      // Since 0.2.0, this example has the default log, which reports the process that it kills.
+      const logged = name === 'orders' && RELEASES.indexOf(release) >= RELEASES.indexOf('121bcbef');
       expect(example.stderr).toMatch(logged ? /^chartmesh \[NODE_DOWN] .*\n$/ : /^$/);
       const missing = [...(name === 'orders' ? ORDERS : lines)];
       for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();

@@ -1,3 +1,4 @@
+import type { TestProject } from 'vitest/node';
 import {
   buildRelease,
   RELEASES,
@@ -6,38 +7,30 @@ import {
 } from '../../campaigns/support/release.mjs';
 import { describeUnless } from '../support/describe-unless.ts';
 
-/** Skips the tests and prints the reason if the git history is missing; with CI set they fail. */
-export function describeRelease(
-  release: Release,
-  name: string,
-  tests: () => void,
-  tags: string[] = [],
-): void {
+const PREVIOUS = RELEASES.slice(-1);
+
+/**
+ * Skips the tests and prints the reason if the git history is missing; with CI set they fail. Tests
+ * with any release but the previous one get the tag `full`.
+ */
+export function describeRelease(release: Release, name: string, tests: () => void): void {
+  const tags = PREVIOUS.includes(release) ? [] : ['full'];
   describeUnless(releaseProblem(release), `${name} ${release}`, tests, { tags });
 }
 
-interface Selection {
-  /** The oldest release to test. Default: the first. */
-  readonly since?: Release;
-  /** Releases whose tests get the tag `full`. */
-  readonly full?: readonly Release[];
-}
-
-/** The same tests for each release. */
+/** The same tests for each release, or for those from `since` on. */
 export function describeReleases(
   name: string,
   tests: (release: Release) => void,
-  { since, full = [] }: Selection = {},
+  { since }: { readonly since?: Release } = {},
 ): void {
   for (const release of RELEASES.slice(since ? RELEASES.indexOf(since) : 0)) {
-    describeRelease(release, name, () => tests(release), fullIf(full.includes(release)));
+    describeRelease(release, name, () => tests(release));
   }
 }
 
-/** The tags of a test that the gate may leave to `.ci/run --full`. */
-export const fullIf = (isRedundant: boolean) => (isRedundant ? ['full'] : []);
-
 /** Vitest calls this function once, before the first test of the project. */
-export function setup(): void {
-  for (const release of RELEASES) buildRelease(release);
+export function setup({ globalConfig }: TestProject): void {
+  const needed = globalConfig.tagsFilter?.includes('!full') ? PREVIOUS : RELEASES;
+  for (const release of needed) buildRelease(release);
 }

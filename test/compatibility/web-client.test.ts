@@ -1,3 +1,4 @@
+// @module-tag full
 /** A page that was loaded before the deploy talks to today's handler. */
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { fork, spawn } from '../../campaigns/support/child-process.mjs';
-import { packTarball } from '../package/packed.ts';
+import { packedTarball } from '../package/packed.ts';
 import { buildContainer, type Container } from '../support/container.ts';
 import { type Host, Lab } from '../support/network-lab.ts';
 import { PostgresServer } from '../support/postgres-server.ts';
@@ -54,9 +54,8 @@ describeNetworks('a service in Kubernetes', () => {
   let container: Container;
   let server: PostgresServer;
   beforeAll(async () => {
-    const tarball = packTarball();
+    const tarball = packedTarball();
     container = buildContainer(EXAMPLE, [tarball.path]);
-    tarball.remove();
     server = await PostgresServer.start();
   }, 300_000);
   afterAll(async () => {

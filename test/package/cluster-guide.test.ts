@@ -1,13 +1,13 @@
 /** The commands of docs/cluster/ as they are written, in a project outside the checkout. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { blockOf, filesOf } from '../readme/blocks.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
-import { packTarball, ROOT } from './packed.ts';
+import { packedTarball, ROOT } from './packed.ts';
 
 /** The pages ask for a Node.js that runs TypeScript. */
 const NODE = Reflect.get(process.features, 'typescript')
@@ -35,8 +35,7 @@ async function project(files: Readonly<Record<string, string>>) {
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
   const terminal = new Terminal(folder);
   terminal.env.PATH = `${terminal.env.PATH?.replace(':', `:${dirname(NODE)}:`)}`;
-  const tarball = packTarball();
-  onTestFinished(() => tarball.remove());
+  const tarball = packedTarball();
   const install = blockOf('docs/cluster/membership.md', 'npm init');
   await terminal.run(install.replace(/git\+\S+/, tarball.path));
   return { terminal, folder };

@@ -9,7 +9,7 @@ import { describeNats, NatsServer } from '../support/nats-server.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { COMMANDS_LIMIT_MS, Terminal } from '../support/terminal.ts';
 import { npm } from './managers.ts';
-import { packTarball } from './packed.ts';
+import { packedTarball } from './packed.ts';
 
 const SEED = `
   import { Cluster } from 'chartmesh';
@@ -22,9 +22,8 @@ let folder: string;
 beforeAll(() => {
   folder = mkdtempSync(join(tmpdir(), 'chartmesh-project-'));
   writeFileSync(join(folder, 'package.json'), JSON.stringify({ private: true }));
-  const tarball = packTarball();
+  const tarball = packedTarball();
   npm.add(folder, [tarball.path, 'xstate@5', 'rxjs']);
-  tarball.remove();
 }, COMMANDS_LIMIT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

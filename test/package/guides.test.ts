@@ -2,23 +2,22 @@
 /** Runs the code blocks of docs/guides, and the transaction adapters, with the real frameworks. */
 import { copyFileSync, existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { blockOf, everyBlockOf } from '../readme/blocks.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres } from '../support/postgres-server.ts';
 import { emptyProject } from './empty-project.ts';
 import { frameworkProject, ORDER } from './framework-project.ts';
-import { packTarball, type Tarball } from './packed.ts';
+import { packedTarball, type Tarball } from './packed.ts';
 
 /** The first test installs the frameworks. */
 const LONG = { timeout: 900_000 };
 
 let tarball: Tarball;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
 });
-afterAll(() => tarball?.remove());
 
 /** Each request has its own connection, so that pm2 can pass it to any process. */
 async function get(port: number, path = '/'): Promise<string> {

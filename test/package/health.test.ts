@@ -2,11 +2,11 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { freePort } from '../support/free-port.ts';
 import { emptyProject } from './empty-project.ts';
 import { npm } from './managers.ts';
-import { packTarball } from './packed.ts';
+import { packedTarball } from './packed.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
 const PACKAGES = ['xstate@5.33.4', 'rxjs@7.8.2', 'express@5.3.0', 'fastify@5.12.10'];
@@ -66,8 +66,7 @@ const ANSWERS = [
 ];
 
 test('Express and Fastify answer load balancers', { timeout: INSTALL_TIMEOUT_MS }, async () => {
-  const tarball = packTarball();
-  onTestFinished(() => tarball.remove());
+  const tarball = packedTarball();
   const folder = emptyProject();
   npm.add(folder, [tarball.path, ...PACKAGES]);
   writeFileSync(join(folder, 'servers.mjs'), PROGRAM);

@@ -7,7 +7,7 @@ import { blockOf } from '../readme/blocks.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
 import { installManagers, type Manager, npm, pnpm, yarn, yarnClassic } from './managers.ts';
-import { packTarball, ROOT, type Tarball } from './packed.ts';
+import { packedTarball, ROOT, type Tarball } from './packed.ts';
 import { cloneOfSources } from './sources.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
@@ -17,11 +17,10 @@ const INSTALL_TIMEOUT_MS = 300_000;
 let tarball: Tarball;
 let clone: string;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
   clone = cloneOfSources();
 }, INSTALL_TIMEOUT_MS);
 afterAll(() => {
-  tarball?.remove();
   if (clone) rmSync(clone, { recursive: true, force: true });
 });
 

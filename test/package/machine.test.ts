@@ -2,7 +2,7 @@
 import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Consumer, installConsumer, packTarball, type Tarball } from './packed.ts';
+import { type Consumer, installConsumer, packedTarball, type Tarball } from './packed.ts';
 
 const COUNTER = `
 import { reply } from 'chartmesh/machine';
@@ -75,13 +75,12 @@ reply<unknown, Add>(() => 'one');
 let tarball: Tarball;
 let consumer: Consumer;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
   consumer = installConsumer(tarball.path);
   consumer.write('counter.mjs', COUNTER);
 });
 afterAll(() => {
   consumer?.remove();
-  tarball?.remove();
 });
 
 test('a machine with `reply` bundles for a browser, and runs without any part of Node.js', () => {

@@ -6,14 +6,14 @@ import { createServer, type ServerResponse } from 'node:http';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { everyBlockOf } from '../readme/blocks.ts';
 import { describeBrowser, openBrowser } from '../support/browser.ts';
 import { freePort } from '../support/free-port.ts';
 import { describePostgres } from '../support/postgres-server.ts';
 import { emptyProject } from './empty-project.ts';
 import { frameworkProject } from './framework-project.ts';
-import { packTarball, ROOT, type Tarball } from './packed.ts';
+import { packedTarball, ROOT, type Tarball } from './packed.ts';
 
 const EXAMPLE = join(ROOT, 'examples/next');
 const NEXT = 'node_modules/next/dist/bin/next';
@@ -41,9 +41,8 @@ const CONSOLE = `
 
 let tarball: Tarball;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
 });
-afterAll(() => tarball?.remove());
 
 const read = (file: string) => readFileSync(join(EXAMPLE, file), 'utf8');
 

@@ -2,15 +2,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { installLowestPeers } from './managers.ts';
-import { type Consumer, installConsumer, packTarball, ROOT, type Tarball } from './packed.ts';
+import { type Consumer, installConsumer, packedTarball, ROOT, type Tarball } from './packed.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
 
 let tarball: Tarball;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
 });
-afterAll(() => tarball?.remove());
 
 describe('the tarball', () => {
   test('holds the promised documents, the build, its sources and nothing else', () => {

@@ -1,13 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -22,17 +14,13 @@ export interface Tarball {
   readonly path: string;
   /** Paths inside the package, sorted. */
   readonly files: readonly string[];
-  remove(): void;
 }
 
-/** Packs what was built, as `npm publish` would. */
-export function packTarball(): Tarball {
-  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-pack-'));
-  // `npm test` has just built it, and other tests are starting nodes from it.
-  const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
-  execFileSync('npm', args, { cwd: ROOT });
-  const [name = ''] = readdirSync(folder);
-  const path = join(folder, name);
+/** The package as `npm publish` would upload it. All tests of a run share the file. */
+export function packedTarball(): Tarball {
+  const path = process.env.CHARTMESH_TARBALL;
+  if (path === undefined)
+    throw new Error("add pack.ts to the `globalSetup` of this test's project");
   const listing = execFileSync('tar', ['-tzf', path], { encoding: 'utf8' });
   return {
     path,
@@ -41,7 +29,6 @@ export function packTarball(): Tarball {
       .split('\n')
       .map((line) => line.replace(/^package\//, ''))
       .sort(),
-    remove: () => rmSync(folder, { recursive: true, force: true }),
   };
 }
 

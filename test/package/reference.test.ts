@@ -1,3 +1,4 @@
+// @module-tag full
 /** docs/reference/ matches the comments of the source, and has every export. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';

@@ -1,3 +1,4 @@
+// @module-tag full
 /** The installed package on Bun and Deno, alone and in a cluster with Node.js. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +8,7 @@ import { createTestCluster } from '../../src/testing/index.ts';
 import { CertificateAuthority } from '../support/certificate-authority.ts';
 import { describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
-import { type Consumer, installConsumer, packTarball, ROOT, type Tarball } from './packed.ts';
+import { type Consumer, installConsumer, packedTarball, ROOT, type Tarball } from './packed.ts';
 import { expectNodesMeet } from './two-nodes.ts';
 
 /** `.ci/run` installs both here. Neither may download anything, or send telemetry. */
@@ -60,14 +61,13 @@ await cluster.stop();
 let tarball: Tarball;
 let consumer: Consumer;
 beforeAll(() => {
-  tarball = packTarball();
+  tarball = packedTarball();
   consumer = installConsumer(tarball.path);
   consumer.write('echo.mjs', ECHO);
   consumer.write('counter.mjs', COUNTER);
 });
 afterAll(() => {
   consumer?.remove();
-  tarball?.remove();
 });
 
 async function nodeHere(config: Partial<ClusterConfig>) {

@@ -1,3 +1,4 @@
+// @module-tag full
 /** The site of the manual builds without a dead link, and works in a browser. */
 import { expect, onTestFinished, test } from 'vitest';
 import { deadLinks } from '../../scripts/site/dead-links.mjs';

@@ -7,7 +7,7 @@ import { describeUnless } from '../support/describe-unless.ts';
 import { namespaceProblem } from '../support/network-namespace.ts';
 import { Terminal } from '../support/terminal.ts';
 import { emptyProject } from './empty-project.ts';
-import { packTarball, ROOT } from './packed.ts';
+import { packedTarball, ROOT } from './packed.ts';
 import { cloneOfSources } from './sources.ts';
 
 const steps = {
@@ -40,8 +40,7 @@ const problem = existsSync(NODE) ? namespaceProblem() : 'this Node.js does not r
 
 const SOURCES = {
   tarball: () => {
-    const tarball = packTarball();
-    onTestFinished(() => tarball.remove());
+    const tarball = packedTarball();
     return tarball.path;
   },
   gitUrl: () => {

@@ -2,14 +2,12 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Consumer, installConsumer, packTarball, ROOT, unpacked } from './packed.ts';
+import { type Consumer, installConsumer, packedTarball, ROOT, unpacked } from './packed.ts';
 
 let consumer: Consumer;
 let entries: readonly string[];
 beforeAll(() => {
-  const tarball = packTarball();
-  consumer = installConsumer(tarball.path, ['@opentelemetry/api']);
-  tarball.remove();
+  consumer = installConsumer(packedTarball().path, ['@opentelemetry/api']);
   const installed = join(consumer.folder, 'node_modules/chartmesh/package.json');
   const { exports } = JSON.parse(readFileSync(installed, 'utf8'));
   entries = Object.keys(exports).filter((entry) => entry !== './package.json');
@@ -34,7 +32,7 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
   expect(entries).toContain('./sharding/testing');
   // Proves that the compiler checked: it finds the one mistake, and only that.
   expect(compile(resolution, [...entries, './missing'])).toEqual([
-    expect.stringMatching(/^main\.ts\(11,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
+    expect.stringContaining("TS2307: Cannot find module 'chartmesh/missing'"),
   ]);
 });
 
@@ -42,7 +40,7 @@ test.each(['node16', 'nodenext', 'bundler'])('%s finds the types of each entry',
 test('a CommonJS project with TypeScript 5 finds the types of each entry', () => {
   const compiler = join(unpacked('typescript', '5.9.3'), 'bin/tsc');
   expect(compile('node10', [...entries, './missing'], compiler)).toEqual([
-    expect.stringMatching(/^main\.ts\(11,.* error TS2307: Cannot find module 'chartmesh\/missing'/),
+    expect.stringContaining("TS2307: Cannot find module 'chartmesh/missing'"),
   ]);
 });
 

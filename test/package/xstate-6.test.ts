@@ -3,7 +3,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Consumer, installConsumer, packTarball, ROOT, unpacked } from './packed.ts';
+import { type Consumer, installConsumer, packedTarball, ROOT, unpacked } from './packed.ts';
 
 const INSTALL_TIMEOUT_MS = 300_000;
 const NEEDS = 'chartmesh needs XState 5, from 5.33 on (`npm install xstate@5`)';
@@ -63,7 +63,7 @@ let withSix: Consumer;
 let withBoth: Consumer;
 beforeAll(() => {
   const six = unpacked('xstate', '6.0.0-alpha.52');
-  const tarball = packTarball();
+  const tarball = packedTarball();
   withBoth = installConsumer(tarball.path);
   const peers = join(withBoth.folder, 'peers');
   mkdirSync(peers);
@@ -71,7 +71,6 @@ beforeAll(() => {
   symlinkSync(join(ROOT, 'node_modules/rxjs'), join(peers, 'rxjs'));
   symlinkSync(six, join(withBoth.folder, 'node_modules/xstate-6'));
   withSix = installConsumer(tarball.path, [], peers);
-  tarball.remove();
 }, INSTALL_TIMEOUT_MS);
 afterAll(() => {
   withSix?.remove();

@@ -1,32 +1,81 @@
-// Prints one line about the last runs of tests, from the JSON reports written by vitest in CI. Each
-// test counts once, also if one step has left it to another, or has repeated it.
+// Prints where the gate's time went, and ends with one line that counts its tests. Reads the JSON
+// reports that Vitest has written, one for each run: .tmp/tests-STEP.json or tests-STEP.N.json.
 import { readdirSync, readFileSync } from 'node:fs';
+import { relative } from 'node:path';
 
-const FOLDER = new URL('../.tmp/', import.meta.url);
-const reports = readdirSync(FOLDER)
-  .filter((file) => /^tests(-.+)?\.json$/.test(file))
-  .map((file) => JSON.parse(readFileSync(new URL(file, FOLDER), 'utf8')));
-
+const SLOWEST = 10;
 /** A later status in this list replaces an earlier one. `full` is left to the full gate. */
 const RANKS = ['full', 'skipped', 'passed', 'failed'];
 
-/** By file and place in it: the names of tests need not differ. */
-const tests = new Map();
-for (const { name, assertionResults } of reports.flatMap(({ testResults }) => testResults)) {
-  for (const [index, { status, tags = [] }] of assertionResults.entries()) {
-    const id = `${name} ${index}`;
-    const unrun = tags.includes('full') ? 'full' : 'skipped';
-    const now = status === 'passed' || status === 'failed' ? status : unrun;
-    if (RANKS.indexOf(now) > RANKS.indexOf(tests.get(id))) tests.set(id, now);
+const folder = process.argv[2] ?? '.tmp';
+const reports = readdirSync(folder)
+  .sort()
+  .flatMap((file) => {
+    const [, step] = /^tests-([^.]+).*\.json$/.exec(file) ?? [];
+    return step ? { step, ...JSON.parse(readFileSync(`${folder}/${file}`, 'utf8')) } : [];
+  });
+const runs = reports.flatMap(({ step, testResults }) =>
+  testResults.map(({ name, startTime, endTime, assertionResults }) => ({
+    step,
+    file: relative('.', name),
+    seconds: (endTime - startTime) / 1000,
+    tests: assertionResults,
+  })),
+);
+const hasRun = ({ status }) => status === 'passed' || status === 'failed';
+
+printSlowest();
+printRepeats();
+printCount();
+
+function printSlowest() {
+  for (const step of new Set(runs.map((run) => run.step))) {
+    console.log(`slowest files of ${step}:`);
+    const ofStep = runs.filter((run) => run.step === step && run.tests.some(hasRun));
+    for (const { file, seconds } of ofStep
+      .sort((a, b) => b.seconds - a.seconds)
+      .slice(0, SLOWEST)) {
+      console.log(`${seconds.toFixed(1).padStart(8)} s  ${file}`);
+    }
   }
 }
-const count = (wanted) => [...tests.values()].filter((status) => status === wanted).length;
 
-/** A file with a load error has no tests, and an error outside of all tests fails none. */
-const broken = reports.filter(
-  ({ success, numFailedTests }) => !success && numFailedTests === 0,
-).length;
+/** A file whose tests are divided between two steps by their tags is no repeat. */
+function printRepeats() {
+  const filesBySteps = new Map();
+  for (const file of new Set(runs.map((run) => run.file))) {
+    const ofFile = runs.filter((run) => run.file === file);
+    const repeats = ofFile.filter((run) => ofFile.some((other) => shareTest(run, other)));
+    if (repeats.length === 0) continue;
+    const steps = repeats.map(({ step }) => step).join(', ');
+    filesBySteps.set(steps, [...(filesBySteps.get(steps) ?? []), file]);
+  }
+  if (filesBySteps.size === 0) console.log('no test ran twice');
+  for (const [steps, files] of filesBySteps) {
+    console.log(`ran more than once, in ${steps}:\n  ${files.sort().join(' ')}`);
+  }
+}
 
-console.log(
-  `${count('passed')} passed, ${count('failed') + broken} failed, ${count('skipped')} skipped`,
-);
+function shareTest(run, other) {
+  const isShared = (test, index) => hasRun(test) && hasRun(other.tests[index] ?? {});
+  return run !== other && run.tests.some(isShared);
+}
+
+/** Each test counts once, also if one step has left it to another, or has repeated it. */
+function printCount() {
+  // By file and position in it: the names of tests need not differ.
+  const statuses = new Map();
+  for (const { file, tests } of runs) {
+    for (const [index, test] of tests.entries()) {
+      const id = `${file} ${index}`;
+      const unrun = test.tags?.includes('full') ? 'full' : 'skipped';
+      const now = hasRun(test) ? test.status : unrun;
+      if (RANKS.indexOf(now) > RANKS.indexOf(statuses.get(id))) statuses.set(id, now);
+    }
+  }
+  const count = (wanted) => [...statuses.values()].filter((status) => status === wanted).length;
+  // A file with a load error has no tests, and an error outside of all tests fails none.
+  const broken = reports.filter(({ success, numFailedTests }) => !success && numFailedTests === 0);
+  const failed = count('failed') + broken.length;
+  console.log(`${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`);
+}

@@ -325,12 +325,9 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
   },
 };
 
-/** These searches take over 30 CPU seconds, too long for the ordinary gate. */
-const LONG = ['the shop', 'the second version of the shop'];
-
 describe.each(Object.keys(SCENARIOS))('%s', { timeout: 900_000 }, (name) => {
   test('survives two faults and two choices', {
-    tags: LONG.includes(name) ? 'full' : 'slow',
+    tags: name === 'the fixed tutorial' ? 'slow' : 'full',
   }, async () => {
     expect(await SCENARIOS[name]?.({ faults: 2, choices: 2 })).toMatchObject({ fallback: null });
   });

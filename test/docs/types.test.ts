@@ -8,9 +8,6 @@ import { sourceOf } from './load-source.ts';
 /** These need their framework's packages, so test/package compiles them in real projects. */
 const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md'];
 
-/** This page shows parts of modules. */
-const FRAGMENTS = /^docs\/testing\.md$/;
-
 const WRONG_PAGE = [
   ...['```ts', '// price.ts', 'export const price = 1;', '```'],
   ...['```ts', '// bill.ts', "import { price } from './price.ts';", 'price.toFixed();', '```'],
@@ -23,7 +20,7 @@ const WRONG_SOURCE = [
 ];
 
 test('each example compiles, and an error names its line', { timeout: 300_000 }, async () => {
-  const pages = PAGES.filter((page) => !IN_FRAMEWORKS.includes(page) && !FRAGMENTS.test(page));
+  const pages = PAGES.filter((page) => !IN_FRAMEWORKS.includes(page));
   const sources = readdirSync(new URL('../../src', import.meta.url), { recursive: true })
     .map((name) => `src/${name}`)
     .filter((path) => path.endsWith('.ts'));

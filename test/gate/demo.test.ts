@@ -1,3 +1,4 @@
+// @module-tag full
 import { fileURLToPath } from 'node:url';
 import { afterEach, expect, test } from 'vitest';
 import { Program } from '../support/program.ts';
@@ -45,7 +46,7 @@ test('the demo shows an order that outlives its node, which returns, and a node 
   expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(100);
 });
 
-test('with --transitions the demo also prints each transition', { tags: 'full' }, async () => {
+test('with --transitions the demo also prints each transition', async () => {
   const demo = run(['scripts/demo.mjs', '--transitions']);
   expect(await demo.exit(20_000), demo.log).toBe(0);
   const { stdout } = demo;

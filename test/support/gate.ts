@@ -1,9 +1,8 @@
 /** What differs between `npm test` and the gate. */
 
 /**
- * Chooses how many random cases a test has. `npm test` has few, and the step `cases` of
- * `.ci/run --full` repeats each file that calls this function with all of them.
+ * Chooses how many random cases a test has. `npm test` has few, and `.ci/run --full` has all.
  */
 export function inGate<T>(full: T, short: T): T {
-  return process.env.CHARTMESH_GATE === undefined ? short : full;
+  return process.env.CHARTMESH_GATE ? full : short;
 }

@@ -35,6 +35,7 @@ const OPTIONS = {
   event: TEXT,
   output: TEXT,
   error: TEXT,
+  'idempotency-key': TEXT,
   for: TEXT,
   purge: SWITCH,
   'reset-attempts': SWITCH,
@@ -65,7 +66,7 @@ const OWN_OPTIONS = {
   },
   once: { names: ['once'], commands: 'ask, send and post' },
   event: { names: ['event'], commands: 'retry' },
-  outcome: { names: ['output', 'error'], commands: 'resolve' },
+  outcome: { names: ['output', 'error', 'idempotency-key'], commands: 'resolve' },
   restart: { names: ['restart'], commands: 'retry and backfill' },
   duration: { names: ['for'], commands: 'pause' },
   purge: { names: ['purge'], commands: 'forget' },
@@ -112,7 +113,8 @@ function refuseUnknownOption(args: readonly string[]): void {
 /** Only the last value of these options counts, so a repetition would not do what was meant. */
 export function repeatedFilter({ tokens }: ReturnType<typeof readArguments>): UsageError | null {
   const names = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []));
-  const name = ['state', 'older', 'cause', 'event', 'output', 'error', 'for', 'to'].find(
+  const single = ['state', 'older', 'cause', 'event', 'output', 'error', 'idempotency-key'];
+  const name = [...single, 'for', 'to'].find(
     (each) => names.filter((one) => one === each).length > 1,
   );
   if (name === undefined) return null;

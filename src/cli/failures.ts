@@ -1,5 +1,6 @@
 /** What the program says when a call fails, and its exit codes. */
 
+import { isFromOlderNode } from '../durable/routing/older-node.ts';
 import { EntityError, InvalidEntityOptionError } from '../errors/durable.ts';
 import { textOf } from '../errors/short-text.ts';
 import {
@@ -102,14 +103,6 @@ function hintOf(error: unknown): string | undefined {
   if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
   if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;
   return error instanceof ClusterError ? error.hint : undefined;
-}
-
-/**
- * Released nodes refuse a later request as `not_served`, so only their words tell the two apart.
- */
-function isFromOlderNode(error: unknown): boolean {
-  const isUnserved = error instanceof EntityError && error.reason === 'not_served';
-  return isUnserved && textOf(error.cause).endsWith('its release may be older');
 }
 
 /** Keys come from the users of a service, and must not become commands of a POSIX shell. */

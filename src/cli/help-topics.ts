@@ -223,7 +223,9 @@ it, a command that has timed out is not safe to repeat.
     text: `
 \`retry\` succeeds once the work has started again, so the entity may halt again afterwards.
 An entity that halts before the answer counts as failed. A halted step gets one more
-attempt, or with --reset-attempts all its retries.
+attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is repeated only if
+its error has halted the entity, and only by a retry of that ENTITY without --event,
+--restart or --reset-attempts.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
@@ -258,12 +260,18 @@ With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or -
 input, and is not compared with the type of the step. Pass null for a step without an output.
 With --error the machine takes \`onError\`, with an error for which \`isDefiniteFailure\` passes.
 
+The command resolves only the call whose key it shows, and not a later call of the same step.
+In a script, pass the key that you have looked up as --idempotency-key.
+
+While another step may have had an effect, the entity stays halted, and the command names that
+step. Resolve it too, or use \`retry\` to repeat it.
+
 STEP is the name in setup({ actors }), or the path of one invocation, such as payment/charge.
 The step may be halted, or wait for a retry or a permit. An askEntity or a runEntity can be
 resolved too: its real answer is dropped, and a child that still runs gets its cancel event.
 
 The command exits with 1 and changes nothing if an attempt is running, if STEP is unknown or
-ambiguous, or if the machine throws or has no \`onError\` for the error.
+ambiguous or has another key, or if the machine throws or has no \`onError\` for the error.
 `,
   },
   {

@@ -66,6 +66,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output
   --error TEXT           \`resolve\` ends the step with an error that has this message
+  --idempotency-key KEY  \`resolve\` changes nothing unless the step has this key
   --for TIME             \`pause\` ends by itself after this time, such as 10m
   --input NAME=JSON      \`repair\` sets these fields in a value that its plan names; {} accepts it
   --new-key NAME         \`repair\` gives an invocation or action a new key, which makes a new call

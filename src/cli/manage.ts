@@ -1,5 +1,6 @@
 /** `retry` and `forget`, of one entity or of many. Both need nodes with `guestsMayManage`. */
 import type { AnyEventObject } from 'xstate';
+import { IN_BULK } from '../durable/admin.ts';
 import { preview } from '../errors.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
@@ -28,6 +29,7 @@ export const retry: Command = {
     const retried = event ? `get the event ${preview(event.type)}, if halted` : 'be retried';
     const idle = restart ? 'ran no invocation' : 'needed no retry';
     if (isMany(call)) {
+      const inBulk = { ...request, [IN_BULK]: true };
       return actOnMany(call, {
         will: restart ? 'have their running invocations restarted' : retried,
         idle,
@@ -35,7 +37,7 @@ export const retry: Command = {
         done: restart ? undefined : BEGUN,
         // They run nothing, and whoever restarts what hangs has not looked at their errors.
         sparesHalted: restart && !call.filter.isHalted,
-        on: (handle, key) => handle.retry(key, request),
+        on: (handle, key) => handle.retry(key, inBulk),
       });
     }
     if (target === '') throw new UsageError('name an ENTITY, or pass a filter such as --halted');

@@ -1,6 +1,8 @@
 /** `resolve`: ends a step with the outcome that an operator has found out. */
+import { isStillHalted } from '../durable/entity/still-halted.ts';
 import type { Resolution } from '../durable/resolve.ts';
 import { shortened } from '../errors/short-text.ts';
+import { fieldsOf } from '../fields.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
@@ -23,9 +25,16 @@ export const resolve: Command = {
     const { guest, target, second: step, options, printer } = call;
     const resolution = call.event as Resolution;
     const { ref, handle } = await findEntity(guest, target);
-    await confirm(call, await planOf(call, ref, resolution));
-    await handle.resolve(ref.key, step, resolution, { ...options, by: operatorOf(call) });
-    printer.say([`the step ${step} of ${target} is resolved`], { entity: target, step });
+    const { lines, idempotencyKey } = await planOf(call, ref, resolution);
+    await confirm(call, lines);
+    const by = operatorOf(call);
+    await handle.resolve(ref.key, step, resolution, { ...options, by, idempotencyKey });
+    const done = `the step ${step} of ${target} is resolved`;
+    // The resolution is stored, so a failed read must not fail the command.
+    const { halted: cause } = fieldsOf(await ref.snapshot(options).catch(() => undefined));
+    if (!isStillHalted(cause)) return printer.say([done], { entity: target, step });
+    const halted = (await hiding(call)).text(cause);
+    printer.say([done, halted], { entity: target, step, halted });
   },
 };
 
@@ -33,6 +42,7 @@ async function readResolution({ target, second, flags, around }: BaseCall): Prom
   const { output, error } = flags;
   checkEntity(target, 'resolve');
   if (second === '') throw new UsageError('STEP is empty');
+  if (flags['idempotency-key'] === '') throw new UsageError('--idempotency-key is empty');
   if (output !== undefined && error === undefined) {
     return { output: readJson(await textFor(output, around), 'the output', '{"id":"ch-7"}') };
   }
@@ -44,11 +54,12 @@ async function readResolution({ target, second, flags, around }: BaseCall): Prom
   return { error };
 }
 
+/** The lines that the operator confirms, and the key of the call that they describe. */
 async function planOf(
   call: Call,
   { kind, key }: { readonly kind: string; readonly key: string },
   { output, error }: Resolution,
-): Promise<readonly string[]> {
+): Promise<{ readonly lines: readonly string[]; readonly idempotencyKey: string | undefined }> {
   const { guest, target, second: step, options } = call;
   const [view, hide] = await Promise.all([
     new InventoryReader(guest).show({ machine: `entity:${kind}`, key }, options),
@@ -67,10 +78,13 @@ async function planOf(
   const atPath = all.filter(({ id }) => id === step);
   const [work, other] = atPath.length > 0 ? atPath : all.filter(({ name }) => name === step);
   // The entity refuses a name that is unknown or ambiguous, and lists the right ones.
-  if (work === undefined || other !== undefined) return [plan];
-  if (work.entity === null) return [plan, ...(work.key ? [`idempotency key: ${work.key}`] : [])];
-  const effect = work.isChild
-    ? `The child ${work.entity} gets its cancel event, if it has one, and its output is dropped.`
-    : `The answer of ${work.entity} is dropped, and nothing that it has done is undone.`;
-  return [plan, effect];
+  const only = other === undefined ? work : undefined;
+  const shownKey = only?.entity === null ? only.key : null;
+  const idempotencyKey = call.flags['idempotency-key'] ?? shownKey ?? undefined;
+  const lines = idempotencyKey ? [plan, `idempotency key: ${idempotencyKey}`] : [plan];
+  if (!only?.entity) return { lines, idempotencyKey };
+  const effect = only.isChild
+    ? `The child ${only.entity} gets its cancel event, if it has one, and its output is dropped.`
+    : `The answer of ${only.entity} is dropped, and nothing that it has done is undone.`;
+  return { lines: [...lines, effect], idempotencyKey };
 }

@@ -44,6 +44,12 @@ export interface RetryOptions<TEvent = AnyEventObject> extends AskOptions {
   readonly by?: string | undefined;
 }
 
+/**
+ * The option by which commands and the console mark a `retry` of many entities. Such a retry
+ * repeats no `atMostOnce` step, because nobody has looked at each call.
+ */
+export const IN_BULK = Symbol('in bulk');
+
 export interface ForgetOptions extends AskOptions {
   /**
    * If true, `forget` also deletes the messages that wait in the entity's inbox, and does not keep
@@ -71,6 +77,9 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
    * If the entity halts again before `retry` returns, the call rejects, and no `entity.halted`
    * event is emitted.
    *
+   * Without `event`, `restart` and `resetAttempts`, the call repeats an `atMostOnce` step whose
+   * error has halted the entity. So do not call it in a loop for a kind with such steps.
+   *
    * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
    * the entity's node runs a release that lacks one of the given options.
    */
@@ -83,15 +92,20 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
    * error for which `isDefiniteFailure` passes. The call applies once, and resolves when the new
    * state is stored. In a halted entity, it runs before the inbox, the delays and any attempt.
    *
+   * A halted entity stays halted while another of its steps or promises may have had an effect,
+   * since resuming would repeat that call. The resolution is stored, and `snapshot().halted` names
+   * the other step. Actions and new steps wait until you resolve that step too, or call `retry`.
+   *
    * `step` is the name in `setup({ actors })`, or an `id` from `snapshot().steps` or `questions`.
    * The step may be halted, paused or queued. An `askEntity` or a `runEntity` can be resolved too:
    * its real reply is dropped, and a child that is still running gets its `cancel`.
    *
    * @throws InvalidEntityOptionError; EntityError, after which the entity is as it was. Its reason
-   * is `unexpected` if an attempt is running or the name is unknown or ambiguous, `threw` if the
-   * machine throws or has no `onError` for the error, and `not_served` if the entity's node runs a
-   * release without `resolve`. After `threw`, the running attempts of the entity's other steps are
-   * aborted and repeated, with the same idempotency keys.
+   * is `unexpected` if an attempt is running, the name is unknown or ambiguous, or the step has
+   * another `idempotencyKey`. It is `threw` if the machine throws or has no `onError` for the
+   * error; the running attempts of the entity's other steps are then interrupted, as by a crash. It
+   * is `not_served` if the entity's node runs a release without `resolve`, or runs 0.3.0 and would
+   * repeat another step.
    */
   resolve<const TStep extends string>(
     key: string,
@@ -137,7 +151,8 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const { event, by }: RetryOptions = options;
     const extras = event === undefined ? { restarts, resetsAttempts } : { intervention: { event } };
     if (event !== undefined) checkIntervening(event, restarts || resetsAttempts);
-    const request = { type: 'retry', by: checkBy(by), ...extras } as const;
+    const repeats = !(event !== undefined || restarts || resetsAttempts || IN_BULK in options);
+    const request = { type: 'retry', by: checkBy(by), repeats, ...extras } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
     // Without an options object, `retry` resolves to undefined. With one, it resolves to whether
     // anything was retried or restarted. A node of an earlier release (storage format 1) does not

@@ -8,6 +8,7 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
+import { unknownStepIdsOf } from './executor/logic/step-guards.ts';
 import { unnamedPartsOf } from './executor/logic/unnamed-parts.ts';
 import { type AnyKind, definitionOf, isKind } from './kind.ts';
 import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
@@ -76,7 +77,11 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
   });
   const isUncounted = options.skipFinished && definitionOf(kind).forgetAfterMs !== null;
   const report = expired === 0 || isUncounted ? found : { ...found, expired };
-  const notes = [...unnamedPartsOf(kind.machine, kind.name), ...(isUncounted ? [UNCOUNTED] : [])];
+  const notes = [
+    ...unnamedPartsOf(kind.machine, kind.name),
+    ...unknownStepIdsOf(kind.machine, kind.name),
+    ...(isUncounted ? [UNCOUNTED] : []),
+  ];
   return notes.length === 0 ? report : { ...report, notes };
 }
 

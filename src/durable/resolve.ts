@@ -6,11 +6,18 @@ import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { checkBy, checkKey } from './entity/checked-strings.ts';
+import { checkForOlderNode } from './resolve-on-older-node.ts';
+import { isFromOlderNode } from './routing/older-node.ts';
 import type { Router } from './routing/router.ts';
 
 export interface ResolveOptions extends AskOptions {
   /** Who resolves the step, as recorded in the history. */
   readonly by?: string | undefined;
+  /**
+   * The `key` of the call that you have looked up, from `snapshot().steps`. If the step has another
+   * key by now, as for the next instalment, `resolve` fails as `unexpected` and changes nothing.
+   */
+  readonly idempotencyKey?: string | undefined;
 }
 
 /** How a step has ended: with the value for its `onDone`, or with the message of an error. */
@@ -92,13 +99,28 @@ export async function resolve(
   resolution: unknown,
   options: ResolveOptions = {},
 ): Promise<void> {
-  checkAskOptions(options, 'by');
+  checkAskOptions(options, 'by', 'idempotencyKey');
   if (typeof step !== 'string' || step === '') {
     throw new InvalidEntityOptionError(`resolve() takes the name of a step, got ${preview(step)}`);
   }
-  const intervention = { step, ...resultIn(resolution) };
+  const intervention = { step, ...keyIn(options), ...resultIn(resolution) };
   const command = { type: 'retry', intervention, by: checkBy(options.by) } as const;
-  await router.manage(kind, checkKey(key), command, options);
+  try {
+    await router.manage(kind, checkKey(key), command, options);
+  } catch (error) {
+    if (!isFromOlderNode(error) || error.delivered !== 'no') throw error;
+    const { timeoutMs, signal } = options;
+    const snapshot = await router.snapshot(kind, key, { timeoutMs, signal });
+    checkForOlderNode(`${kind}/${key}`, snapshot, intervention);
+    await router.manage(kind, key, { ...command, isForOlderNode: true }, options);
+  }
+}
+
+function keyIn({ idempotencyKey }: ResolveOptions) {
+  if (idempotencyKey === undefined) return {};
+  if (typeof idempotencyKey === 'string' && idempotencyKey !== '') return { idempotencyKey };
+  const rule = 'idempotencyKey must be the key of a step';
+  throw new InvalidEntityOptionError(`${rule}, got ${preview(idempotencyKey)}`);
 }
 
 function resultIn(resolution: unknown) {

@@ -7,9 +7,11 @@ const STEP_ADVICE = {
       'The attempt may have succeeded anyway: look up its idempotency key, or raise timeoutMs.',
     interrupted:
       'An attempt may have succeeded anyway. ' +
-      'Look for code that exits, blocks the event loop or runs out of memory.',
+      'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory.',
+    not_repeated:
+      'Ask the provider, and record the outcome with `resolve`. To make the call again, `retry` this one entity without options.',
     hand_over:
-      'It runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
+      'Without `atMostOnce`, it runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
     unsettled:
       'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends.',
   },
@@ -21,6 +23,7 @@ export type StepErrorReason = keyof typeof STEP_ADVICE.hints;
 const TEXTS: Record<StepErrorReason, string> = {
   timeout: 'timed out',
   interrupted: 'was interrupted before its result was stored',
+  not_repeated: 'has an unknown outcome, and is not repeated, because the step has `atMostOnce`',
   hand_over: 'was interrupted by the shutdown of its node, after half of `handOverMs`',
   unsettled: 'was aborted and has not ended, so it holds a permit that other steps wait for',
 };
@@ -32,8 +35,8 @@ export class StepError extends ReasonError<StepErrorReason> {
   readonly key: string;
   readonly attempt: number;
 
-  constructor(key: string, attempt: number, reason: StepErrorReason) {
-    super(`Attempt ${attempt} of the step ${key} ${TEXTS[reason]}`, reason, STEP_ADVICE);
+  constructor(key: string, attempt: number, reason: StepErrorReason, options?: ErrorOptions) {
+    super(`Attempt ${attempt} of the step ${key} ${TEXTS[reason]}`, reason, STEP_ADVICE, options);
     this.key = key;
     this.attempt = attempt;
   }
@@ -41,7 +44,7 @@ export class StepError extends ReasonError<StepErrorReason> {
 
 const ABORT_TEXTS = {
   cancelled: 'The step was cancelled: its state was left, or its entity was forgotten',
-  hand_over: 'The node is stopping: the step runs again on the next owner of its entity',
+  hand_over: 'The node is stopping: the step may run again on the next owner of its entity',
   interrupted: 'The attempt was interrupted: the step may run again',
 } as const;
 

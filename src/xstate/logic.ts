@@ -70,11 +70,27 @@ export function transitionSourcesOf(
 }
 
 /** The child of a `spawnChild` action: a name, or the logic itself. Null for other actions. */
-export function spawnedBy(action: unknown): { readonly src: unknown } | null {
+export function spawnedBy(action: unknown): { readonly src: unknown; readonly id: unknown } | null {
   if (typeof action !== 'function' || Reflect.get(action, 'type') !== 'xstate.spawnChild') {
     return null;
   }
-  return { src: Reflect.get(action, 'src') };
+  return { src: Reflect.get(action, 'src'), id: Reflect.get(action, 'id') };
+}
+
+/**
+ * A guard that reads the whole snapshot, in the way of XState's own `stateIn`. An ordinary guard
+ * gets only the context and the event. XState calls `check` in place of the function.
+ */
+export function snapshotGuard(
+  name: string,
+  check: (snapshot: AnyMachineSnapshot) => boolean,
+): () => boolean {
+  const guard = (): boolean => {
+    throw new TypeError(
+      `${name}() cannot be called: use it as a guard, or in and(), or() or not()`,
+    );
+  };
+  return Object.assign(Object.defineProperty(guard, 'name', { value: name }), { check });
 }
 
 /** The guards inside `and`, `or` and `not`. Null for other guards. */

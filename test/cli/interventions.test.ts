@@ -134,7 +134,7 @@ test.each([
   ['retry orders/o --event cancel --restart', '--event cannot be combined with --restart'],
   ['retry --halted --event cancel', 'with --event, name an ENTITY, or a KIND and a filter'],
   ['retry orders/o --event 7', 'an entity takes events: objects with a type'],
-  ['retry orders/o --output 7', '--output and --error are for resolve'],
+  ['retry orders/o --output 7', '--output, --error and --idempotency-key are for resolve'],
   ['post stock pay', 'post takes an entity, such as orders/o-17, got "stock"'],
   ['post orders/o xstate.stop', 'only the machine itself makes events of the type'],
 ])('`%s` is refused before any node is needed', async (line, message) => {

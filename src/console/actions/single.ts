@@ -1,6 +1,7 @@
 /** The actions on one entity. Each is a call of the public API. */
 import * as v from 'valibot';
 import type { RepairPlan } from '../../durable/entity/repair.ts';
+import { isStillHalted } from '../../durable/entity/still-halted.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
@@ -30,13 +31,20 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   const { handle, key } = await entityIn(call);
   const state = await handle.get(key).snapshot();
   if (!state) return GONE;
-  // The step may have ended and begun again, as a call that the user has not looked up.
+  // The step may have ended and begun again, as a call that the user has not looked up. The entity
+  // compares the key too, since that may also happen after this read.
   if ((state.steps?.find(({ id }) => id === step)?.key ?? null) !== idempotencyKey) {
     return { noEffect: 'The step with this idempotency key has already ended.' };
   }
   const outcome = error === undefined ? { output } : { error };
-  await handle.resolve(key, step, outcome, { by: call.user.id });
-  return {};
+  const options = { by: call.user.id, idempotencyKey: idempotencyKey ?? undefined };
+  await handle.resolve(key, step, outcome, options);
+  // The resolution is stored, so a failed read must not fail the action.
+  const after = await handle
+    .get(key)
+    .snapshot()
+    .catch(() => undefined);
+  return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : {};
 }
 
 export async function send(call: Call, body: unknown): Promise<Outcome> {

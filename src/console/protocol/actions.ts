@@ -39,6 +39,8 @@ export interface BatchResult {
 export interface Outcome {
   /** Why the action changed nothing. Missing if it had an effect. */
   readonly noEffect?: string;
+  /** What the user must know about an action that has had its effect. */
+  readonly remark?: string;
 }
 
 interface Difference {

@@ -6,6 +6,8 @@
 import { explainedText, thrownText } from '../../errors/short-text.ts';
 import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import type { Refusal } from '../executor/execution.ts';
+import type { HaltingStep } from '../executor/logic/halt-watch.ts';
+import { withHaltedCall } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { commandNotes, haltNote } from './note-taking.ts';
@@ -20,6 +22,8 @@ import { NO_PARTS } from './stored-entity.ts';
 export interface HaltCause {
   readonly reason: 'halted' | 'unreadable';
   readonly cause: unknown;
+  /** Set if the cause is the error of an `atMostOnce` step. */
+  readonly step?: HaltingStep | null | undefined;
 }
 
 export class Halting {
@@ -42,7 +46,7 @@ export class Halting {
    */
   async mark(): Promise<Result<'halting'>> {
     const { record, queue, host, assignment } = this.#parts;
-    const { reason: status, cause } = this.cause ?? unreachable();
+    const { reason: status, cause, step } = this.cause ?? unreachable();
     // Build the error message to store. For the status `halted`, include the messages of the
     // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
@@ -52,7 +56,12 @@ export class Halting {
     // A `retry` may fail before its first write. The history must show that too.
     const command = queue.isRetrying && status === 'halted' ? queue.firstCall : undefined;
     const retried = command ? commandNotes(command, host) : [];
-    const hasNews = retried.length > 0 && assignment.kind.keepHistoryMs !== null;
+    const known = record.readableEnvelope?.haltedCalls;
+    const haltedCalls = step
+      ? withHaltedCall(known, { path: step.path, error: step.hadNoEffect ? null : halted })
+      : known;
+    const hasNews =
+      haltedCalls !== known || (retried.length > 0 && assignment.kind.keepHistoryMs !== null);
     // Never change the status from `halted` to `unreadable`. An unreadable entity continues by
     // itself once some version of the machine can read it, but a halted one must wait for a
     // `retry`.
@@ -63,7 +72,7 @@ export class Halting {
       // able to read the record.
       await record.rewrite(
         { status, halted, attempts: 0 },
-        { ...NO_PARTS, notes },
+        { ...NO_PARTS, notes, haltedCalls },
         status === 'halted',
       );
       if (command) command.isNoted = true;

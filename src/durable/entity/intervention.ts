@@ -2,19 +2,22 @@
 import type { EventObject } from 'xstate';
 import { fieldsOf } from '../../fields.ts';
 import type { Execution, Refusal } from '../executor/execution.ts';
+import type { StepChoice } from '../executor/resolvable.ts';
 import { checkEvent, InvalidEventError, passSchema } from './event-checks.ts';
 import type { EntityKind } from './kind.ts';
 
-export type Intervention =
-  | { readonly event: EventObject }
-  | { readonly step: string; readonly output: unknown }
-  | { readonly step: string; readonly error: string };
+export type StepIntervention = StepChoice &
+  ({ readonly output: unknown } | { readonly error: string });
+
+export type Intervention = { readonly event: EventObject } | StepIntervention;
 
 /** Validates an intervention that another process has sent. Null if it is malformed. */
 export function readIntervention(sent: unknown): Intervention | null {
-  const { event, step, output, error } = fieldsOf(sent);
-  if (typeof step === 'string')
-    return typeof error === 'string' ? { step, error } : { step, output };
+  const { event, step, output, error, idempotencyKey } = fieldsOf(sent);
+  if (typeof step === 'string') {
+    const choice = { step, ...(typeof idempotencyKey === 'string' && { idempotencyKey }) };
+    return typeof error === 'string' ? { ...choice, error } : { ...choice, output };
+  }
   try {
     checkEvent(event);
     return { event };
@@ -32,10 +35,10 @@ export function intervene(
 ): Refusal | null {
   if (execution.isFinished) return { reason: 'finished', cause: undefined };
   if ('event' in given) return take(execution, given.event, by, kind);
-  if ('output' in given) return execution.resolve(given.step, { output: given.output }, by);
+  if ('output' in given) return execution.resolve(given, { output: given.output }, by);
   // `retryable: false` makes `isDefiniteFailure` pass: the operator knows that the call has failed.
   const error = Object.assign(new Error(given.error), { retryable: false });
-  return execution.resolve(given.step, { error }, by);
+  return execution.resolve(given, { error }, by);
 }
 
 function take(

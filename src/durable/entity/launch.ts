@@ -30,6 +30,8 @@ export function launch(
     readonly gate: AttemptGate;
     readonly claim: NonNullable<PermitSource['claim']>;
     readonly repair: Repair | undefined;
+    /** Whether the `atMostOnce` steps whose errors have halted the entity are repeated. */
+    readonly repeats: boolean;
     /** The trace span of the request that creates the entity. */
     readonly work: Work | undefined;
   },
@@ -78,6 +80,7 @@ export function launch(
     observer: host.observer,
     policies: kind.policies,
     wasHalted,
+    resumption: { calls: envelope?.haltedCalls ?? [], repeats: given.repeats },
     wake,
     delegated,
     answered,

@@ -14,8 +14,10 @@ export interface Row {
   readonly columns: RecordColumns;
 }
 
-/** The columns that `migrateAll` preserves when it rewrites a record. */
-export type Kept = Pick<RecordColumns, 'since' | 'halted'>;
+/** What a write of `migrateAll` or `resolve` preserves, if it does not resume the entity. */
+export interface Kept extends Pick<RecordColumns, 'halted'>, Pick<Envelope, 'haltedCalls'> {
+  readonly since?: number;
+}
 
 export interface RowChange {
   readonly written: Written;
@@ -82,6 +84,7 @@ export function nextRow(
     record: body,
     lastTransition: transitions?.last ?? before?.lastTransition,
     notes: transitions ? undefined : notes,
+    haltedCalls: halted === null ? undefined : (kept?.haltedCalls ?? before?.haltedCalls),
   };
   const bytes = envelopes.write(envelope, written.format);
   const working = isOver ? 'done' : 'active';
@@ -101,7 +104,7 @@ export function nextRow(
   // is a slice of a larger buffer that other records share, and the envelope would keep that
   // whole buffer alive.
   envelope.record =
-    envelope.lastTransition || envelope.notes
+    envelope.lastTransition || envelope.notes || envelope.haltedCalls
       ? envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
   const row = { body: bytes, due: halted === null ? envelope.due : null, columns };

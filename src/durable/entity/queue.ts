@@ -76,8 +76,12 @@ export type AdminCommand =
        * same.
        */
       readonly resetsAttempts?: boolean;
+      /** If true, the `atMostOnce` steps whose errors have halted the entity are repeated. */
+      readonly repeats?: boolean;
       readonly repair?: Repair;
       readonly intervention?: Intervention;
+      /** Sends a resolution in the form that a node of release 0.3.0 accepts. */
+      readonly isForOlderNode?: boolean;
       /** Who has sent the command, as recorded in the history. */
       readonly by?: string | undefined;
     };
@@ -251,6 +255,16 @@ export class Queue {
   get repair(): Repair | undefined {
     const first = this.firstCall;
     return first?.hasBegun ? repairOf(first) : undefined;
+  }
+
+  /**
+   * Whether the `retry` command in progress may repeat `atMostOnce` steps. A command that was sent
+   * again may not, because its first copy may have repeated them already.
+   */
+  get repeatsSteps(): boolean {
+    const first = this.firstCall;
+    if (!first?.hasBegun || first.isRepeated) return false;
+    return first.request.type === 'retry' && first.request.repeats === true;
   }
 
   add(request: Request, caller: Caller | null): void {

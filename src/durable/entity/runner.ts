@@ -18,14 +18,15 @@ import type { EntityParts } from './entity-parts.ts';
 import { isExpired, isOverdue } from './forgetting.ts';
 import type { HaltCause, Halting } from './halting.ts';
 import { isReplacement } from './incoming.ts';
-import { intervene } from './intervention.ts';
+import { runIntervention } from './intervening.ts';
 import { launch } from './launch.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { nextAction, type RunAction, type RunFacts } from './next-action.ts';
+import type { Kept } from './next-row.ts';
 import { commandNotes } from './note-taking.ts';
 import { answered, failed, type Outcome } from './outcome.ts';
 import { type Entry, interventionOf, isGivenUp, type Queue, queueOf, repairOf } from './queue.ts';
-import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
+import { needsRead } from './receipt-lookup.ts';
 import type { Recovery } from './recovery.ts';
 import { refill } from './refill.ts';
 import { MovedError, type StoredEntity } from './stored-entity.ts';
@@ -56,6 +57,13 @@ export interface RunnerOwner {
   acted(): void;
 }
 
+interface Computed {
+  readonly batch: Batch;
+  readonly written: Written | null;
+  /** Set if the entity stays halted after this write, so that its effects must not run. */
+  readonly halt: Kept | undefined;
+}
+
 export class Runner {
   readonly delegated = new DelegatedRequests();
   readonly #parts: EntityParts;
@@ -74,7 +82,7 @@ export class Runner {
   /**
    * The batch and the record to write next. `#compute` sets this field, and `store` consumes it.
    */
-  #computed: { readonly batch: Batch; readonly written: Written | null } | null = null;
+  #computed: Computed | null = null;
   /**
    * The maximum number of entries in the next write. It is halved after a refused write, to find
    * the event that cannot be stored.
@@ -313,7 +321,7 @@ export class Runner {
    * what the machine has done without an entry, such as fired delays. `applied` is the command
    * at the head of the queue, if its intervention has just run.
    */
-  #compute(limit: number, applied?: Entry): Result<'running'> {
+  #compute(limit: number, applied?: Entry, halt?: Kept): Result<'running'> {
     const [queue, record] = [this.#queue, this.#record];
     const batch = new Batch(
       this.#parts.assignment,
@@ -368,7 +376,7 @@ export class Runner {
     const isMarked = this.#recovery.attemptsToStore(this.#execution) === record.attempts;
     if (queue.inFlight === 0 && !execution?.isDirty && isMarked) return 'idle';
     try {
-      this.#computed = { batch, written: execution?.isDirty ? execution.record() : null };
+      this.#computed = { batch, written: execution?.isDirty ? execution.record() : null, halt };
       return 'computed';
     } catch (error) {
       return this.#bisect(batch, error);
@@ -426,7 +434,7 @@ export class Runner {
 
   /** Discards the machine, and notes why the entity must halt. */
   requestHalt(reason: HaltCause['reason'], cause: unknown): 'mustHalt' {
-    this.#halting.cause = { reason, cause };
+    this.#halting.cause = { reason, cause, step: this.#execution?.haltingStep };
     this.#discardBatch();
     return 'mustHalt';
   }
@@ -456,36 +464,13 @@ export class Runner {
     return 'again';
   }
 
-  /**
-   * Runs the step's result or the event that the first entry, a `retry` command, carries. It gets a
-   * write of its own, together with the command's receipt, so that it applies once.
-   */
+  /** Runs the step's result or the event that the first entry, a `retry` command, carries. */
   #intervene(entry: Entry): Result<'running'> {
     const execution = this.#execution;
-    const { request } = entry;
-    if (request.type !== 'retry' || !request.intervention || request.id === null) unreachable();
     if (needsRead(entry, this.#parts, execution)) return 'mustRead';
-    const { id, intervention, by = null } = request;
-    if (execution?.asks.get(id) ?? this.#record.answerTo(id)) {
-      return this.#endIntervention(entry, answered({ value: true }));
-    }
-    if ('event' in intervention && this.#record.halted === null) {
-      return this.#endIntervention(entry, answered({ value: false }));
-    }
-    if (execution === null)
-      return this.#endIntervention(entry, failed('not_found', 'no', undefined));
-    const { assignment } = this.#parts;
-    const refusal = entry.refusal ?? intervene(execution, intervention, by, assignment.kind);
-    if (refusal) return this.#endIntervention(entry, failed(refusal.reason, 'no', refusal.cause));
-    const { clock, form } = this.#host;
-    const remainingMs = Math.max(0, (entry.caller?.givenUpAt ?? 0) - clock.now());
-    const until = clock.wallNow() + remainingMs + DUPLICATE_WINDOW_MS;
-    execution.replies.close(
-      execution.asks.begin({ id, print: null, until, back: null }),
-      form.nothing,
-    );
-    execution.deferred.release();
-    return execution.invalidation ? this.#discardBatch() : this.#compute(0, entry);
+    const result = runIntervention(entry, this.#parts, execution);
+    if ('outcome' in result) return this.#endIntervention(entry, result.outcome);
+    return execution?.invalidation ? this.#discardBatch() : this.#compute(0, entry, result.halt);
   }
 
   /** Ends a command whose intervention has had no effect. A halted entity stays halted. */
@@ -518,6 +503,7 @@ export class Runner {
     return launch(this.#parts.assignment, this.#host, stored, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
+      repeats: this.#queue.repeatsSteps,
       work,
       gate: this.#owner.gate,
       claim: this.#owner.claim,
@@ -551,7 +537,8 @@ export class Runner {
   /** The handler of the state `storing`. */
   async store(): Promise<Result<'storing'>> {
     const [queue, record, { clock }] = [this.#queue, this.#record, this.#host];
-    const { batch, written } = this.#computed ?? unreachable();
+    const computed = this.#computed ?? unreachable();
+    const { batch, written, halt } = computed;
     const [sentAt, wallSentAt] = [clock.now(), clock.wallNow()];
     const [wasStopped, was] = [record.isStopped, record.tag];
     if (batch.parts.ran.length > 0 && !batch.execution?.recovered.hasEffects)
@@ -559,7 +546,7 @@ export class Runner {
     const attempts = this.#recovery.attemptsToStore(this.#execution);
     this.#computed = null;
     try {
-      await this.#write(batch, written, attempts);
+      await this.#write(computed, attempts);
     } catch (error) {
       // `record.tag` has changed, so the write was stored before the entity moved to another node.
       // The write removed the refused messages from the inbox, so the new owner will never see
@@ -582,6 +569,11 @@ export class Runner {
     const opened = batch.commit(queue, written);
     if (written === null) return 'stored';
     this.#startFailure = null;
+    if (halt) {
+      this.discard();
+      this.#host.halted(record.id, new Error(halt.halted ?? ''));
+      return 'stored';
+    }
     if (wasStopped) queue.dropRows(true);
     // After a slow write, confirm that this node still owns the entity before its effects run:
     // another node may have taken over while this process was paused. Measure with the wall clock
@@ -593,10 +585,11 @@ export class Runner {
     return 'stored';
   }
 
-  #write(batch: Batch, written: Written | null, attempts: number): Promise<void> | null {
+  #write({ batch, written, halt }: Computed, attempts: number): Promise<void> | null {
     const record = this.#record;
     if (written && batch.execution) {
-      return record.save(written, batch.execution.generation, attempts, batch.partsWith(written));
+      const parts = batch.partsWith(written);
+      return record.save(written, batch.execution.generation, attempts, parts, halt);
     }
     if (batch.hasParts || attempts !== record.attempts)
       return record.rewrite({ attempts }, batch.parts);

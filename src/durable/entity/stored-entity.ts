@@ -9,6 +9,7 @@ import type { Receipt } from '../executor/asks.ts';
 import type { Written } from '../executor/execution.ts';
 import { deferredQueueOf } from '../record/deferred-queue.ts';
 import type { Envelope } from '../record/envelope.ts';
+import type { HaltedCall } from '../record/halted-calls.ts';
 import type { Outgoing } from '../record/message.ts';
 import { type StoredNote, withNotes } from '../record/notes.ts';
 import { isOnce, isPersistent, typeOfId } from '../record/request-id.ts';
@@ -56,6 +57,8 @@ export interface Parts {
   readonly history?: readonly HistoryRow[] | undefined;
   /** The halts and commands to add to the history, if the kind has one. */
   readonly notes?: readonly StoredNote[] | undefined;
+  /** For `rewrite`: replaces the list in the envelope of a halted entity. */
+  readonly haltedCalls?: readonly HaltedCall[] | undefined;
   /**
    * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
    * with the same input is recognised. Only the write that creates the entity sets it.
@@ -324,13 +327,18 @@ export class StoredEntity {
   ): Promise<void> {
     const row = this.#sameRow();
     const notes = this.#notesWith(parts);
-    const body = notes && row.body ? this.#host.envelopes.withNotes(row.body, notes) : row.body;
+    const { haltedCalls } = parts;
+    const fields = (notes || haltedCalls) && {
+      ...(notes && { notes }),
+      ...(haltedCalls && { haltedCalls }),
+    };
+    const body = fields && row.body ? this.#host.envelopes.withFields(row.body, fields) : row.body;
     const rewritten = {
       body,
       due: isNeverDue ? null : row.due,
       columns: { ...row.columns, ...columns },
     };
-    await this.#write(rewritten, parts, notes ? null : this.#envelope);
+    await this.#write(rewritten, parts, fields ? null : this.#envelope);
   }
 
   /** The stored notes and the new ones. Undefined if there are no new ones, or no history. */

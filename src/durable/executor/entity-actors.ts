@@ -39,6 +39,7 @@ import {
   effectFailed,
   type MachineObserver,
 } from './logic/effects.ts';
+import { HaltWatch, type Resumption } from './logic/halt-watch.ts';
 import { createRoot } from './logic/hosts.ts';
 import { GO_ON } from './logic/invoked-state.ts';
 import { isActor, isOutside, outward } from './logic/outward.ts';
@@ -75,6 +76,7 @@ export interface ActorsHost {
    * attempt. With this flag, it gets one more attempt.
    */
   readonly wasHalted: boolean;
+  readonly resumption?: Resumption | undefined;
   /** The entity's own reference, which replaces its root actor in outgoing messages. */
   readonly self: EntityRef;
   /** Whether to check every transition and action for mutations of the context. */
@@ -184,7 +186,8 @@ export class EntityActors implements EffectHost {
   isInputStopped = false;
   openAttempts = 0;
   abortCause: AbortCause = 'cancelled';
-  readonly gate: AttemptGate;
+  gate: AttemptGate;
+  readonly halts: HaltWatch;
   readonly attempts: RunningAttempts;
   readonly tree: ActorTree;
   readonly effects: EffectQueue;
@@ -207,6 +210,7 @@ export class EntityActors implements EffectHost {
     this.#host = host;
     this.gate = host.gate ?? new AttemptGate(host.clock);
     this.attempts = host.attempts ?? new RunningAttempts(host.clock);
+    this.halts = new HaltWatch(host.resumption);
     this.#keys = keys;
     this.#owner = owner;
     this.#counter = stored?.counter ?? 0;
@@ -226,7 +230,12 @@ export class EntityActors implements EffectHost {
     );
     this.tree = new ActorTree(root);
     host.created?.(root, stored);
-    root.subscribe({ error: (error) => owner.threw(error) });
+    root.subscribe({
+      error: (error) => {
+        this.halts.machineFailed(error);
+        owner.threw(error);
+      },
+    });
   }
 
   /**
@@ -295,6 +304,12 @@ export class EntityActors implements EffectHost {
       const from = this.pathOf(actor);
       return from ? { id, from } : [];
     });
+  }
+
+  /** Lets no further attempt of this entity start, and leaves the gate of its shard as it is. */
+  closeGate(): void {
+    this.gate = new AttemptGate(this.clock);
+    this.gate.close();
   }
 
   /** Discards the effects that have not run, and signals running code to stop. */

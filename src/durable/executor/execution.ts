@@ -17,6 +17,7 @@ import type {
   StoredRequest,
 } from '../record/entity-record.ts';
 import type { RecordFormat } from '../record/envelope.ts';
+import type { HaltedCall } from '../record/halted-calls.ts';
 import { answerTo, type Outgoing } from '../record/message.ts';
 import { forwardedId } from '../record/request-id.ts';
 import {
@@ -33,6 +34,7 @@ import { DeferredEvents } from './deferred-events.ts';
 import { type ActorsHost, type ActorsOwner, EntityActors } from './entity-actors.ts';
 import { awaitsAnswer, giveAnswer } from './logic/ask-logic.ts';
 import type { EntityReplyTo } from './logic/entity-reply-to.ts';
+import type { HaltingStep } from './logic/halt-watch.ts';
 import { type InvocationResult, RESOLVED } from './logic/invoked-state.ts';
 import type { PreparedMachine } from './logic/prepare-machine.ts';
 import { STEP_EVENT } from './logic/step-attempt.ts';
@@ -40,13 +42,14 @@ import { halts, loss, unreadable } from './migration/incompatibilities.ts';
 import type { Reconciliation } from './migration/reconcile.ts';
 import { scheduleWarning } from './migration/schedules.ts';
 import { NestedRequests } from './nested-requests.ts';
+import { OpenCalls } from './open-calls.ts';
 import { type MessagesHost, OutgoingMessages } from './outgoing-messages.ts';
 import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
 import type { RecordForm, ReferenceResolver } from './record-form.ts';
 import { RecoveredWork } from './recovered-work.ts';
 import type { Refusal } from './refusal.ts';
 import { Replies, type RepliesHost } from './replies.ts';
-import { resolvableIn } from './resolvable.ts';
+import { resolvableIn, type StepChoice } from './resolvable.ts';
 import { startWork } from './restore.ts';
 import type { Tracing } from './tracing.ts';
 import type { TransitionLog, Transitions } from './transition-log.ts';
@@ -315,6 +318,25 @@ export class Execution implements ActorsOwner {
     }
   }
 
+  /**
+   * Prepares a record that is stored without resuming its halted entity. The steps that were about
+   * to start are queued again, since a stored attempt would count as one that may have run.
+   */
+  holdAttempts(): void {
+    this.stopInput();
+    this.#actors.closeGate();
+    this.handOverAttempts();
+  }
+
+  openCalls(known: readonly HaltedCall[] | undefined): OpenCalls {
+    return new OpenCalls(this.#actors.tree, known);
+  }
+
+  /** The `atMostOnce` step whose unhandled error has invalidated this execution, if any. */
+  get haltingStep(): HaltingStep | null {
+    return this.#actors.halts.haltingStep;
+  }
+
   /** Resets the retry count of every step. Returns false if the entity has no running step. */
   resetAttempts(): boolean {
     const steps = this.#actors.tree.running((actor) => 'step' in actor.getSnapshot());
@@ -429,8 +451,8 @@ export class Execution implements ActorsOwner {
    * Ends the invocation with this name or path, as an operator has decided. Returns the refusal if
    * there is no such invocation that waits, or if the machine throws.
    */
-  resolve(name: string, result: InvocationResult, by: string | null): Refusal | null {
-    const found = resolvableIn(this.#actors.tree, name);
+  resolve(choice: StepChoice, result: InvocationResult, by: string | null): Refusal | null {
+    const found = resolvableIn(this.#actors.tree, choice);
     if (found instanceof Error) return { reason: 'unexpected', cause: found };
     this.#end(found, by, () => found.send({ type: RESOLVED, data: result }));
     return this.invalidation;

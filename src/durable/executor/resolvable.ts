@@ -9,11 +9,19 @@ import { latestAttempts } from './logic/step-attempt.ts';
 /** The number of paths that an error lists. An entity may have hundreds of invocations. */
 const MAX_LISTED = 10;
 
+export interface StepChoice {
+  /** The invocation's path, or its name in `setup`. */
+  readonly step: string;
+  /** The key that the invocation must have, so that a later call of the same step is left alone. */
+  readonly idempotencyKey?: string | undefined;
+}
+
 /**
  * Returns the invocation with this path, or else the only one with this name in `setup`. Returns an
  * error if there is none, or if its code is running and so may still produce another result.
  */
-export function resolvableIn(tree: ActorTree, name: string): AnyActorRef | Error {
+export function resolvableIn(tree: ActorTree, choice: StepChoice): AnyActorRef | Error {
+  const { step: name, idempotencyKey } = choice;
   const pathOf = (actor: AnyActorRef) => tree.pathOf(actor)?.join('/');
   const listOf = (actors: readonly AnyActorRef[]) =>
     actors
@@ -34,8 +42,20 @@ export function resolvableIn(tree: ActorTree, name: string): AnyActorRef | Error
     const count = `${found.length} steps are named ${preview(name)}`;
     return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
   }
+  const { key } = only.getSnapshot();
+  if (idempotencyKey !== undefined && key !== idempotencyKey) {
+    return otherKeyError(name, key, idempotencyKey);
+  }
   if (!isRunning(only)) return only;
   return new Error(`an attempt of ${preview(name)} is running: wait until it has ended`);
+}
+
+/** `key` is undefined if the step is unknown. */
+export function otherKeyError(step: string, key: string | undefined, expected: string): Error {
+  const has =
+    key === undefined ? 'no idempotency key' : `the idempotency key ${JSON.stringify(key)}`;
+  const advice = 'that call may have ended, so look at the entity again';
+  return new Error(`${preview(step)} has ${has}, and not ${JSON.stringify(expected)}: ${advice}`);
 }
 
 /** A restored step may have the status `running`, although its attempt ended with its process. */

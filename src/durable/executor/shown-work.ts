@@ -56,6 +56,8 @@ function withoutBookkeeping({
   uncounted: _u,
   hasAdvanced: _a,
   queuedAt: _q,
+  repeatableAfter: _r,
+  wasPromise: _w,
   ...shown
 }: StoredStep): StepProgress {
   return shown;

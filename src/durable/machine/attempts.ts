@@ -21,7 +21,7 @@ export interface StepArgs<TInput, TProgress = unknown> {
   /**
    * Aborted when the attempt has to end. `signal.reason.reason` says why: `timeout`, `cancelled`,
    * `hand_over` (the node is stopping) or `interrupted`. After `cancelled`, no further attempt
-   * follows. After the other reasons, another attempt may follow.
+   * follows. After the other reasons, another attempt may follow, unless the step has `atMostOnce`.
    *
    * `interrupted` means that the node has had to drop the running machine, as when it has lost its
    * lease or the machine has thrown. After `interrupted` and `hand_over` there is no backoff.
@@ -56,6 +56,7 @@ export interface StepRules {
   /** Computes the idempotency key. Without it, each invocation gets a generated key. */
   readonly key?: ((args: { readonly input: unknown }) => string) | undefined;
   readonly retries: number;
+  readonly atMostOnce: boolean;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly timeoutMs: number;
@@ -142,8 +143,17 @@ export function runAttempt<TTimer>(
  * number of attempts so far that count against `retries`. For example, an attempt that was aborted
  * because the entity moved to another node does not count.
  */
-export function isLastError({ retries }: StepRules, counted: number, error: unknown): boolean {
-  return counted > retries || fieldsOf(error).retryable === false;
+export function isLastError(rules: StepRules, counted: number, error: unknown): boolean {
+  if (rules.atMostOnce && !hadNoEffect(error)) return true;
+  return counted > rules.retries || fieldsOf(error).retryable === false;
+}
+
+/**
+ * Whether the error says that its attempt has had no effect. `retryable: true` does not say that:
+ * a gateway's timeout is worth a retry, and the provider may still have acted.
+ */
+export function hadNoEffect(error: unknown): boolean {
+  return fieldsOf(error).delivered === 'no';
 }
 
 /**

@@ -5,6 +5,7 @@
  */
 import { type AnyActorLogic, fromPromise, type PromiseActorLogic } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';
+import { StepError } from '../../errors/steps.ts';
 import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -22,6 +23,7 @@ import {
 } from './attempts.ts';
 import { type AnyLimit, isLimit } from './limit.ts';
 import { LocalPermits } from './local-permits.ts';
+import { unattempted } from './no-attempt.ts';
 import { type Permits, Ticket } from './permits.ts';
 import { checkedPriority, ownKeyOf, positionOf } from './step-key.ts';
 
@@ -39,6 +41,27 @@ export interface StepOptions<TInput = unknown> {
    * up. Default: 10.
    */
   readonly retries?: number | undefined;
+  /**
+   * If true, a call whose outcome is unknown is never repeated. Choose it for a provider without
+   * idempotency keys, if a missing effect is better than a second one. Default: false.
+   *
+   * - An attempt that throws or times out ends the step, and `onError` gets its error. Only an
+   *   error with `delivered: 'no'` says that nothing has happened, and is retried within `retries`.
+   * - After a crash, a deploy, a lost lease, a halt or `retry` with `restart`, `onError` gets a
+   *   `StepError` with the reason `interrupted`. The call may have been made, may still be under
+   *   way, or may never have begun.
+   * - Without a matching `onError`, the entity halts. `retry` of that one entity, without `event`,
+   *   `restart` or `resetAttempts`, then repeats the step on purpose. It repeats no step whose
+   *   error has not halted the entity. After `repair`, a bulk retry or any other `retry`, the step
+   *   fails with the reason `not_repeated`.
+   * - A stored promise, or a step that has been attempted, fails with `not_repeated` when a deploy
+   *   gives it this option. Raise the kind's `version` in that deploy, so that a node with the
+   *   previous machine cannot take over a call and repeat it.
+   * - In plain XState, a step that is restored from a persisted snapshot fails as `interrupted`.
+   *
+   * The guarantee is for one invocation. A machine that enters the state again makes a new call.
+   */
+  readonly atMostOnce?: boolean | undefined;
   /**
    * The backoff before the first retry. It doubles each time, with jitter. The jitter shortens each
    * backoff after the first by up to a quarter. Default: a second.
@@ -94,7 +117,7 @@ const RULES = Symbol.for('chartmesh.step');
  * `onError` handles it, so that an invalid API key does not pass for a declined card. Without a
  * matching `onError`, the last error halts the entity.
  *
- * An attempt is repeated without backoff, even with `retries: 0`, in these cases:
+ * Without `atMostOnce`, an attempt is repeated at once, even with `retries: 0`, in these cases:
  *
  * - Its process dies, or its node loses its lease.
  * - Its machine throws, or reaches a state that cannot be stored, before the result is stored.
@@ -141,13 +164,21 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
   const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
   const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
+    if (rules.atMostOnce && !unattempted.has(self)) throw new StepError(key, 1, 'interrupted');
     const clock = clockOf(self);
     const permits = plainPermitsOf(rules, clock);
-    return (await runWithRetries(rules, permits, clock, { input, key, signal })) as TOutput;
+    const attempt = (args: StepArgs<unknown>) => {
+      unattempted.delete(self);
+      return rules.run(args);
+    };
+    const args = { input, key, signal };
+    return (await runWithRetries({ ...rules, run: attempt }, permits, clock, args)) as TOutput;
   });
   // Put the idempotency key into the snapshot, so that it survives XState's persist and restore.
-  const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) =>
-    Object.assign(logic.getInitialSnapshot(scope, input), { key: plainKey() });
+  const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) => {
+    unattempted.add(scope.self);
+    return Object.assign(logic.getInitialSnapshot(scope, input), { key: plainKey() });
+  };
   return Object.assign({}, logic, { getInitialSnapshot, [RULES]: rules });
 }
 
@@ -234,7 +265,7 @@ const DELAY_RULE = [
 ] as const;
 
 const NUMBERS: Record<
-  Exclude<keyof StepOptions, 'key' | 'group' | 'limit' | 'priority'>,
+  Exclude<keyof StepOptions, 'key' | 'atMostOnce' | 'group' | 'limit' | 'priority'>,
   readonly [(value: number) => boolean, string]
 > = {
   retries: [(count) => isCount(count) && count >= 0, 'from 0, without a fraction'],
@@ -249,7 +280,7 @@ function checked(options: StepOptions): StepOptions {
   if (typeof options !== 'object' || options === null) {
     throw new InvalidArgumentError(`the options of step are an object, got ${preview(options)}`);
   }
-  const names = ['key', ...Object.keys(NUMBERS), 'limit', 'group', 'priority'];
+  const names = ['key', ...Object.keys(NUMBERS), 'limit', 'group', 'priority', 'atMostOnce'];
   const unknown = unknownName(Object.keys(options), names);
   if (unknown !== null) throw new InvalidArgumentError(`step has an ${unknown}`);
   for (const name of ['key', 'group'] as const) {
@@ -261,6 +292,11 @@ function checked(options: StepOptions): StepOptions {
     const value = fieldsOf(options)[name];
     if (value === undefined || (typeof value === 'number' && isValid(value))) continue;
     throw new InvalidArgumentError(`${name} must be a number ${rule}, got ${preview(value)}`, name);
+  }
+  const { atMostOnce = false } = options;
+  if (typeof atMostOnce !== 'boolean') {
+    const reason = `atMostOnce must be true or false, got ${preview(atMostOnce)}`;
+    throw new InvalidArgumentError(reason, 'atMostOnce');
   }
   checkQueueing(options);
   return options;
@@ -298,6 +334,7 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
     group,
     priority,
     retries = STEPS.retries,
+    atMostOnce = false,
     minDelayMs = Math.min(STEPS.minDelayMs, options.maxDelayMs ?? STEPS.minDelayMs),
     maxDelayMs = Math.max(STEPS.maxDelayMs, minDelayMs),
     timeoutMs = STEPS.timeoutMs,
@@ -306,7 +343,7 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   } = options;
   if (maxDelayMs >= minDelayMs) {
     const queueing = { concurrency, limit, group, priority };
-    return { key, retries, minDelayMs, maxDelayMs, timeoutMs, reportMs, ...queueing };
+    return { key, retries, atMostOnce, minDelayMs, maxDelayMs, timeoutMs, reportMs, ...queueing };
   }
   const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
   throw new InvalidArgumentError(reason, 'maxDelayMs');

@@ -25,8 +25,8 @@ export interface StoredActor {
    */
   readonly key?: string;
   /**
-   * The retry state, if the actor is a `step()`. The field is missing until the first attempt is
-   * queued. The step's other fields are the same as those of a promise actor.
+   * The retry state, if the actor is a `step()`. The step's other fields are the same as those of a
+   * promise actor.
    */
   readonly step?: StoredStep;
   /**
@@ -80,6 +80,14 @@ export interface StoredStep extends StepProgress {
    * `limit` or `concurrency` has this.
    */
   readonly queuedAt?: number;
+  /**
+   * The attempt after which an `atMostOnce` step may start another: it has had no effect, or an
+   * operator has ordered its repetition. It is a number, so that it expires when an older release
+   * makes an attempt and copies the field.
+   */
+  readonly repeatableAfter?: number;
+  /** True if the step was stored as a promise, which may have run without an attempt number. */
+  readonly wasPromise?: true;
 }
 
 /** The states that each history state remembers, keyed by its id. */

@@ -7,6 +7,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
+import type { HaltedCall } from './halted-calls.ts';
 import type { StoredNote } from './notes.ts';
 import { RecordCodec } from './record-codec.ts';
 
@@ -16,7 +17,7 @@ import { RecordCodec } from './record-codec.ts';
  *
  * An envelope is the array `[format, version, inputHash, isOver, state, since, due, record]`. An
  * entity with a history or a feed appends the `seq` and `at` of its last transition, and then its
- * notes, if it has any.
+ * notes, if it has any. A halted entity may append a list of calls (`halted-calls.ts`) after them.
  * - Format 1 is only read. It has a copy of the column `halted` in place of `inputHash`.
  * - Format 2 is the normal one.
  * - Format 3 has the layout of format 2, and marks a record with deferred events. A release that
@@ -60,6 +61,8 @@ export interface Envelope {
   readonly lastTransition?: LastTransition | undefined;
   /** The notes since the latest transition. Earlier releases drop them when they write. */
   readonly notes?: readonly StoredNote[] | undefined;
+  /** Only for a halted entity. Earlier releases drop the list when they write. */
+  readonly haltedCalls?: readonly HaltedCall[] | undefined;
 }
 
 export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
@@ -70,9 +73,14 @@ export class EnvelopeCodec {
   write(envelope: Envelope, format: RecordFormat): Uint8Array {
     const { version, inputHash, isOver, state, since, due, record, lastTransition } = envelope;
     const parts: unknown[] = [format, version, inputHash, isOver, state, since, due, record];
-    if (envelope.notes) parts.push(lastTransition?.seq, lastTransition?.at, envelope.notes);
-    else if (lastTransition) parts.push(lastTransition.seq, lastTransition.at);
-    return this.#codec.write(parts);
+    const trailing = [
+      lastTransition?.seq,
+      lastTransition?.at,
+      envelope.notes,
+      envelope.haltedCalls,
+    ];
+    while (trailing.length > 0 && trailing.at(-1) === undefined) trailing.pop();
+    return this.#codec.write(parts.concat(trailing));
   }
 
   /**
@@ -83,13 +91,15 @@ export class EnvelopeCodec {
   read(bytes: Uint8Array): Envelope {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
-    const [format, version, hash, isOver, state, since, due, record, seq, at, notes] = list;
+    const [format, version, hash, isOver, state, since, due, record, ...trailing] = list;
+    const [seq, at, notes, haltedCalls] = trailing;
     if (!READABLE_FORMATS.includes(format) || !(record instanceof Uint8Array)) {
       throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2, 3 or 4`);
     }
     const inputHash = format === 1 ? null : hash;
     const lastTransition = seq === undefined ? undefined : { seq, at };
-    return { version, inputHash, isOver, state, since, due, record, lastTransition, notes };
+    const optional = { lastTransition, notes, haltedCalls };
+    return { version, inputHash, isOver, state, since, due, record, ...optional };
   }
 
   /** The format of readable bytes. */
@@ -97,9 +107,9 @@ export class EnvelopeCodec {
     return (this.#codec.read(bytes) as readonly [RecordFormat | 1])[0];
   }
 
-  /** Replaces the notes in readable bytes. Format 1 has no place for notes, and stays unchanged. */
-  withNotes(bytes: Uint8Array, notes: readonly StoredNote[]): Uint8Array {
+  /** Replaces these fields in readable bytes. Format 1 has no place for them, and is unchanged. */
+  withFields(bytes: Uint8Array, fields: Pick<Envelope, 'notes' | 'haltedCalls'>): Uint8Array {
     const format = this.formatOf(bytes);
-    return format === 1 ? bytes : this.write({ ...this.read(bytes), notes }, format);
+    return format === 1 ? bytes : this.write({ ...this.read(bytes), ...fields }, format);
   }
 }

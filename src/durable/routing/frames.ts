@@ -254,7 +254,8 @@ export function writeRequest(
     case 'retry':
       wire.push(request.repair ?? request.intervention ?? null, request.id);
       wire.push(request.restarts || null, timeoutMs);
-      if (request.by !== undefined) wire.push(request.by);
+      if (request.repeats) wire.push(request.by ?? null, true, null, isRepeated);
+      else if (request.by !== undefined) wire.push(request.by);
       break;
     case 'forget':
       wire.push(null, request.id, null, timeoutMs);
@@ -273,7 +274,9 @@ function wireTypeOf(request: EntityRequest): string {
   if (request.type === 'result') return 'next';
   if (request.type === 'ask' && request.expect !== undefined) return 'askIf';
   if (isReplacing(request)) return 'replace';
-  if (request.type === 'retry' && request.intervention) return 'intervene';
+  if (request.type === 'retry' && request.intervention) {
+    return 'step' in request.intervention && !request.isForOlderNode ? 'resolve' : 'intervene';
+  }
   if (request.type === 'forget' && request.purges) return 'purge';
   if (request.type === 'retry' && request.repair) return 'repair';
   if (request.type === 'retry' && request.resetsAttempts) return 'resetAttempts';
@@ -301,8 +304,9 @@ export function readRequest(wire: readonly unknown[]): RequestFrame | null {
 
 function readContent(type: unknown, content: readonly unknown[]): EntityRequest | null {
   const [first, id, third, fourth, acknowledged, isStored, trace, , callId, by, expect] = content;
-  // A `retry` command has its author where an event has its acknowledgements.
+  // A `retry` command has `by` and `repeats` where an event has `acknowledged` and `isStored`.
   const author = isString(acknowledged) && { by: acknowledged };
+  const repeats = isStored === true && { repeats: true };
   switch (type) {
     case 'ask':
     case 'askIf':
@@ -327,7 +331,8 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
     case 'read':
       return { type };
     case 'retry':
-      return { type, id: isString(id) ? id : null, ...author };
+      return { type, id: isString(id) ? id : null, ...author, ...repeats };
+    case 'resolve':
     case 'intervene': {
       const intervention = readIntervention(first);
       return intervention && isString(id) ? { type: 'retry', id, intervention, ...author } : null;

@@ -143,3 +143,33 @@ test('xstate/graph walks a machine with all of them, and runs no step', () => {
   const states = getShortestPaths(machine).map(({ state }) => state.value);
   expect([states, runs]).toEqual([['waiting', 'holding', 'charging', 'paid', 'released'], 0]);
 });
+
+test("a step with atMostOnce retries only an error with delivered: 'no'", async () => {
+  const clock = new SimulatedClock();
+  const run = async ({ attempt }: StepArgs<unknown>) => {
+    throw Object.assign(new Error(`no. ${attempt}`), attempt === 1 && { delivered: 'no' });
+  };
+  const actor = started(step(run, { atMostOnce: true }), { clock });
+  for (let second = 0; second < 5; second += 1) {
+    await tick();
+    clock.increment(1_000);
+  }
+  expect(actor.getSnapshot().error).toEqual(new Error('no. 2'));
+});
+
+test('a restored step with atMostOnce fails without another call', async () => {
+  let calls = 0;
+  const logic = step(() => new Promise(() => ++calls), { atMostOnce: true });
+  const clock = new SimulatedClock();
+  const snapshot = JSON.parse(JSON.stringify(started(logic, { clock }).getPersistedSnapshot()));
+  const restored = started(logic, { clock, snapshot });
+  await tick();
+  expect(calls).toBe(1);
+  expect(restored.getSnapshot().error).toMatchObject({ reason: 'interrupted', key: snapshot.key });
+});
+
+test('atMostOnce must be a boolean', () => {
+  expect(() => step(async () => {}, { atMostOnce: 'yes' as never })).toThrow(
+    'atMostOnce must be true or false, got "yes"',
+  );
+});

@@ -77,9 +77,9 @@ export function Dialog(props: Props) {
 }
 
 /** Returns `report`. @throws Error if the action has changed nothing, which the dialog shows */
-export function reported({ noEffect }: Outcome, report: string): string {
+export function reported({ noEffect, remark }: Outcome, report: string): string {
   if (noEffect !== undefined) throw new Error(noEffect);
-  return report;
+  return remark === undefined ? report : `${report} ${remark}`;
 }
 
 export function JsonField(props: { name: string; label: string; example: string }) {

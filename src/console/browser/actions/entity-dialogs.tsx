@@ -37,7 +37,8 @@ export function RetryDialog({ entity, error }: { entity: Entity; error: string }
       <p class="callout alarm">{error}</p>
       <p>
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
-        it halts again.
+        it halts again. An <code>atMostOnce</code> step that has halted it is called again, unless
+        you reset its attempts.
       </p>
       <RetryFields />
     </Dialog>

@@ -10,15 +10,23 @@
  *                                  ▲         │
  *                                  └ paused ◀┘
  *
- * The number of an attempt is stored before that attempt starts.
+ * The number of an attempt is stored before that attempt starts. So a restored step knows whether
+ * it may have run, which is all that `atMostOnce` needs.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyActorScope } from 'xstate';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
+import { fieldsOf } from '../../../fields.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
-import { isLastError, isLimited, retryDelayMs, type StepRules } from '../../machine/attempts.ts';
+import {
+  hadNoEffect,
+  isLastError,
+  isLimited,
+  retryDelayMs,
+  type StepRules,
+} from '../../machine/attempts.ts';
 import { ownKeyOf, positionOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
@@ -78,6 +86,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   const keepsWaiting = (state: CodeState, scope: AnyActorScope): boolean => {
     const { status, queuedAt } = state.step ?? {};
     if (status !== 'queued' || queuedAt === undefined || !isLimited(rules)) return false;
+    if (mustNotRepeat(state.step ?? UNSTARTED)) return false;
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
@@ -87,9 +96,38 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     }
   };
 
+  const mustNotRepeat = (step: StoredStep) => rules.atMostOnce && hasUnknownOutcome(step);
+
+  /** Fails a restored `atMostOnce` step that may have run, unless its halt allows a repetition. */
+  const resumeUnknown = (state: CodeState, step: StoredStep, scope: AnyActorScope): CodeState => {
+    const { halts } = hostOf(scope);
+    const path = pathOf(scope);
+    const original = halts.errorOf(path);
+    if (halts.mayRepeat(path)) {
+      const lastError = original ?? step.lastError;
+      return queue(state, { ...step, lastError, repeatableAfter: step.attempt }, scope);
+    }
+    const isInterrupted = step.status === 'running' && original === undefined;
+    const cause = original ?? (isInterrupted ? null : step.lastError);
+    const attempt = Math.max(1, step.attempt);
+    const reason = isInterrupted ? 'interrupted' : 'not_repeated';
+    const options = cause === null ? undefined : { cause: new Error(cause) };
+    return giveUp(state, scope, attempt, new StepError(state.key, attempt, reason, options));
+  };
+
+  /** Ends the step with its last error. */
+  const giveUp = (state: CodeState, scope: AnyActorScope, attempt: number, error: unknown) => {
+    const host = hostOf(scope);
+    const step = stepName(scope.self);
+    host.attemptFailed({ step, key: state.key, attempt, error, retryAt: null });
+    if (rules.atMostOnce) host.halts.stepFailed(pathOf(scope), error);
+    return ended(state, { error });
+  };
+
   /** Starts the step, or continues it after a backoff or a restore. */
   const resume = (state: CodeState, scope: AnyActorScope): CodeState => {
     const { step = UNSTARTED } = state;
+    if (mustNotRepeat(step)) return resumeUnknown(state, step, scope);
     if (step.status === 'queued' && attempts.has(scope.self)) return begin(state, scope);
     if (step.status !== 'running') return queue(state, step, scope);
     const error = new StepError(state.key, step.attempt, 'interrupted');
@@ -126,15 +164,15 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     // Drop `queuedAt`, so that the retry goes to the end of the queue.
     const { queuedAt: _, ...step } = withReport(state, scope);
     const counted = countOf(step);
-    const retryAt = isLastError(rules, counted, error)
-      ? null
-      : host.clock.wallNow() + Math.round(retryDelayMs(rules, counted, error, host.chance()));
     const { attempt } = step;
+    if (isLastError(rules, counted, error)) return giveUp(state, scope, attempt, error);
+    const delayMs = retryDelayMs(rules, counted, error, host.chance());
+    const retryAt = host.clock.wallNow() + Math.round(delayMs);
     host.attemptFailed({ step: stepName(scope.self), key: state.key, attempt, error, retryAt });
-    if (retryAt === null) return ended(state, { error });
     host.goOnAt(scope.self, retryAt);
     const lastError = explainedText(error, isError(error) ? textOf(error) : '');
-    return { ...state, step: { ...step, status: 'paused', lastError, retryAt } };
+    const harmless = rules.atMostOnce && hadNoEffect(error) && { repeatableAfter: attempt };
+    return { ...state, step: { ...step, ...harmless, status: 'paused', lastError, retryAt } };
   };
 
   /**
@@ -148,6 +186,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     if (attempt === undefined) return state;
     const hasStarted = attempt.handOver();
     const step = withReport(state, scope);
+    // The step stays `running`, so the next owner reports the interruption, as after a crash.
+    if (hasStarted && rules.atMostOnce) return { ...state, step };
     const rest = hasStarted ? withUncounted(step) : { ...step, attempt: step.attempt - 1 };
     return queue(state, rest, scope);
   };
@@ -156,13 +196,18 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     getInitialSnapshot: (scope, input) => {
       const state = firstState(scope, input);
       try {
-        return { ...state, key: ownKeyOf(rules, input) ?? state.key };
+        return { ...state, key: ownKeyOf(rules, input) ?? state.key, step: UNSTARTED };
       } catch (error) {
         return ended(state, { error });
       }
     },
     getPersistedSnapshot: (state) => state,
-    restoreSnapshot: (stored) => without(stored, 'asked', 'cancel'),
+    restoreSnapshot: (stored) => {
+      const { status, step } = fieldsOf(stored);
+      const wasPromise = status === 'active' && step === undefined;
+      const own = without(stored, 'asked', 'cancel');
+      return wasPromise ? { ...own, step: { ...UNSTARTED, wasPromise } } : own;
+    },
     start: (state: CodeState, scope) => {
       const { status, step } = state;
       const host = hostOf(scope);
@@ -204,6 +249,15 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
       }
     },
   };
+}
+
+/** Whether the step may have had an effect, which another attempt would repeat. */
+export function hasUnknownOutcome({ attempt, wasPromise, repeatableAfter }: StoredStep): boolean {
+  return (attempt > 0 || wasPromise === true) && repeatableAfter !== attempt;
+}
+
+function pathOf(scope: AnyActorScope): string {
+  return hostOf(scope).pathOf(scope.self)?.join('/') ?? '';
 }
 
 /** The number of the step's attempts that count against its option `retries`. */

@@ -125,7 +125,7 @@ export class Calls {
   #request(step: FakedStep, args: StepArgs<unknown>, call: OpenCall, fault?: string): void {
     const { hasEffect = true, isOutage = false } = FAULTS[fault ?? ''] ?? {};
     if (isOutage) {
-      const retries = Math.min(step.retries, EXPLORE.maxOutageRetries);
+      const retries = step.atMostOnce ? 0 : Math.min(step.retries, EXPLORE.maxOutageRetries);
       this.#setOutage(args.key, retries + 1 - args.attempt);
     }
     const running = { name: step.name, signal: args.signal };

@@ -37,6 +37,7 @@ export function outlineOf(
   const key = keyOf([
     [write?.columns.status, write?.columns.attempts, due === null, deletions],
     [shape, write?.body && envelopeOf(write.body).inputHash, isDated && record?.firedAt],
+    write?.body && envelopeOf(write.body).haltedCalls?.map(({ path, error }) => [path, !error]),
     receipts.map(({ id, print, answer }) => [id, print, answer]),
     inbox.map(({ once, body }) => [once, body]),
     [loaded?.memory, deadlines.length, timers.length],

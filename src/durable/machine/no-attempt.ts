@@ -1,0 +1,69 @@
+/** The guard `hasNoAttempt`, for entities and for plain XState. */
+import type { AnyActorRef } from 'xstate';
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { snapshotGuard } from '../../xstate/logic.ts';
+
+/** It uses `Symbol.for`, because the user's machine may import a second copy of this package. */
+const STEP_ID = Symbol.for('chartmesh.hasNoAttempt');
+
+/**
+ * The steps in plain XState that this process has created, and not yet attempted. A step that was
+ * restored from a persisted snapshot is never among them, since its original may have run.
+ */
+export const unattempted = new WeakSet<object>();
+
+/**
+ * A guard that passes while the step with this `id` has never been attempted, as while it waits for
+ * its first permit. A state's own transition takes precedence over its deferral. So with this guard
+ * a `cancel` stops work that has not begun, and waits for work that has.
+ *
+ * `id` is that of an `invoke` or a `spawnChild` of the same machine. The guard does not pass during
+ * a backoff, for a step that was stored as a promise, or if no step with this id is active. `check`
+ * warns of an id that it cannot find.
+ *
+ * @example
+ * ```ts
+ * import { hasNoAttempt, step } from 'chartmesh/machine';
+ * import { setup } from 'xstate';
+ *
+ * const send = step(async () => console.log('sent'), { concurrency: 1 });
+ *
+ * export const mail = setup({ actors: { send } }).createMachine({
+ *   initial: 'sending',
+ *   states: {
+ *     sending: {
+ *       invoke: { id: 'send', src: 'send', onDone: 'sent' },
+ *       on: { cancel: { guard: hasNoAttempt('send'), target: 'cancelled' } },
+ *       meta: { defer: ['cancel'] },
+ *     },
+ *     sent: { type: 'final' },
+ *     cancelled: { type: 'final' },
+ *   },
+ * });
+ * ```
+ *
+ * @throws InvalidArgumentError
+ */
+export function hasNoAttempt(id: string): () => boolean {
+  if (typeof id !== 'string' || id === '') {
+    throw new InvalidArgumentError(`hasNoAttempt takes the id of a step, got ${preview(id)}`, 'id');
+  }
+  const guard = snapshotGuard('hasNoAttempt', ({ children }) =>
+    isUnattempted(Object.hasOwn(children, id) ? children[id] : undefined),
+  );
+  return Object.assign(guard, { [STEP_ID]: id });
+}
+
+/** The id that was passed to `hasNoAttempt`; undefined for any other guard. */
+export function guardedStepOf(guard: unknown): string | undefined {
+  return typeof guard === 'function' ? Reflect.get(guard, STEP_ID) : undefined;
+}
+
+function isUnattempted(actor: AnyActorRef | undefined): boolean {
+  const { status, step } = fieldsOf(actor?.getSnapshot());
+  if (actor === undefined || status !== 'active') return false;
+  const { attempt, wasPromise } = fieldsOf(step);
+  return step === undefined ? unattempted.has(actor) : attempt === 0 && !wasPromise;
+}

@@ -1,0 +1,38 @@
+/**
+ * An owner of release 0.3.0 ignores the idempotency key of a resolution, and repeats the other
+ * steps of a halted entity. So the caller checks both on a snapshot first. Unlike the checks in the
+ * entity's queue, that cannot exclude a change between the snapshot and the resolution.
+ */
+import { EntityError } from '../errors/durable.ts';
+import { fieldsOf } from '../fields.ts';
+import type { StepIntervention } from './entity/intervention.ts';
+import { namedSteps } from './entity/still-halted.ts';
+import { otherKeyError } from './executor/resolvable.ts';
+import type { OpenWork } from './executor/shown-work.ts';
+
+/** @throws EntityError if the older owner must not get the resolution */
+export function checkForOlderNode(
+  entity: string,
+  snapshot: unknown,
+  { step, idempotencyKey }: StepIntervention,
+): void {
+  const { steps = [], questions = [] }: OpenWork = fieldsOf(snapshot);
+  const all = [...steps, ...questions];
+  const atPath = all.filter(({ id }) => id === step);
+  const found = atPath.length > 0 ? atPath : all.filter(({ name }) => name === step);
+  // The owner itself refuses a missing entity and an ambiguous name.
+  if (snapshot === undefined || found.length > 1) return;
+  const subject = `The call resolve() for ${entity}`;
+  const key = steps.find((each) => each === found[0])?.key;
+  if (idempotencyKey !== undefined && key !== idempotencyKey) {
+    const cause = otherKeyError(step, key, idempotencyKey);
+    throw new EntityError(entity, 'unexpected', 'no', { cause, subject });
+  }
+  const others = steps
+    .filter((each) => each !== found[0] && each.status === 'halted' && each.attempt > 0)
+    .map(({ id }) => id);
+  if (others.length === 0) return;
+  const problem = `the node would also repeat ${namedSteps(others)}, whose outcome is unknown`;
+  const cause = new Error(`${problem}: its release may be older`);
+  throw new EntityError(entity, 'not_served', 'no', { cause, subject });
+}

@@ -1,0 +1,249 @@
+/** A step with `atMostOnce` never repeats a call whose outcome is unknown. */
+import { describe, expect, test } from 'vitest';
+import { type AnyActorLogic, assign, fromPromise } from 'xstate';
+import { IN_BULK } from '../../../src/durable/admin.ts';
+import { defineKind } from '../../../src/durable/index.ts';
+import { limit, step } from '../../../src/machine.ts';
+import { startJobs } from './jobs.ts';
+import { KindSite, machineWith } from './kind-site.ts';
+
+const slow = { tags: 'slow' };
+const atMostOnce = true;
+const forever = () => new Promise<never>(() => {});
+const fails = (fields: object) => () => Promise.reject(Object.assign(new Error('504'), fields));
+const INTERRUPTED = /Attempt 1 .* was interrupted before its result was stored/;
+const NOT_REPEATED = /has an unknown outcome, and is not repeated/;
+
+describe('onError gets the error of the only attempt', () => {
+  test.each([
+    ['an error', fails({}), /504/],
+    ['a retryable error', fails({ retryable: true, retryAfterMs: 10 }), /504/],
+    ['an error that may have been delivered', fails({ delivered: 'maybe' }), /504/],
+    ['a timeout', forever, /timed out/],
+  ])('after %s', async (_, run, error) => {
+    const { sim, attempts, create, stateOf } = await startJobs(run, { atMostOnce, timeoutMs: 500 });
+    await create('a');
+    await sim.advance(5_000);
+    expect(attempts).toHaveLength(1);
+    expect(await stateOf('a')).toMatchObject({
+      value: 'failed',
+      context: { error: expect.stringMatching(error) },
+    });
+  });
+
+  test.each(['crash', 'redeploy', 'restart'] as const)('after a %s', async (fault) => {
+    const site = await startJobs(forever, { atMostOnce });
+    await site.create('a');
+    if (fault === 'restart') await site.sim.settle(site.jobs().retry('a', { restart: true }));
+    else await site[fault]();
+    await site.sim.advance(5_000);
+    expect(site.attempts).toHaveLength(1);
+    expect(await site.stateOf('a')).toMatchObject({
+      value: 'failed',
+      context: { error: expect.stringMatching(INTERRUPTED) },
+    });
+  });
+});
+
+test("an error with delivered: 'no' is retried within `retries`, also after a crash", async () => {
+  const { sim, attempts, create, crash, stateOf } = await startJobs(fails({ delivered: 'no' }), {
+    atMostOnce,
+    retries: 2,
+  });
+  await create('a');
+  await sim.advance(100);
+  await crash('n1', 15_000);
+  expect([attempts.length, (await stateOf('a'))?.value]).toEqual([3, 'failed']);
+});
+
+test('a crash during the retry of an undelivered call leaves it unknown', async () => {
+  const { sim, attempts, create, crash, stateOf } = await startJobs(
+    ({ attempt }) => (attempt === 1 ? fails({ delivered: 'no' })() : forever()),
+    { atMostOnce },
+  );
+  await create('a');
+  await sim.advance(2_000);
+  await crash('n1', 5_000);
+  expect([attempts.length, (await stateOf('a'))?.value]).toEqual([2, 'failed']);
+});
+
+test('a call whose write was in flight at a deploy is made by the next owner', async () => {
+  const { sim, attempts, jobs, redeploy, stateOf } = await startJobs(() => {}, { atMostOnce });
+  sim.store.degrade({ latencyMs: { min: 100, max: 100 } });
+  const created = jobs().create('a', 'a');
+  await sim.advance(250);
+  await sim.settle(Promise.all([created, sim.node('n1').cluster.stop()]));
+  expect(attempts).toEqual([]);
+  sim.store.restore();
+  await redeploy();
+  expect([attempts.length, (await stateOf('a'))?.value]).toEqual([1, 'done']);
+});
+
+test('a crash costs the running call of a limit, and none of the queued ones', slow, async () => {
+  const { sim, attempts, create, crash, stateOf } = await startJobs(({ takes }) => takes(2_000), {
+    atMostOnce,
+    limit: limit('provider', { concurrency: 1 }),
+  });
+  for (const key of ['a', 'b', 'c']) await create(key);
+  await sim.advance(500);
+  await crash('n1', 90_000);
+  const values = [];
+  for (const key of ['a', 'b', 'c']) values.push((await stateOf(key))?.value);
+  expect(attempts.map(({ input }) => input)).toEqual(['a', 'b', 'c']);
+  expect(values).toEqual(['failed', 'done', 'done']);
+});
+
+describe('in a halted entity', () => {
+  async function halted(fields: object = {}) {
+    const site = await startJobs(({ attempt }) => attempt === 1 && fails(fields)(), {
+      atMostOnce,
+      retries: 0,
+      halts: true,
+    });
+    await site.create('a');
+    await site.sim.advance(100);
+    const retry = (options: object = {}) =>
+      site.sim.settle(site.jobs().retry('a', options)).catch(() => 'rejected');
+    const outcome = async () => {
+      await site.sim.advance(100);
+      const state = await site.stateOf('a');
+      return [site.attempts.length, state?.halted ?? state?.value];
+    };
+    return { ...site, retry, outcome };
+  }
+
+  test('a plain retry repeats the call, also in another process', async () => {
+    const { crash, retry, outcome } = await halted();
+    await crash();
+    expect(await outcome()).toEqual([1, expect.stringContaining('504')]);
+    await retry();
+    expect(await outcome()).toEqual([2, 'done']);
+  });
+
+  test.each([
+    ['in bulk', { [IN_BULK]: true }],
+    ['with restart', { restart: true }],
+    ['with resetAttempts', { resetAttempts: true }],
+    ['with an event', { event: { type: 'ping' } }],
+  ])('a retry %s does not, and a later plain one does', async (_, options) => {
+    const { retry, outcome } = await halted();
+    await retry(options);
+    expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
+    await retry();
+    expect(await outcome()).toEqual([2, 'done']);
+  });
+
+  test("a bulk retry keeps the provider's error in the cause", async () => {
+    const { retry, outcome } = await halted();
+    await retry({ [IN_BULK]: true });
+    expect(await outcome()).toEqual([1, expect.stringContaining('504')]);
+  });
+
+  test('a repair does not repeat the call', async () => {
+    const { sim, jobs, outcome } = await halted();
+    const repair = jobs().repair('a', { error: 'none' }, { inputs: { work: {} } });
+    await sim.settle(repair).catch(() => {});
+    expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
+  });
+
+  test('a bulk retry makes a call that was not delivered', async () => {
+    const { retry, outcome } = await halted({ delivered: 'no' });
+    await retry({ [IN_BULK]: true });
+    expect(await outcome()).toEqual([2, 'done']);
+  });
+
+  test('a retry that is sent again after a crash repeats the call only once', slow, async () => {
+    const site = await startJobs(
+      ({ attempt, node }) => {
+        if (attempt === 1) throw new Error('504');
+        if (attempt === 2) site.sim.kill(node, { power: false });
+        return forever();
+      },
+      { atMostOnce, halts: true, nodes: 2 },
+    );
+    await site.create('a');
+    await site.sim.advance(100);
+    const caller = site.attempts[0]?.node === 'n1' ? 'n2' : 'n1';
+    await site.sim.settle(site.jobs(caller).retry('a', { timeoutMs: 30_000 })).catch(() => {});
+    await site.sim.advance(10_000);
+    expect(site.attempts).toHaveLength(2);
+    expect(await site.stateOf('a', caller)).toHaveProperty('halted');
+  });
+});
+
+describe('with parallel steps', slow, () => {
+  async function posting(handlesErrors: boolean) {
+    const calls: string[] = [];
+    const post = step<unknown, string>(
+      async ({ input, attempt }) => {
+        calls.push(input);
+        if (attempt === 1) await (input === 'failing' ? fails({})() : forever());
+      },
+      { atMostOnce },
+    );
+    const region = (id: string, onError?: string) => ({
+      initial: 'posting',
+      states: {
+        posting: { invoke: { id, src: 'post', input: id, onDone: 'posted', onError } },
+        posted: {},
+        unknown: {},
+      },
+    });
+    const states = {
+      hanging: region('hanging', handlesErrors ? 'unknown' : undefined),
+      failing: region('failing'),
+    };
+    const kind = defineKind({
+      name: 'posts',
+      machine: machineWith({ post }, { type: 'parallel', states }),
+    });
+    const site = await KindSite.start([kind]);
+    await site.create(kind, 'p');
+    const retry = () => site.run(site.of(kind).retry('p'));
+    return { calls, retry, state: () => site.snapshot(kind, 'p') };
+  }
+
+  test('retry repeats only the step whose error has halted the entity', async () => {
+    const { calls, retry, state } = await posting(true);
+    await retry();
+    expect(calls).toEqual(['hanging', 'failing', 'failing']);
+    expect((await state()).value).toEqual({ hanging: 'unknown', failing: 'posted' });
+  });
+
+  test('an interrupted step without onError first halts the entity itself', async () => {
+    const { calls, retry, state } = await posting(false);
+    await retry();
+    expect(calls).toEqual(['hanging', 'failing']);
+    expect((await state()).halted).toMatch(INTERRUPTED);
+    await retry();
+    expect((await state()).value).toEqual({ hanging: 'posted', failing: 'posted' });
+  });
+});
+
+describe('a deploy that adds the option does not repeat', slow, () => {
+  const kindWith = (post: AnyActorLogic) => {
+    const keep = assign({ reason: ({ event }) => event.error.reason });
+    const invoke = { id: 'post', src: 'post', onError: { target: 'unknown', actions: keep } };
+    const config = {
+      context: {},
+      initial: 'posting',
+      states: { posting: { invoke }, unknown: {} },
+    };
+    return defineKind({ name: 'posts', machine: machineWith({ post }, config) });
+  };
+
+  test.each([
+    ['a stored promise', fromPromise(forever)],
+    ['a step in its backoff', step(fails({}), { minDelayMs: 20_000 })],
+  ])('%s', async (_, before) => {
+    let calls = 0;
+    const [old, next] = [kindWith(before), kindWith(step(async () => ++calls, { atMostOnce }))];
+    const site = await KindSite.start([old]);
+    await site.create(old, 'p');
+    site.kinds = [next];
+    await site.crash();
+    await site.sim.advance(30_000);
+    const { value, context } = await site.snapshot(next, 'p');
+    expect([calls, value, context]).toEqual([0, 'unknown', { reason: 'not_repeated' }]);
+  });
+});

@@ -9,6 +9,7 @@ import type { Down } from '../actors/monitoring/down.ts';
 import { link, unlink } from '../actors/monitoring/linking.ts';
 import type { NameLost } from '../actors/names/directory-watch.ts';
 import { checkName, type NameScope, Naming } from '../actors/naming.ts';
+import type { InputOf, Mismatch, WrongInput } from '../actors/refs/behavior-types.ts';
 import { EntityRef } from '../actors/refs/entity-ref.ts';
 import type { MessageOf } from '../actors/refs/messages.ts';
 import { currentAndChanges, eventsOf } from '../actors/refs/observe.ts';
@@ -171,9 +172,10 @@ export class ClusterActors extends ActorsOwner {
    *
    * If the call rejects with a `SpawnError`, no actor stays behind.
    *
-   * `spawn<typeof machine>` returns a reference with typed events; `whereis` and `group` take the
-   * same type argument. A field such as `replyTo?: ReplyTo<number>` in an event types the reply. In
-   * the context of a machine, declare the reference as `Ref<MessageOf<typeof machine>>`.
+   * `spawn<typeof machine>` checks the input, and returns a reference with typed events and
+   * snapshots; `whereis` and `group` take the same type argument. A field such as
+   * `replyTo?: ReplyTo<number>` in an event types the reply. In the context of a machine, declare
+   * the reference as `Ref<MessageOf<typeof machine>>`.
    *
    * @example
    * ```ts
@@ -189,14 +191,32 @@ export class ClusterActors extends ActorsOwner {
    * @throws SpawnError, NotSerializableError (the input), OverloadedError, ClusterNotStartedError,
    * InvalidArgumentError
    */
-  async spawn<TBehavior = unknown>(
+  spawn<TBehavior = unknown>(
     name: string,
-    options: SpawnOptions = {},
-  ): Promise<Ref<MessagesOf<TBehavior>>> {
+    options?: SpawnOptions & { readonly input?: InputOf<TBehavior> | undefined },
+  ): Promise<Ref<MessagesOf<TBehavior>, TBehavior>>;
+  /**
+   * The input does not fit the behavior: a required field is missing, or a value is a primitive of
+   * another kind. The result cannot be awaited, so the compiler reports the call.
+   */
+  spawn<TBehavior = unknown>(
+    name: string,
+    options: SpawnOptions & { readonly input: Mismatch<InputOf<TBehavior>> },
+  ): WrongInput<InputOf<TBehavior>>;
+  /** An input of a wider type, such as `unknown`, is not checked. */
+  spawn<TBehavior = unknown>(
+    name: string,
+    options?: SpawnOptions,
+  ): Promise<Ref<MessagesOf<TBehavior>, TBehavior>>;
+  spawn(name: string, options: SpawnOptions = {}): unknown {
+    return this.#spawn(name, options);
+  }
+
+  async #spawn(name: string, options: SpawnOptions): Promise<Ref> {
     checkText('name', name);
     checkOptions('spawn', options, SPAWN_OPTIONS);
     if (options.id !== undefined) checkText('id', options.id);
-    return this.#actors.spawn<TBehavior>(name, { ...options, on: checkedPlacement(options.on) });
+    return this.#actors.spawn(name, { ...options, on: checkedPlacement(options.on) });
   }
 
   // ---- names ---------------------------------------------------------------------------------
@@ -233,11 +253,11 @@ export class ClusterActors extends ActorsOwner {
   whereis<TBehavior = unknown>(
     name: string,
     options?: WhereisOptions,
-  ): Ref<MessagesOf<TBehavior>> | undefined;
+  ): Ref<MessagesOf<TBehavior>, TBehavior> | undefined;
   whereis<TBehavior = unknown>(
     name: string,
     options: WhereisOnOptions,
-  ): Promise<Ref<MessagesOf<TBehavior>> | undefined>;
+  ): Promise<Ref<MessagesOf<TBehavior>, TBehavior> | undefined>;
   whereis(
     name: string,
     options: WhereisOptions | WhereisOnOptions = {},
@@ -268,7 +288,9 @@ export class ClusterActors extends ActorsOwner {
    *
    * @throws NameError
    */
-  whereis$<TBehavior = unknown>(name: string): Observable<Ref<MessagesOf<TBehavior>> | undefined>;
+  whereis$<TBehavior = unknown>(
+    name: string,
+  ): Observable<Ref<MessagesOf<TBehavior>, TBehavior> | undefined>;
   whereis$(name: string): Observable<Ref | undefined> {
     checkName(name);
     const holders$ = currentAndChanges(

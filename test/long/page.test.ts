@@ -55,8 +55,9 @@ describeBrowser('the page in a browser', () => {
   beforeAll(async () => {
     const config: Partial<ClusterConfig> = { heartbeatIntervalMs: 500, heartbeatMissThreshold: 40 };
     a = await startEnd('a', config, (end) => ends.push(end));
-    const b = await startEnd('b', { ...config, seeds: [a.id] }, (end) => ends.push(end));
     const seeds = [a.id];
+    const metadata = { role: '<img src=x>', note: 'x'.repeat(900) };
+    const b = await startEnd('b', { ...config, seeds, metadata }, (end) => ends.push(end));
     frozen = await ChildNode.start({ nodeName: 'c', seeds, ...config }, (end) => ends.push(end));
     for (const { actors } of [a, b]) actors.behaviors.register('parcel', parcel);
     const inputs = [{ to: 'Ada', pin: 1234 }, { to: 'Bo' }, { to: 'Elif' }];
@@ -152,6 +153,15 @@ describeBrowser('the page in a browser', () => {
     expect(await page.evaluate(overlaps)).toMatchObject({ sideways: 0 });
     expect(await page.locator('.matrix a[tabindex="0"]').count()).toBe(49);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await page.close();
+  });
+
+  test('the metadata of a node is text, and fits a phone', async () => {
+    const page = await open('cluster', 400);
+    await expect
+      .poll(() => page.locator('.metadata').allTextContents())
+      .toEqual(['role: <img src=x>', `note: ${'x'.repeat(900)}`]);
+    expect(await page.evaluate(overlaps)).toMatchObject({ sideways: 0 });
     await page.close();
   });
 

@@ -5,6 +5,7 @@ import { ActorRefBase, runText } from '../association/actor-ref-base.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { AskOptions, Association } from '../association/association.ts';
 import { ReplyTo } from '../association/reply-to.ts';
+import type { StateOf } from './behavior-types.ts';
 import { EntityRef, type EntityRefHost } from './entity-ref.ts';
 import { withMatchesIfLogic } from './matches.ts';
 import type { Answer, Question } from './messages.ts';
@@ -57,9 +58,9 @@ export function refCodec(host: RefHost, localNode: LocalNode): Foreign {
 
 /**
  * A reference to an actor on any node. References can be kept, compared and sent in messages. A
- * machine can use a reference as the target of `sendTo`.
+ * machine can use a reference as the target of `sendTo`. `TBehavior` types the snapshots.
  */
-export class Ref<TMessage = unknown> extends ActorRefBase {
+export class Ref<TMessage = unknown, TBehavior = unknown> extends ActorRefBase {
   readonly nodeId: NodeId;
   /** Identifies the run of the actor's node. Each start of a node has a new uid. */
   readonly uid: string;
@@ -115,10 +116,10 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
    *
    * @throws AskError, OverloadedError
    */
-  snapshot(options?: AskOptions): Promise<unknown> {
+  snapshot(options?: AskOptions): Promise<StateOf<TBehavior>> {
     const { number } = this;
     const asked = askAboutActor(this.#association(), number, ['snapshot', number], options);
-    return asked.then(withMatchesIfLogic);
+    return asked.then(withMatchesIfLogic) as Promise<StateOf<TBehavior>>;
   }
 
   /**
@@ -131,8 +132,9 @@ export class Ref<TMessage = unknown> extends ActorRefBase {
    * than `limits.maxObservers` actors there. Fails with an OverloadedError when too many messages
    * are queued for the node.
    */
-  get snapshots$(): Observable<unknown> {
-    return this.#host.snapshots(this.nodeId, this.uid, this.number);
+  get snapshots$(): Observable<StateOf<TBehavior>> {
+    const states$ = this.#host.snapshots(this.nodeId, this.uid, this.number);
+    return states$ as Observable<StateOf<TBehavior>>;
   }
 
   /**

@@ -363,6 +363,8 @@ export interface ClusterView {
   readonly nodes: readonly {
     readonly id: string;
     readonly name: string;
+    /** Absent for a node without a link to the console's process. */
+    readonly metadata?: Readonly<Record<string, string>> | undefined;
     readonly upSince: number | null;
     /** The entities and actors in its memory. Null if the node does not answer. */
     readonly instances: number | null;

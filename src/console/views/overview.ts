@@ -55,8 +55,9 @@ export async function limits({ scene }: Call): Promise<LimitsView> {
   return { limits: scene.limits };
 }
 
-export async function cluster({ scene }: Call): Promise<ClusterView> {
+export async function cluster({ scene, world }: Call): Promise<ClusterView> {
   const { counts, mesh, names, news } = scene;
+  const linked = world.linkedNodes();
   const nodes = mesh.nodes.map((id, row) => {
     const machines = counts.nodes.find(({ node }) => node === id)?.machines;
     const lifecycle = machines?.find(({ machine }) => machine === 'node:cluster');
@@ -64,6 +65,7 @@ export async function cluster({ scene }: Call): Promise<ClusterView> {
     return {
       id,
       name: names.get(id) ?? id,
+      metadata: linked.find((node) => node.id === id)?.metadata,
       upSince: lifecycle?.states['cluster.running']?.oldest ?? null,
       instances: others?.reduce((sum, { running }) => sum + running, 0) ?? null,
       links: mesh.rows[row] ?? '',

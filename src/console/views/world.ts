@@ -1,10 +1,12 @@
 /** Reads the state of the whole cluster. Concurrent requests share one reading. */
+import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { EntityCluster } from '../../durable/entity-types.ts';
 import { type Limits, limits } from '../../durable/limits.ts';
 import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
 import { CachedResult } from '../../durable/support/cached-result.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
+import type { NodeInfo } from '../../membership/node-info.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
 import type { ReadCluster } from '../../operations/inventory/reach.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
@@ -85,6 +87,11 @@ export class World {
     const handle = handleOf(this.#cluster, kind);
     await handle.started;
     return handle;
+  }
+
+  /** This process, and the nodes to which it has a link. */
+  linkedNodes(): readonly NodeInfo[] {
+    return ActorsOwner.internals(this.#cluster.actors)?.actors.openLife?.nodes() ?? [];
   }
 
   limits(): Limits {

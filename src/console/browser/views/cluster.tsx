@@ -74,13 +74,16 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
         </tr>
       </thead>
       <tbody>
-        {nodes.map(({ id, upSince, instances }) => (
+        {nodes.map(({ id, metadata = {}, upSince, instances }) => (
           <tr key={id}>
             <td>
               <a class="link" href={href({ machine: 'node:cluster', node: id })}>
                 {id}
               </a>{' '}
               {instances === null && <Badge tone="alarm">no answer</Badge>}
+              {Object.entries(metadata).map(([name, value]) => (
+                <small key={name} class="metadata soft">{`${name}: ${value}`}</small>
+              ))}
             </td>
             <td class="numeric">{instances === null ? '–' : number(instances)}</td>
             <td class="numeric">{upSince === null ? '–' : <Age since={upSince} />}</td>

@@ -1,5 +1,6 @@
 /** What the user gives: arguments, environment and files. */
 import { parseArgs } from 'node:util';
+import { keyFault } from '../durable/store/storable.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { nearest } from '../errors/unknown-name.ts';
 import { preview } from '../errors.ts';
@@ -29,6 +30,7 @@ const OPTIONS = {
   older: TEXT,
   halted: SWITCH,
   cause: TEXT,
+  'key-prefix': TEXT,
   where: { type: 'string', multiple: true },
   once: TEXT,
   restart: SWITCH,
@@ -61,7 +63,7 @@ export type Flags = ReturnType<typeof readArguments>['values'];
 /** The options that only some commands take, and what the others say. */
 const OWN_OPTIONS = {
   filters: {
-    names: ['state', 'older', 'halted', 'cause', 'where'],
+    names: ['state', 'older', 'halted', 'cause', 'where', 'key-prefix'],
     commands: 'ls actors and ls entities, and for retry, send and forget',
   },
   once: { names: ['once'], commands: 'ask, send and post' },
@@ -113,7 +115,16 @@ function refuseUnknownOption(args: readonly string[]): void {
 /** Only the last value of these options counts, so a repetition would not do what was meant. */
 export function repeatedFilter({ tokens }: ReturnType<typeof readArguments>): UsageError | null {
   const names = tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : []));
-  const single = ['state', 'older', 'cause', 'event', 'output', 'error', 'idempotency-key'];
+  const single = [
+    'state',
+    'older',
+    'cause',
+    'key-prefix',
+    'event',
+    'output',
+    'error',
+    'idempotency-key',
+  ];
   const name = [...single, 'for', 'to'].find(
     (each) => names.filter((one) => one === each).length > 1,
   );
@@ -184,13 +195,18 @@ export interface ListFilter {
   readonly cause?: string | undefined;
   /** `FIELD=VALUE`, for the indexed fields of a kind. */
   readonly where?: readonly string[] | undefined;
+  readonly keyPrefix?: string | undefined;
 }
 
 /** @throws UsageError */
-export function readFilter({ state, older, halted, cause, where }: Flags): ListFilter {
+export function readFilter(flags: Flags): ListFilter {
+  const { state, older, halted, cause, where, 'key-prefix': keyPrefix } = flags;
   // Each error has the empty text, which a shell makes of a variable that is not set.
   if (cause?.trim() === '')
     throw new UsageError('--cause is empty', 'For all causes, use --halted.');
+  if (keyPrefix === '') throw new UsageError('--key-prefix is empty', 'For all, use --older 0s.');
+  const fault = keyPrefix === undefined ? null : keyFault(keyPrefix);
+  if (fault !== null) throw new UsageError(`--key-prefix begins a key, and ${fault}`);
   const olderThanMs = older === undefined ? undefined : readDuration('older', older);
   return {
     state,
@@ -198,6 +214,7 @@ export function readFilter({ state, older, halted, cause, where }: Flags): ListF
     isHalted: halted ?? (cause === undefined ? undefined : true),
     cause,
     where,
+    keyPrefix,
   };
 }
 

@@ -57,6 +57,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --cert, --key, --ca    files, for nodes with certificates; the certificate must name "guest"
   --state NAME           filter: those in this state
   --older TIME           filter: those in their state for longer: 30s, 10m, 1h30m, 2d, 1w
+  --key-prefix TEXT      filter: entities whose key begins with this text
   --halted               filter: entities that are halted after an error
   --cause TEXT           filter: halted entities whose error contains this string
   --where FIELD=VALUE    filter: entities of a KIND with this value in its index; may be repeated

@@ -99,6 +99,7 @@ async function actors(call: Call): Promise<void> {
     [...call.guest.actors.names()].map(([name, ref]) => [`${ref.nodeId} ${ref.number}`, name]),
   );
   if (call.filter.where) throw new UsageError('--where is for entities');
+  if (call.filter.keyPrefix) throw new UsageError('--key-prefix is for entities');
   return instances(listingOf(call), 'actor', ({ key, node }) => names.get(`${node} ${key}`) ?? '');
 }
 

@@ -12,7 +12,13 @@ import type { StoreSession } from '../durable/store/entity-store.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { MAX_ROWS } from '../inventory/instances.ts';
 import { positionText } from '../inventory/machine-record.ts';
-import { redactedRow, redactedTrouble, redactedView } from '../inventory/redacted-errors.ts';
+import { secretsOfActor } from '../inventory/quoted-secrets.ts';
+import {
+  redactedRow,
+  redactedTrouble,
+  redactedView,
+  unquotedView,
+} from '../inventory/redacted-errors.ts';
 import { isSecretName, shown } from '../inventory/redaction.ts';
 import { LONG_STATE } from '../inventory/stored.ts';
 import type {
@@ -23,6 +29,7 @@ import type {
 } from '../operations/inventory/reader.ts';
 import type { MachineTotal } from '../operations/inventory/totals.ts';
 import { systemClock } from '../system/clock.ts';
+import type { ListFilter } from './arguments.ts';
 import type { Reader } from './reader.ts';
 
 const PREFIX = 'entity:';
@@ -89,13 +96,15 @@ export class StoreReader implements Reader {
     return undefined;
   }
 
-  async list({ machine, state, olderThanMs = 0, isHalted = false, after }: InstanceQuery) {
+  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix'>) {
+    const { machine, state, olderThanMs = 0, isHalted = false, keyPrefix, after } = query;
     const kind = machine.slice(PREFIX.length);
     const host = { kind, chart: null, store: this.#store, clock: systemClock, form, envelopes };
     const { rows: found, last } = await listOldestFirst(host, {
       state: state ?? null,
       olderThanMs,
       isHalted,
+      keyPrefix,
       text: null,
       after: after === undefined ? null : JSON.parse(after),
       limit: MAX_ROWS,
@@ -123,6 +132,7 @@ export class StoreReader implements Reader {
     const { root, delays, deferred, links, problem } = recordIn(body);
     const halted = columns.halted ?? problem;
     const machine = PREFIX + kind;
+    const secrets = secretsOfActor(root, isSecretName);
     const view = {
       key,
       node: null,
@@ -134,7 +144,7 @@ export class StoreReader implements Reader {
       status: root.status,
       isAwake: false,
       states: {},
-      context: shown(root.context, isSecretName),
+      context: shown(root.context, isSecretName, secrets),
       delays: delays.map(({ event, due }) => ({ event: event.type, due })),
       ...deferredIn(deferred),
       invocations: invocationsIn(root, machine, key, halted !== null),
@@ -143,7 +153,7 @@ export class StoreReader implements Reader {
       steps: [],
       hasAllSteps: false,
     };
-    return [{ ...redactedView(view, isSecretName), machine }];
+    return [{ ...redactedView(unquotedView(view, secrets), isSecretName), machine }];
   }
 }
 

@@ -1,4 +1,4 @@
-/** `--where`: lists entities by the indexed fields of their kind. */
+/** `--where` and `--key-prefix`: lists entities through the indexes of fields and of keys. */
 import type { StateValue } from 'xstate';
 import { ClusterError, preview } from '../errors.ts';
 import type { Chart } from '../inventory/chart.ts';
@@ -12,6 +12,7 @@ import { outdatedIn } from '../operations/inventory/totals.ts';
 import { listIndexed, meaningsOf, type Where } from '../operations/selection.ts';
 import type { Call } from './call.ts';
 import { UsageError } from './failures.ts';
+import { kindOfMachine } from './kind-names.ts';
 import type { Reader } from './reader.ts';
 import { type Hide, hiding } from './secrets.ts';
 
@@ -21,15 +22,17 @@ const MAX_CONDITIONS = 8;
 /** Any node that serves the kind may answer a search, with the state names of its own version. */
 class MixedVersionsError extends ClusterError {
   readonly code = 'MIXED_VERSIONS';
-  readonly hint = 'Leave out --where, or repeat the command after the deploy.';
+  readonly hint = 'Leave out --where and --key-prefix, or repeat the command after the deploy.';
 }
 
 /** The reader for a list of this kind. @throws UsageError */
 export async function readerFor(call: Call, kind: string): Promise<Reader> {
-  const { where } = call.filter;
-  if (where === undefined) return new InventoryReader(call.guest);
-  if (kind === '') throw new UsageError('--where needs a KIND, since each has its own fields');
-  return new IndexReader(call, kind, searchesFor(where), await hiding(call));
+  const { where, keyPrefix } = call.filter;
+  if (where === undefined && keyPrefix === undefined) return new InventoryReader(call.guest);
+  if (where !== undefined && kind === '') {
+    throw new UsageError('--where needs a KIND, since each has its own fields');
+  }
+  return new IndexReader(call, searchesFor(where ?? []), await hiding(call));
 }
 
 /**
@@ -59,25 +62,25 @@ export function searchesFor(conditions: readonly string[]): readonly Where[] {
 /** Lists by key. Its rows say nothing of delays and nodes. */
 class IndexReader extends InventoryReader {
   readonly #call: Call;
-  readonly #kind: string;
   readonly #searches: readonly Where[];
   readonly #hide: Hide;
-  #chart: Chart | undefined;
+  readonly #charts = new Map<string, Chart | undefined>();
 
-  constructor(call: Call, kind: string, searches: readonly Where[], hide: Hide) {
+  constructor(call: Call, searches: readonly Where[], hide: Hide) {
     super(call.guest);
     this.#call = call;
-    this.#kind = kind;
     this.#searches = searches;
     this.#hide = hide;
   }
 
   override async list(query: InstanceQuery): Promise<InstancePage> {
     const { machine, state, olderThanMs, isHalted, after } = query;
-    const handle = handleOf(this.#call.guest, this.#kind);
+    const handle = handleOf(this.#call.guest, kindOfMachine(machine) ?? '');
+    const { keyPrefix } = this.#call.filter;
     await handle.started;
     const filter = {
       ...(olderThanMs !== undefined && { olderThanMs }),
+      ...(keyPrefix !== undefined && { keyPrefix }),
       ...(isHalted && { status: 'halted' }),
     };
     const asked = { searches: this.#searches, filter, after, limit: MAX_ROWS };
@@ -94,8 +97,9 @@ class IndexReader extends InventoryReader {
   /** Selects the states that the nodes select without `--where`. */
   async #testFor(machine: string, wanted?: string): Promise<(value: StateValue) => boolean> {
     if (wanted === undefined) return () => true;
-    this.#chart ??= await this.#chartOf(machine);
-    const isNamed = pathTest(this.#chart ?? null, wanted);
+    const chart = this.#charts.get(machine) ?? (await this.#chartOf(machine));
+    this.#charts.set(machine, chart);
+    const isNamed = pathTest(chart ?? null, wanted);
     return (value) => pathsOf(value).some(isNamed);
   }
 
@@ -111,7 +115,8 @@ class IndexReader extends InventoryReader {
       differing.some(({ node }) => node === id),
     );
     if (outdated.length > 0) {
-      const problem = `${outdated.join(', ')} may serve an older version of ${this.#kind}, so --state with --where may miss entities in a renamed state`;
+      const flag = this.#call.filter.where ? '--where' : '--key-prefix';
+      const problem = `${outdated.join(', ')} may serve an older version of ${kindOfMachine(machine)}, so --state with ${flag} may miss entities in a renamed state`;
       this.#call.warn(new MixedVersionsError(problem));
     }
     return total && this.chart(total, options);

@@ -28,6 +28,7 @@ import {
   serveOptionsIn,
 } from './options.ts';
 import { checkFilter } from './query/filter.ts';
+import { askWithFilter } from './query/older-nodes.ts';
 import { wholePage } from './query/pages.ts';
 import { ClusterEntities } from './service/cluster-entities.ts';
 
@@ -148,12 +149,15 @@ export function entities(
     list: (query: object = {}, options?: AskOptions) =>
       wholePage(
         query,
-        (part) => service.router.query(name, 'list', part, options),
+        (part) =>
+          askWithFilter(name, part, (sent) => service.router.query(name, 'list', sent, options)),
         () => service.mayNameCursors,
       ),
     count: async (filter: object = {}, options?: AskOptions) => {
       checkFilter('count', filter);
-      return service.router.query(name, 'count', { ...filter }, options);
+      return askWithFilter(name, filter, (sent) =>
+        service.router.query(name, 'count', sent, options),
+      );
     },
     feed: (feed: string, handler: Handler | BatchHandler, options?: FeedOptions) => {
       if (kind) return service.feed(kind, feed, handler, options, serving.ifServed);

@@ -285,6 +285,13 @@ export interface Filter<TKind extends AnyKind> {
    * context does not restart that time.
    */
   readonly olderThanMs?: number;
+  /**
+   * Only entities whose key begins with this string. Case matters, and no character is a wildcard.
+   * The store reads only that range of its index of keys, except in a list with a `sort`.
+   *
+   * The call fails as `not_served` if a node of 0.3.0 or earlier answers it.
+   */
+  readonly keyPrefix?: string | undefined;
 }
 
 export interface Page<TPosition> {

@@ -1,7 +1,7 @@
 /** Rows, views and causes as they leave a node: without secrets in errors and reports. */
 import type { InstanceRow } from './instances.ts';
 import { redactedText } from './redacted-text.ts';
-import { shown } from './redaction.ts';
+import { shown, withoutQuoted } from './redaction.ts';
 import type { StoredTrouble } from './stored.ts';
 import type { InstanceView } from './view.ts';
 
@@ -19,6 +19,20 @@ export function redactedTrouble(trouble: StoredTrouble, isSecret: IsSecret): Sto
   return { ...trouble, causes };
 }
 
+/** Hides the entity's own secrets, which only a reader of its record knows, in its errors. */
+export function unquotedView<TView extends InstanceView>(view: TView, secrets: readonly string[]) {
+  const hide = (text: string | null) => text && withoutQuoted(text, secrets);
+  const invocations = view.invocations.map((invocation) => {
+    const work = invocation.work?.map((each) => ({ ...each, lastError: hide(each.lastError) }));
+    return work ? { ...invocation, work } : invocation;
+  });
+  const notes = view.notes?.map((note) =>
+    note.error ? { ...note, error: withoutQuoted(note.error, secrets) } : note,
+  );
+  return { ...view, halted: hide(view.halted), invocations, ...(notes && { notes }) };
+}
+
+/** `by` is not redacted: it says who acted, and staff often sign in with an email address. */
 export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceView {
   const invocations = view.invocations.map((invocation) => {
     const work = invocation.work?.map((each) => {
@@ -28,20 +42,8 @@ export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceVi
     });
     return work ? { ...invocation, work } : invocation;
   });
-  const history = view.history && {
-    ...view.history,
-    steps: view.history.steps.map((step) => ({
-      ...step,
-      by: step.by && redactedText(step.by, isSecret),
-    })),
-  };
-  const notes = view.notes?.map((note) =>
-    note.by ? { ...note, by: redactedText(note.by, isSecret) } : note,
-  );
-  return {
-    ...redactedRow(view, isSecret),
-    invocations,
-    ...(history && { history }),
-    ...(notes && { notes }),
-  };
+  const { holder } = view;
+  const backoff = holder?.type === 'backoff' &&
+    holder.error && { holder: { ...holder, error: redactedText(holder.error, isSecret) } };
+  return { ...redactedRow(view, isSecret), invocations, ...backoff };
 }

@@ -39,6 +39,8 @@ export interface Format {
   hide?(value: unknown): unknown;
   /** Strings are shortened before they are searched. Default: false. */
   readonly shortensStrings?: boolean;
+  /** Secret values that are hidden where an error quotes them. */
+  readonly quoted?: readonly string[];
 }
 
 /**
@@ -48,7 +50,7 @@ export interface Format {
  * and the URL stay.
  */
 export function redacted(value: unknown, isSecret: IsSecret, format: Format): unknown {
-  const { walk, convert, hide = () => HIDDEN } = format;
+  const { walk, convert, hide = () => HIDDEN, quoted = [] } = format;
   const copy = (part: unknown, isInError: boolean): unknown => {
     const enter: Enter = (container, contents = container) => {
       const isErrorPart = isInError || isError(container);
@@ -65,7 +67,8 @@ export function redacted(value: unknown, isSecret: IsSecret, format: Format): un
       return walk.into(container, visit, contents);
     };
     if (typeof part !== 'string') return convert(part, enter);
-    const text = format.shortensStrings ? shortened(part) : part;
+    const whole = isInError ? withoutQuoted(part, quoted) : part;
+    const text = format.shortensStrings ? shortened(whole) : whole;
     return convert(isInError ? redactedText(text, isSecret) : withoutUrlPasswords(text), enter);
   };
   return copy(value, false);
@@ -76,7 +79,7 @@ const MAX_SHOWN_DEPTH = 8;
 const MAX_SHOWN_PARTS = 100;
 
 /** A redacted copy as JSON data, cut where it is long. Actors and references become their ids. */
-export function shown(value: unknown, isSecret: IsSecret): unknown {
+export function shown(value: unknown, isSecret: IsSecret, quoted: readonly string[] = []): unknown {
   const walk = new Walk({ maxDepth: MAX_SHOWN_DEPTH, maxValues: MAX_SHOWN_VALUES, cut: sizeText });
   const convert = (part: unknown, enter: Enter): unknown => {
     if (typeof part === 'bigint' || typeof part === 'symbol') return String(part);
@@ -87,11 +90,14 @@ export function shown(value: unknown, isSecret: IsSecret): unknown {
     if (ArrayBuffer.isView(part)) return `${part.byteLength} bytes`;
     if (isMap(part)) return shownFields(part, [...part], enter);
     if (Array.isArray(part) || isSet(part)) return shownList(part, [...part], enter);
-    if (isError(part)) return `${part.name}: ${redactedText(shortened(part.message), isSecret)}`;
+    if (isError(part)) {
+      const message = shortened(withoutQuoted(part.message, quoted));
+      return `${part.name}: ${redactedText(message, isSecret)}`;
+    }
     const id: unknown = isPlain(part) ? undefined : Reflect.get(part, 'id');
     return typeof id === 'string' ? id : shownFields(part, Object.entries(part), enter);
   };
-  return redacted(value, isSecret, { walk, convert, shortensStrings: true });
+  return redacted(value, isSecret, { walk, convert, shortensStrings: true, quoted });
 }
 
 /** Like `shown`, for a part of a value. `names` are the fields that lead to the part. */
@@ -130,15 +136,27 @@ const MIN_QUOTED_LENGTH = 3;
 
 /** Redacts an error about this event. Schemas and guards often quote the value that they refuse. */
 export function redactedError(error: string, event: unknown, isSecret: IsSecret): string {
-  const secrets = secretsIn(event, isSecret)
-    .filter((secret) => secret.length >= MIN_QUOTED_LENGTH)
+  return redactedText(withoutQuoted(error, secretsIn(event, isSecret)), isSecret);
+}
+
+/** Replaces the secrets in a text, the longest first, since one may contain another. */
+export function withoutQuoted(text: string, secrets: readonly string[]): string {
+  const quoted = secrets
+    .filter((secret) => secret.length >= MIN_QUOTED_LENGTH && text.includes(secret))
     .sort((a, b) => b.length - a.length);
-  const unquoted = secrets.reduce((text, secret) => text.replaceAll(secret, HIDDEN), error);
-  return redactedText(unquoted, isSecret);
+  const hide = (part: string, [secret, ...others]: readonly string[]): string =>
+    secret === undefined
+      ? part
+      : part
+          .split(secret)
+          .map((between) => hide(between, others))
+          .join(HIDDEN);
+  // A secret such as `den` must not match inside an earlier `[hidden]`.
+  return hide(text, [HIDDEN, ...quoted]);
 }
 
 /** The strings and numbers in the secret fields of a decoded value, at any depth. */
-function secretsIn(value: unknown, isSecret: IsSecret): string[] {
+export function secretsIn(value: unknown, isSecret: IsSecret): string[] {
   const secrets: string[] = [];
   const walk = decodedWalk(() => undefined);
   const hide = (part: unknown): unknown => {

@@ -5,6 +5,7 @@ import { fieldsOf } from '../fields.ts';
 import { INIT_EVENT } from '../xstate/logic.ts';
 import { type Planned, plannedBy } from '../xstate/systems.ts';
 import type { Chart } from './chart.ts';
+import type { Holder } from './holder.ts';
 import { Instance } from './instance.ts';
 import { type InstanceRow, rowOf } from './instances.ts';
 import { logicName } from './labels.ts';
@@ -21,6 +22,8 @@ export interface Invocation {
   readonly key: string | null;
   /** The state of an entity's child machine. Missing from nodes up to 0.2.0. */
   readonly state?: string | undefined;
+  /** The id of the entity's state that invokes it. Missing if spawned, and from nodes up to 0.3.0. */
+  readonly invokedBy?: string | undefined;
   /** The steps and questions of an entity in this invocation: itself, or those of its machine. */
   readonly work?: readonly InvocationView[] | undefined;
 }
@@ -83,6 +86,8 @@ export interface InstanceView extends InstanceRow {
   /** The notes since the entity's last transition, oldest first. */
   readonly notes?: readonly NoteView[] | undefined;
   readonly status: string;
+  /** Set if the entity has work, and its node knows why that does not run. */
+  readonly holder?: Holder | undefined;
   /** The record of the entity does not fit the machine, as `halted` says. */
   readonly isUnreadable?: boolean | undefined;
   /** Of the record of an entity, if the node has a later version. */

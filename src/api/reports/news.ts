@@ -1,6 +1,9 @@
 /** The recent events of this node, which the command line and its page show. */
+
+import { fieldsOf } from '../../fields.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import type { NewsItem } from '../../inventory/news.ts';
+import { unquotedText } from '../../inventory/quoted-secrets.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import type { Clock } from '../../ports.ts';
@@ -39,7 +42,9 @@ export class News {
       at,
       type: event.type,
       about: subjectOf(event),
-      text: describe(event, (text) => redactedText(text, isSecret)),
+      text: describe(event, (text) =>
+        redactedText(unquotedText(text, fieldsOf(event).error), isSecret),
+      ),
       times,
     }));
   }

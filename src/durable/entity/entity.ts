@@ -133,6 +133,12 @@ export class Entity {
     return this.#state === 'waiting' || this.#failures > 0 || isInDoubt || isRetrying;
   }
 
+  /** Set while the entity waits to repeat a read or write that has failed. */
+  get backoff(): { readonly cause: unknown } | null {
+    const { isRetrying, failure } = this.#record;
+    return this.#state === 'backingOff' || isRetrying ? { cause: failure } : null;
+  }
+
   get waitsInIsolation(): boolean {
     return this.#recovery.isWaiting;
   }

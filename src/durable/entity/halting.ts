@@ -4,7 +4,9 @@
  */
 
 import { explainedText, thrownText } from '../../errors/short-text.ts';
+import { secretsOfActor, withQuotable } from '../../inventory/quoted-secrets.ts';
 import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
+import { isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { HaltingStep } from '../executor/logic/halt-watch.ts';
 import { withHaltedCall } from '../record/halted-calls.ts';
@@ -50,7 +52,9 @@ export class Halting {
     // Build the error message to store. For the status `halted`, include the messages of the
     // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
-    const halted = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
+    // Lists read this column without the record, so they could not hide what the error quotes.
+    const secrets = this.#secrets();
+    const halted = withoutUrlPasswords(withoutQuoted(text, secrets)).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
     const isMarked = columns.status === status && columns.halted === halted;
     // A `retry` may fail before its first write. The history must show that too.
@@ -76,10 +80,21 @@ export class Halting {
         status === 'halted',
       );
       if (command) command.isNoted = true;
-      if (!queue.isRetrying) host.halted(record.id, cause);
+      if (!queue.isRetrying) host.halted(record.id, withQuotable(cause, secrets));
     }
     this.#recovery.stored(0);
     return 'marked';
+  }
+
+  /** The secret values of the stored record. Empty if it cannot be decoded. */
+  #secrets(): readonly string[] {
+    const { record, host } = this.#parts;
+    try {
+      const root = record.envelope && host.form.read(record.envelope.record).root;
+      return secretsOfActor(root, host.inventory?.isSecret ?? isSecretName);
+    } catch {
+      return [];
+    }
   }
 
   /**

@@ -1,4 +1,7 @@
 /** Restores an entity's machine from its record, or starts a new one. */
+import type { AnyActorRef } from 'xstate';
+import { secretsOfActor, withQuotable } from '../../inventory/quoted-secrets.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
 import type { Work } from '../../ports.ts';
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
@@ -58,6 +61,7 @@ export function launch(
   // turned on again, the gap in the numbers shows that transitions are missing.
   const isCounted = readers.isSecret !== null || readers.feeds > 0 || envelope?.lastTransition;
   const tracing = new Tracing(counters, kind.name);
+  let rootActor: AnyActorRef | undefined;
   const executionHost: ExecutionHost = {
     id,
     input: envelope ? undefined : input(),
@@ -88,13 +92,16 @@ export function launch(
     tracing,
     delayed: (lateMs) => counters.probe?.delay(lateMs, kind.name),
     warn,
-    attemptFailed: (failure) => {
+    attemptFailed: (failed) => {
+      const secrets = secretsOfActor(rootActor?.getSnapshot(), inventory?.isSecret ?? isSecretName);
+      const failure = { ...failed, error: withQuotable(failed.error, secrets) };
       counters.probe?.attemptFailed(kind.name, failure.step, failure.retryAt !== null);
       inventory?.attemptFailed(`entity:${kind.name}`, key, failure);
       host.attemptFailed(id, failure);
     },
     transitions: isCounted ? new TransitionLog(readers, clock, warn) : null,
     created: (root, stored) => {
+      rootActor = root;
       const restored = envelope && stored && { since: envelope.since, recordedAt: stored.at };
       inventory?.watch(root, `entity:${kind.name}`, key, restored);
     },

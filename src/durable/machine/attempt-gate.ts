@@ -30,6 +30,10 @@ export class AttemptGate {
     this.#clock = clock;
   }
 
+  get isOpen(): boolean {
+    return this.#state === 'open';
+  }
+
   get isClosed(): boolean {
     return this.#state === 'closed';
   }
@@ -71,6 +75,10 @@ export class AttemptGate {
    */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
+  }
+
+  isWaiting(resume: () => void): boolean {
+    return this.#waiting.has(resume);
   }
 
   stopWaiting(resume: () => void): void {

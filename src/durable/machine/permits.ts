@@ -63,6 +63,11 @@ export abstract class Permits {
     this.#timers = timers;
   }
 
+  /** The name of the `limit()` that all nodes share. Null for permits of this process alone. */
+  get limit(): string | null {
+    return null;
+  }
+
   /** The number of attempts that wait for a permit. */
   get queued(): number {
     return this.queue.size;

@@ -154,6 +154,10 @@ export class SharedPermits extends Permits {
     this.#changed();
   }
 
+  override get limit(): string {
+    return this.#name;
+  }
+
   pause(pauseMs: number): void {
     this.#newPause = Math.max(this.#newPause ?? 0, this.#host.clock.now() + pauseMs);
     this.#revokeUnstarted();

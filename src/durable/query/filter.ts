@@ -9,7 +9,15 @@ import { SORTABLE_LENGTH } from '../entity/sorted-fields.ts';
 import type { Conditions, FieldValue } from '../store/search.ts';
 import { keyFault } from '../store/storable.ts';
 
-export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
+/** The console's further filters, in the option `internal`. They are not part of the API. */
+export interface InternalFilter extends Pick<Conditions, 'notBefore' | 'versionBelow'> {
+  /** A count may end once it has reached this number. */
+  readonly countUpTo?: number | undefined;
+}
+
+export interface CheckedFilter
+  extends Pick<Conditions, 'fields' | 'status' | 'keyPrefix'>,
+    InternalFilter {
   readonly paths: readonly string[] | null;
   readonly olderThanMs: number | null;
   /** The name of one of the kind's declared sorts; null to order by key. */
@@ -21,7 +29,7 @@ export interface CheckedFilter extends Pick<Conditions, 'fields' | 'status'> {
   readonly limit: number;
 }
 
-const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs'];
+const COUNT_OPTIONS = ['in', 'where', 'status', 'olderThanMs', 'keyPrefix'];
 const PAGE_OPTIONS = ['after', 'limit', 'sort', 'descending', 'from', 'below'];
 const OPTIONS = { count: COUNT_OPTIONS, list: [...COUNT_OPTIONS, ...PAGE_OPTIONS] };
 /**
@@ -43,7 +51,8 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
     invalid(`${name} must be ${rule}, got ${preview(value)}`);
   if (!isOrdinaryObject(filter)) throw must('the filter', 'a plain object', filter);
   const given = fieldsOf(filter);
-  const unknown = unknownName(Object.keys(given), OPTIONS[call]);
+  const names = Object.keys(given).filter((name) => name !== 'internal');
+  const unknown = unknownName(names, OPTIONS[call]);
   if (unknown !== null) throw invalid(unknown);
   const { where = {}, olderThanMs, after = '', limit = LISTS.pageItems } = given;
 
@@ -65,6 +74,10 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   if (olderThanMs !== undefined && !(Number.isFinite(olderThanMs) && Number(olderThanMs) >= 0)) {
     throw must('olderThanMs', 'a number of milliseconds from 0', olderThanMs);
   }
+  const { keyPrefix = '' } = given;
+  if (typeof keyPrefix !== 'string') throw must('keyPrefix', 'a string', keyPrefix);
+  const prefixFault = keyPrefix === '' ? null : keyFault(keyPrefix);
+  if (prefixFault !== null) throw invalid(`keyPrefix begins a key, and ${prefixFault}`);
   const { sort, descending = false, from = -Infinity, below = Infinity } = given;
   if (sort !== undefined && typeof sort !== 'string')
     throw must('sort', 'the name of a sort', sort);
@@ -84,7 +97,17 @@ export function checkFilter(call: 'list' | 'count', filter: unknown): CheckedFil
   if (!Number.isInteger(limit) || Number(limit) < 1 || Number(limit) > LISTS.maxPageItems) {
     throw must('limit', `a whole number from 1 to ${LISTS.maxPageItems}`, limit);
   }
+  const numberIn = (name: keyof InternalFilter) => {
+    const value = fieldsOf(given.internal)[name];
+    if (value === undefined) return {};
+    if (!Number.isSafeInteger(value)) throw must(name, 'a whole number', value);
+    return { [name]: Number(value) };
+  };
   return {
+    ...numberIn('notBefore'),
+    ...numberIn('versionBelow'),
+    ...numberIn('countUpTo'),
+    ...(keyPrefix !== '' && { keyPrefix }),
     paths,
     fields,
     status,

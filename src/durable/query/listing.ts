@@ -10,7 +10,7 @@ import { readOf } from '../entity/read-of.ts';
 import { shownState } from '../entity/shown-state.ts';
 import type { RecordColumns, StoreSession } from '../store/entity-store.ts';
 import { firstRows } from '../store/first-rows.ts';
-import { type Conditions, meets } from '../store/search.ts';
+import { type Conditions, type Found, meets } from '../store/search.ts';
 import { checkFilter } from './filter.ts';
 import { keyOrder, type Order, orderOf } from './order.ts';
 import { search } from './search-plan.ts';
@@ -42,6 +42,8 @@ export interface PagePart {
   readonly next: string | null;
 }
 
+type Totals = Found['totals'];
+
 interface Loaded {
   readonly key: string;
   readonly body: Uint8Array;
@@ -72,8 +74,9 @@ export async function listEntities(host: ListHost, args: unknown): Promise<PageP
  * @throws EntityError, InvalidEntityOptionError, StoreError
  */
 export async function countEntities(host: ListHost, args: unknown): Promise<number> {
-  const selection = selectionOf(host.kind, checkFilter('count', args));
-  return Listing.run(host, selection, (listing) => listing.count());
+  const filter = checkFilter('count', args);
+  const selection = selectionOf(host.kind, filter);
+  return Listing.run(host, selection, (listing) => listing.count(filter.countUpTo));
 }
 
 /** The state shared by all lists and counts of one kind on this node. */
@@ -139,16 +142,17 @@ class Listing {
     }
   }
 
-  async count(): Promise<number> {
-    const { totals } = await search(this.#host, this.#conditions, '', null);
-    if (!totals.some((group) => this.#selection.doubts(group))) {
-      return totals.reduce(
-        (sum, group) => sum + (this.#selection.takes(group) ? group.count : 0),
-        0,
-      );
-    }
+  /** A result of `upTo` or more is a lower bound. */
+  async count(upTo = Number.POSITIVE_INFINITY): Promise<number> {
+    const selection = this.#selection;
+    const isInDoubt = (totals: Totals) => totals.some((group) => selection.doubts(group));
+    const sumOf = (totals: Totals) =>
+      totals.reduce((sum, group) => sum + (selection.takes(group) ? group.count : 0), 0);
+    const isEnough = (totals: Totals) => isInDoubt(totals) || sumOf(totals) >= upTo;
+    const { totals } = await search(this.#host, this.#conditions, '', null, { isEnough });
+    if (!isInDoubt(totals)) return sumOf(totals);
     let count = 0;
-    for (let after: string | null = ''; after !== null; ) {
+    for (let after: string | null = ''; after !== null && count < upTo; ) {
       const { records, next } = await this.part(keyOrder(false), after, LISTS.maxPageItems);
       count += records.length;
       after = next;

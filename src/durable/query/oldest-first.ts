@@ -8,6 +8,7 @@ import { idsByPath, isIn, pathsOf, pathTest } from '../../inventory/state-values
 import { readOf } from '../entity/read-of.ts';
 import type { FoundRow, SinceSearch } from '../store/search.ts';
 import { type ListHost, signaturesOf, stateOf } from './listing.ts';
+import { search as searchKeys } from './search-plan.ts';
 import { type Criteria, Selection } from './selection.ts';
 import { isCut, mayFinishIn, type StateSource, valueIn } from './stored-states.ts';
 
@@ -23,6 +24,8 @@ export interface OldestFirstHost extends Omit<ListHost, 'kind' | 'maxBytes'> {
 
 export interface RowFilter extends Omit<InstanceFilter, 'after'> {
   readonly after: SinceSearch['after'];
+  /** With a prefix, the rows come in key order, which is that of the index that it bounds. */
+  readonly keyPrefix?: string | undefined;
 }
 
 export interface RowPage {
@@ -33,18 +36,19 @@ export interface RowPage {
    */
   readonly rows: readonly FoundRow[];
   /** The row after which the next page starts. Null on the last page. */
-  readonly last: FoundRow | null;
+  readonly last: SinceSearch['after'];
 }
 
 /** Lists a page of matching entities, those longest in their state first. @throws StoreError */
 export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter): Promise<RowPage> {
   const { store, clock } = host;
-  const { olderThanMs, isHalted, text, after, limit } = filter;
+  const { olderThanMs, isHalted, text, after, limit, keyPrefix } = filter;
   const { source, ...criteria } = await statesNamed(host, filter.state);
   const selection = new Selection(source, {
     ...criteria,
     ifUntraceable: 'load',
     fields: [],
+    keyPrefix,
     status: isHalted ? 'halted' : null,
     olderThanMs: olderThanMs > 0 ? olderThanMs : null,
   });
@@ -54,9 +58,27 @@ export async function listOldestFirst(host: OldestFirstHost, filter: RowFilter):
     clock.wallNow(),
   );
   const search = { ...conditions, order: 'since', text: text ?? '', after, limit } as const;
-  const { rows: found = [] } = await store.find(search);
+  const { rows: found, last } = await (keyPrefix ? pageByKey : pageByAge)(host, search);
   const selected = await Promise.all(found.map((row) => select(host, source, selection, row)));
-  return { rows: selected.flat(), last: found.length === limit ? (found.at(-1) ?? null) : null };
+  return { rows: selected.flat(), last };
+}
+
+async function pageByAge({ store }: OldestFirstHost, asked: SinceSearch): Promise<RowPage> {
+  const { rows = [] } = await store.find(asked);
+  return { rows, last: rows[asked.limit - 1] ?? null };
+}
+
+async function pageByKey(host: OldestFirstHost, asked: SinceSearch): Promise<RowPage> {
+  const { order: _, text, after, limit, ...conditions } = asked;
+  const { keys } = await searchKeys(host, conditions, after?.key ?? '', limit);
+  const reads = keys.map(async ({ key }) => {
+    const { body, columns } = await host.store.read(readOf(asked.kind, key));
+    if (!body || !columns || !key.includes(text)) return [];
+    const { state, since, version, halted, due } = columns;
+    return { key, state, since, version, halted, due };
+  });
+  const last = keys[limit - 1];
+  return { rows: (await Promise.all(reads)).flat(), last: last ? { ...last, since: 0 } : null };
 }
 
 /**

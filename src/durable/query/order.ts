@@ -55,7 +55,7 @@ export function orderOf(kind: EntityKind, filter: CheckedFilter): Order {
 export function keyOrder(descending: boolean): Order {
   return {
     find: async (host, conditions, after, limit) => {
-      const { keys } = await search(host, conditions, after, limit, descending);
+      const { keys } = await search(host, conditions, after, limit, { descending });
       return keys.map((found) => ({ ...found, position: found.key }));
     },
     positionOf: (key) => key,

@@ -10,6 +10,12 @@ import type { Conditions, Found, IndexName, Searches } from '../store/search.ts'
 import { isWhole } from '../store/search-sql.ts';
 import { pause } from '../support/timers.ts';
 
+interface SearchOptions {
+  readonly descending?: boolean;
+  /** Ends a count early. It gets the totals so far. */
+  readonly isEnough?: ((totals: Found['totals']) => boolean) | undefined;
+}
+
 /**
  * Runs a search, in one of two modes. With a `limit`, it finds up to that many matching keys after
  * the key `first`. With null, it counts the matching entities by state.
@@ -24,7 +30,7 @@ export async function search(
   conditions: Conditions,
   first: string,
   limit: number | null,
-  descending = false,
+  { descending = false, isEnough }: SearchOptions = {},
 ): Promise<Omit<Found, 'reached'>> {
   const keys: Found['keys'][number][] = [];
   const totals: Found['totals'][number][] = [];
@@ -44,7 +50,8 @@ export async function search(
       });
       keys.push(...found.keys);
       for (const total of found.totals) totals.push(total);
-      if (found.reached === null || keys.length === limit) return { keys, totals };
+      const isDone = keys.length === limit || isEnough?.(totals);
+      if (found.reached === null || isDone) return { keys, totals };
       after = found.reached;
     }
     // SQLite is synchronous. Yield, so that the entities of this node can run.
@@ -52,12 +59,15 @@ export async function search(
   }
 }
 
-function indexesFor({ fields, skippedStates, before, status }: Conditions): readonly IndexName[] {
+function indexesFor(conditions: Conditions): readonly IndexName[] {
+  const { fields, skippedStates, before, notBefore, status, keyPrefix } = conditions;
   const indexes: IndexName[] = [...fields];
   if (status === 'halted') indexes.push('halted');
-  if (skippedStates.length > 0 || before !== null) indexes.push('states');
+  if (skippedStates.length > 0 || before !== null || notBefore !== undefined)
+    indexes.push('states');
   // Skip the index of all keys if the filter has a `where` (`fields`). The index on a `where` field
   // also returns its entities in key order, and has fewer rows to scan, so it is always faster.
-  if (fields.length === 0) indexes.push('keys');
-  return indexes;
+  if (fields.length > 0) return indexes;
+  // A prefix bounds the scan of keys, and none of the other indexes.
+  return keyPrefix ? ['keys', ...indexes] : [...indexes, 'keys'];
 }

@@ -21,7 +21,9 @@ import {
   traceFault,
 } from './stored-states.ts';
 
-export interface Criteria extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'> {
+export interface Criteria
+  extends Pick<CheckedFilter, 'fields' | 'status' | 'olderThanMs'>,
+    Pick<Conditions, 'keyPrefix' | 'notBefore' | 'versionBelow'> {
   /**
    * Set for a sorted list. `name` is the name of the sort, and `field` is the name under which each
    * record stores its sort value. If a record lacks that field, as when it was written before the
@@ -109,8 +111,15 @@ export class Selection {
     // that was entered exactly `olderThanMs` ago matches too. Clamp at 0, since no stored time is
     // negative.
     const before = olderThanMs === null ? null : Math.max(0, Math.floor(now - olderThanMs) + 1);
-    const isUngrouped = !isWanted && status === null && before === null && fields.length <= 1;
-    const conditions = { kind: name, skippedStates, skippedSorts, fields, status, before };
+    const { keyPrefix, notBefore, versionBelow } = this.#criteria;
+    const needsRow = [status, before, notBefore, versionBelow].some((each) => each != null);
+    const isUngrouped = !isWanted && !needsRow && fields.length <= 1;
+    const conditions = {
+      ...{ kind: name, skippedStates, skippedSorts, fields, status, before },
+      ...(keyPrefix !== undefined && { keyPrefix }),
+      ...(notBefore !== undefined && { notBefore }),
+      ...(versionBelow !== undefined && { versionBelow }),
+    };
     return isUngrouped ? { ...conditions, isUngrouped } : conditions;
   }
 

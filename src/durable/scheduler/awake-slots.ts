@@ -42,6 +42,10 @@ export class AwakeSlots {
     return this.#waiting.size > 0;
   }
 
+  isWaiting(entity: Entity): boolean {
+    return this.#waiting.has(entity);
+  }
+
   /**
    * Requests a `maxAwake` slot. Returns null if the entity gets one at once, or else a promise that
    * resolves when it does.

@@ -53,6 +53,10 @@ export class Sleeper implements TicketHolder {
     this.#timer = this.#host.clock.setTimeout(ring, boundedMs);
   }
 
+  get tickets(): QueuedSteps['tickets'] {
+    return this.#tickets;
+  }
+
   granted(): void {
     this.#host.wake(this.#kind, this.#key);
   }

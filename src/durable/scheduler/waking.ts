@@ -62,6 +62,11 @@ export class Waking {
     return this.#waiting.size + this.#woken.size > MAX_ACTIVE;
   }
 
+  /** Whether `MAX_ACTIVE` holds the queue. Otherwise only the `LoadWindow` can. */
+  get isAtCapacity(): boolean {
+    return this.#woken.size >= MAX_ACTIVE;
+  }
+
   /** Wakes the entity, or queues its key. Returns false if the queue is full. */
   add(key: string, hasRows: boolean): boolean {
     const awake = this.#awake(key);
@@ -111,7 +116,7 @@ export class Waking {
     if (this.#isWaking) return;
     this.#isWaking = true;
     for (const [key, hasRows] of this.#waiting) {
-      if (this.#woken.size >= MAX_ACTIVE || !this.#loading.hasRoom) break;
+      if (this.isAtCapacity || !this.#loading.hasRoom) break;
       this.#waiting.delete(key);
       const isAsleep = this.#awake(key) === undefined;
       const entity = this.#wake(key, hasRows);

@@ -1,5 +1,7 @@
 /** The SQL for `Searches` that PostgreSQL and SQLite have in common. */
 import { LISTS } from '../../limits/durable.ts';
+import { compareStrings } from './comparators.ts';
+import { prefixEnd } from './key-range.ts';
 import {
   type Conditions,
   type FinalState,
@@ -42,6 +44,8 @@ export interface Dialect {
 const IS_OLD = '(e.status is null)';
 const VERSION = `e.version || case when ${IS_OLD} then '-' else ':' end`;
 
+type KeyScan = Pick<Search, 'descending' | 'keyPrefix'>;
+
 export function isWhole(along: IndexName): along is 'states' | 'halted' {
   return along === 'states' || along === 'halted';
 }
@@ -54,12 +58,12 @@ export function isWhole(along: IndexName): along is 'states' | 'halted' {
  */
 export function lastStep(search: Search, to: Dialect): string {
   const { kind, along, after, steps, descending } = search;
-  if (along === 'keys') return lastKey(kind, after, steps, to, descending);
+  if (along === 'keys') return lastKey(kind, after, steps, to, search);
   const last = `limit 1 offset ${to.number(steps - 1)}`;
   if (isWhole(along)) return `select '' as key from ${wholeIndex(search, along, to)} ${last}`;
   return `select key from chartmesh_field where ${ofKind('chartmesh_field', kind, to)}
     and field = ${to.text(along.field)} and value = ${to.text(along.value)}
-    and ${between('key', after, null, to, descending)} order by key ${direction(descending)} ${last}`;
+    and ${between('key', after, null, to, search)} order by key ${direction(descending)} ${last}`;
 }
 
 export function lastKey(
@@ -67,11 +71,11 @@ export function lastKey(
   after: string,
   steps: number,
   to: Dialect,
-  descending = false,
+  scan: KeyScan = {},
 ): string {
   return `select key from chartmesh_entity e where ${ofKind('e', kind, to)}
-    and ${between('key', after, null, to, descending)}
-    order by key ${direction(descending)} limit 1 offset ${to.number(steps - 1)}`;
+    and ${between('key', after, null, to, scan)}
+    order by key ${direction(scan.descending)} limit 1 offset ${to.number(steps - 1)}`;
 }
 
 /**
@@ -104,7 +108,7 @@ export function found(search: Search, reached: string | null, to: Dialect): stri
 function entries(search: Search, reached: string | null, to: Dialect): string {
   const { kind, along, after } = search;
   const own = ofKind('e', kind, to);
-  const range = between('e.key', after, reached, to);
+  const range = between('e.key', after, reached, to, { keyPrefix: search.keyPrefix });
   if (typeof along === 'object') {
     return `(select count(*) from chartmesh_field e where ${own} and ${range}
       and e.field = ${to.text(along.field)} and e.value = ${to.text(along.value)})`;
@@ -162,8 +166,9 @@ export function sorted(search: ValueSearch, to: Dialect): string {
   const { kind, field, descending, after, end, steps } = search;
   const entity = to.entities('keys', `${ofKind('e', kind, to)} and e.key = f.key`);
   const [follows, isBeforeEnd] = descending ? ['<', '>='] : ['>', '<'];
+  const all = [...prefixConditions('f.key', search, to), ...conditions(search, to)];
   return `select f.value, f.key,
-      (select length(e.body) from ${entity} and ${conditions(search, to).join(' and ')}) as bytes
+      (select length(e.body) from ${entity} and ${all.join(' and ')}) as bytes
     from chartmesh_field f where ${ofKind('f', kind, to)} and f.field = ${to.text(field)}
       and (f.value, f.key) ${follows} (${to.text(after.value)}, ${to.text(after.key)})
       and f.value ${isBeforeEnd} ${to.text(end)}
@@ -177,6 +182,7 @@ export function oldest(search: SinceSearch, to: Dialect): string {
   // Halted entities have their own index. For others, `wantedStates` excludes the skipped states.
   const unskipped = status === 'halted' ? search : { ...search, skippedStates: [] };
   const all = [ofKind('e', kind, to), ...conditions(unskipped, to)];
+  all.push(...prefixConditions('e.key', search, to));
   if (text !== '') all.push(to.contains('e.key', text));
   if (after) all.push(`(e.since, e.key) > (${to.number(after.since)}, ${to.text(after.key)})`);
   const condition = all.join(' and ');
@@ -215,7 +221,7 @@ export function isGone(cluster: string): string {
 
 function source(search: Search, reached: string | null, to: Dialect): string {
   const { kind, along, after, descending } = search;
-  const range = (key: string) => between(key, after, reached, to, descending);
+  const range = (key: string) => between(key, after, reached, to, search);
   if (isWhole(along)) return `${wholeIndex(search, along, to)} and ${range('e.key')}`;
   const own = ofKind('e', kind, to);
   if (along === 'keys') return to.entities('keys', `${own} and ${range('e.key')}`, descending);
@@ -225,13 +231,11 @@ function source(search: Search, reached: string | null, to: Dialect): string {
 }
 
 function wholeIndex(
-  search: Pick<Conditions, 'kind' | 'skippedStates' | 'before'>,
+  search: Pick<Conditions, 'kind' | 'skippedStates' | 'before' | 'notBefore'>,
   along: 'states' | 'halted',
   to: Dialect,
 ): string {
-  const { kind, before } = search;
-  const own = ofKind('e', kind, to);
-  const aged = before === null ? own : `${own} and e.since < ${to.number(before)}`;
+  const aged = [ofKind('e', search.kind, to), ...ageConditions(search, to)].join(' and ');
   if (along === 'halted') return to.entities('halted', `${aged} and e.halted is not null`);
   return to.eachWith(wantedStates(search, to), 'states', `${aged} and e.state = s.state`);
 }
@@ -253,31 +257,62 @@ function wantedStates(
 }
 
 function conditions(search: Conditions, to: Dialect): readonly string[] {
-  const { skippedStates, skippedSorts, fields, status, before } = search;
+  const { skippedStates, skippedSorts, fields, status, versionBelow } = search;
   const all = ['e.body is not null'];
   if (skippedStates.length > 0) all.push(`not ${to.isAmong('e.state', skippedStates)}`);
   if (skippedSorts.length > 0) all.push(`not ${to.isAmong(`${VERSION} || e.state`, skippedSorts)}`);
   for (const { field, value } of fields) all.push(`${to.field(field)} = ${to.text(value)}`);
-  if (before !== null) all.push(`e.since < ${to.number(before)}`);
+  all.push(...ageConditions(search, to));
+  if (versionBelow !== undefined) all.push(`e.version < ${to.number(versionBelow)}`);
   if (status === 'halted') all.push('e.halted is not null');
   else if (status) all.push(`e.halted is null and (${IS_OLD} or e.status = ${to.text(status)})`);
   return all;
+}
+
+function ageConditions(
+  { before, notBefore }: Pick<Conditions, 'before' | 'notBefore'>,
+  to: Dialect,
+): readonly string[] {
+  return [
+    ...(before === null ? [] : [`e.since < ${to.number(before)}`]),
+    ...(notBefore === undefined ? [] : [`e.since >= ${to.number(notBefore)}`]),
+  ];
+}
+
+/** For a scan that is not in key order, where the prefix can only filter. */
+function prefixConditions(key: string, { keyPrefix }: Conditions, to: Dialect): readonly string[] {
+  return keyPrefix ? [between(key, '', null, to, { keyPrefix })] : [];
 }
 
 function ofKind(table: string, kind: string, to: Dialect): string {
   return `${table}.cluster = ${to.cluster} and ${table}.kind = ${to.text(kind)}`;
 }
 
+/**
+ * The keys that follow `after`, up to `reached`, within the prefix. The condition has at most one
+ * bound at each end, because SQLite limits an index scan by only one of several. A range needs no
+ * escapes, unlike `like`, and the columns' collation "C" makes it independent of the database's.
+ */
 function between(
   key: string,
   after: string,
   reached: string | null,
   to: Dialect,
-  descending = false,
+  { descending = false, keyPrefix = '' }: KeyScan = {},
 ): string {
-  const [follows, reaches] = descending ? ['<', '>='] : ['>', '<='];
-  const from = descending && after === '' ? 'true' : `${key} ${follows} ${to.text(after)}`;
-  return reached === null ? from : `${from} and ${key} ${reaches} ${to.text(reached)}`;
+  const end = prefixEnd(keyPrefix);
+  const bound = (operator: string, value: string | null) =>
+    value === null ? [] : [`${key} ${operator} ${to.text(value)}`];
+  const isInside = descending
+    ? after !== '' && (end === null || compareStrings(after, end) < 0)
+    : compareStrings(after, keyPrefix) >= 0;
+  const bounds = descending
+    ? [...bound('<', isInside ? after : end), ...bound('>=', reached ?? (keyPrefix || null))]
+    : [
+        ...(isInside ? bound('>', after) : bound('>=', keyPrefix)),
+        ...(reached === null ? bound('<', end) : bound('<=', reached)),
+      ];
+  return bounds.join(' and ') || 'true';
 }
 
 export function direction(descending = false): string {

@@ -76,8 +76,14 @@ export interface Conditions {
    * turns this filter off.
    */
   readonly before: number | null;
+  /** Only entities that entered their current state at this wall-clock time or later. */
+  readonly notBefore?: number | undefined;
+  /** Only records of a lower machine version. No index covers this condition. */
+  readonly versionBelow?: number | undefined;
+  /** Only keys that begin with this string. It bounds the scan of each index in key order. */
+  readonly keyPrefix?: string | undefined;
   /**
-   * Set if there is no condition, or only one field. A count then needs no `StateGroup`, so the
+   * Set if there is no condition but one field and `keyPrefix`. A count then needs no `StateGroup`, so the
    * store may count the entries of an index, and return them as one group of any name.
    */
   readonly isUngrouped?: boolean;
@@ -287,8 +293,10 @@ export interface Searches {
   ): Promise<void>;
 }
 
-/** Whether the columns meet the conditions on fields, status and age. */
-export function meets(columns: Columns, { fields, status, before }: Conditions): boolean {
+/** Whether the columns meet the conditions on fields, status, age and version. */
+export function meets(columns: Columns, conditions: Conditions): boolean {
+  const { fields, status, before, notBefore = -Infinity, versionBelow = Infinity } = conditions;
+  if (columns.since < notBefore || columns.version >= versionBelow) return false;
   if (before !== null && columns.since >= before) return false;
   if (fields.some(({ field, value }) => columns.fields?.[field] !== value)) return false;
   if (status === null) return true;

@@ -112,6 +112,7 @@ export function checkSearch(search: AnySearch): void {
   const { kind, fields, skippedStates } = search;
   checkKind(kind);
   for (const state of skippedStates) checkString('state', state);
+  checkString('key', search.keyPrefix ?? '', maxKeyBytes);
   if (search.order === 'since') {
     checkString('key', search.text);
     checkString('key', search.after?.key ?? '');

@@ -114,6 +114,14 @@ export class StepAttempt implements TicketHolder {
     return JSON.stringify(this.#host.pathOf(this.#scope.self));
   }
 
+  get ticket(): Ticket | null {
+    return this.#ticket;
+  }
+
+  get waitsAtGate(): boolean {
+    return this.#host.gate.isWaiting(this.#resume);
+  }
+
   /**
    * Removes and returns the attempt's `Ticket`, which holds its place in the queue of a limited
    * step and, later, its permit to run. The caller must release the ticket.

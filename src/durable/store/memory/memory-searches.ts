@@ -164,16 +164,20 @@ export class MemorySearches {
       });
   }
 
-  #read({ kind, along, after, steps, skippedStates, before, descending }: Search) {
+  #read(search: Search) {
+    const { kind, along, after, steps, skippedStates, before, descending } = search;
+    const { keyPrefix = '', notBefore = Number.NEGATIVE_INFINITY } = search;
+    const hasPrefix = ({ key }: Row) => key.startsWith(keyPrefix);
     if (typeof along === 'object') {
       const keys = [...(this.#keys.get(idOf(kind, along)) ?? [])];
       const rows = keys.flatMap((key) => this.#tables.rowOf(kind, key) ?? []);
-      return walk(rows, after, steps, descending);
+      return walk(rows.filter(hasPrefix), after, steps, descending);
     }
     const rows = this.#tables.rowsOf(kind);
-    if (along === 'keys') return walk(rows, after, steps, descending);
+    if (along === 'keys') return walk(rows.filter(hasPrefix), after, steps, descending);
     const entries = rows.filter(
       ({ columns: { state, since, halted } }) =>
+        since >= notBefore &&
         since < (before ?? Number.POSITIVE_INFINITY) &&
         (along === 'halted' ? halted !== null : !skippedStates.includes(state)),
     );
@@ -185,6 +189,7 @@ export class MemorySearches {
 
 function matches(row: Row, conditions: Conditions): boolean {
   return (
+    row.key.startsWith(conditions.keyPrefix ?? '') &&
     meets(row.columns, conditions) &&
     !conditions.skippedStates.includes(row.columns.state) &&
     !conditions.skippedSorts.includes(stateGroupId(stateGroupOf(row)))

@@ -1,0 +1,33 @@
+/** Explains why a node of an older release has refused a filter that this release accepts. */
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import { fieldsOf } from '../../fields.ts';
+
+/** The options of `list` and `count` that nodes up to 0.3.0 refuse as unknown. */
+const LATER_OPTIONS = ['keyPrefix', 'internal'];
+
+/**
+ * Sends a filter that `checkFilter` has accepted. An older node's "unknown option" would blame the
+ * caller, so it becomes `not_served`.
+ */
+export async function askWithFilter<T>(
+  kind: string,
+  filter: object,
+  ask: (filter: object) => Promise<T>,
+): Promise<T> {
+  const given = fieldsOf(filter);
+  // Older nodes also refuse an unknown option whose value is `undefined`.
+  const isSent = ([name, value]: [string, unknown]) =>
+    value !== undefined || !LATER_OPTIONS.includes(name);
+  try {
+    return await ask(Object.fromEntries(Object.entries(filter).filter(isSent)));
+  } catch (error) {
+    if (!(error instanceof InvalidEntityOptionError)) throw error;
+    const isRefused = (name: string) =>
+      given[name] !== undefined && new RegExp(`unknown option\\W+${name}\\b`).test(error.message);
+    if (!LATER_OPTIONS.some(isRefused)) throw error;
+    const cause = new Error(
+      'the node that answered runs an older release, which lacks this filter',
+    );
+    throw new EntityError(kind, 'not_served', 'no', { cause });
+  }
+}

@@ -1,0 +1,63 @@
+/** Finds what holds an entity that has work. It only looks, and changes nothing. */
+import { type AnyActorRef, isMachineSnapshot } from 'xstate';
+import { explainedText } from '../../errors/short-text.ts';
+import type { Holder } from '../../inventory/holder.ts';
+import type { Entity } from '../entity/entity.ts';
+import { latestAttempts } from '../executor/logic/step-attempt.ts';
+import type { QueuedSteps } from '../executor/queued-work.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { AwakeSlots } from './awake-slots.ts';
+import type { Sleeper } from './sleepers.ts';
+import type { Waking } from './waking.ts';
+
+/** The parts of the scheduler that may hold one entity. */
+export interface Holders {
+  readonly key: string;
+  /** Whether the column `due` lies in the past, as it does during any unfinished work. */
+  readonly isDue: boolean;
+  readonly entity: Entity | undefined;
+  readonly sleeper: Sleeper | undefined;
+  readonly gate: AttemptGate;
+  readonly waking: Waking | undefined;
+  readonly slots: AwakeSlots | undefined;
+}
+
+/** Null if the entity runs or has no work, and also if nothing on this node is known to hold it. */
+export function holderOf(holders: Holders): Holder | null {
+  const { key, isDue, entity, sleeper, gate, waking, slots } = holders;
+  if (entity?.isLeaving) return { type: 'ownership' };
+  if (entity && slots?.isWaiting(entity)) return { type: 'max_awake' };
+  if (entity?.waitsInIsolation) return { type: 'isolation' };
+  const backoff = entity?.backoff;
+  if (backoff) {
+    return { type: 'backoff', error: backoff.cause ? explainedText(backoff.cause) : null };
+  }
+  if (!entity && waking?.isQueued(key)) {
+    return { type: waking.isAtCapacity ? 'wake_queue' : 'load_window' };
+  }
+  const attempts = entity?.root ? attemptsIn(entity.root) : [];
+  const tickets: QueuedSteps['tickets'] = entity?.root
+    ? attempts.flatMap(({ path, ticket }) => (ticket ? { path, ticket } : []))
+    : (sleeper?.tickets ?? []);
+  const steps = tickets
+    .filter(({ ticket }) => ticket.isWaiting)
+    .map(({ path, ticket }) => ({ step: JSON.parse(path).join('/'), limit: ticket.permits.limit }));
+  if (steps.length > 0) return { type: 'permit', steps };
+  const isRunning = entity !== undefined && !entity.isQuiet;
+  if (isDue && !gate.isOpen && (!isRunning || attempts.some(({ waitsAtGate }) => waitsAtGate))) {
+    return { type: 'ownership' };
+  }
+  // While the queue is long, the polls leave further due entities in the store.
+  return isDue && !entity && waking?.hasRoom === false ? { type: 'wake_queue' } : null;
+}
+
+type Attempt = NonNullable<ReturnType<typeof latestAttempts.get>>;
+
+function attemptsIn(actor: AnyActorRef): readonly Attempt[] {
+  const snapshot = actor.getSnapshot();
+  if (snapshot.status !== 'active') return [];
+  if (!isMachineSnapshot(snapshot)) return [latestAttempts.get(actor) ?? []].flat();
+  return Object.values<AnyActorRef | undefined>(snapshot.children).flatMap((child) =>
+    child ? attemptsIn(child) : [],
+  );
+}

@@ -1,0 +1,14 @@
+/** The keys that begin with a prefix, as one range in the order of UTF-8 bytes. */
+
+const LAST_CODE_POINT = 0x10ffff;
+/** The surrogates lie between these code points, and UTF-8 cannot encode them. */
+const [BEFORE_SURROGATES, AFTER_SURROGATES] = [0xd7ff, 0xe000];
+
+/** The first string after all that begin with `prefix`. Null if there is none, as for ''. */
+export function prefixEnd(prefix: string): string | null {
+  const points = [...prefix].map((character) => character.codePointAt(0) ?? 0);
+  while (points.at(-1) === LAST_CODE_POINT) points.pop();
+  const last = points.pop();
+  if (last === undefined) return null;
+  return String.fromCodePoint(...points, last === BEFORE_SURROGATES ? AFTER_SURROGATES : last + 1);
+}

@@ -1,0 +1,36 @@
+/** Tells the states that have finished from those that still wait. */
+import type { Chart, ChartState } from './chart.ts';
+import { idsByPath } from './state-values.ts';
+
+/**
+ * Whether an active state is done: it is final, its active child is final, or all its regions are
+ * done. `active` has the ids of the active states.
+ */
+export function isDone(chart: Chart, id: string, active: readonly string[]): boolean {
+  const state = chart.states.find((each) => each.id === id);
+  if (state === undefined || state.type === 'final') return state !== undefined;
+  const children = chart.states.filter(({ parent, type }) => parent === id && type !== 'history');
+  return state.type === 'parallel'
+    ? children.every((region) => isDone(chart, region.id, active))
+    : children.some((child) => child.type === 'final' && active.includes(child.id));
+}
+
+export interface Leaf {
+  readonly path: string;
+  /** Undefined for a state that only another version of the machine has. */
+  readonly state: ChartState | undefined;
+}
+
+/** The innermost states in the text of a position, such as `a.x, a.y`. */
+export function leavesIn(chart: Chart, position: string): readonly Leaf[] {
+  const ids = idsByPath(chart);
+  return position.split(', ').map((path) => {
+    return { path, state: chart.states.find(({ id }) => id === ids.get(path)) };
+  });
+}
+
+/** Whether the whole machine is done in this position. */
+export function hasFinished(chart: Chart, position: string): boolean {
+  const active = leavesIn(chart, position).flatMap(({ state }) => state?.id ?? []);
+  return isDone(chart, chart.states[0]?.id ?? '', active);
+}

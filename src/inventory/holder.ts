@@ -1,0 +1,41 @@
+/** What keeps an entity from running although it has work, for `show` and the console. */
+
+export interface QueuedStep {
+  /** The id of the step's invocation, as `resolve` takes it. */
+  readonly step: string;
+  /** The name of its `limit()`. Null if it waits under the option `concurrency`. */
+  readonly limit: string | null;
+}
+
+/** In the order of the path from `due` to a running entity, which ARCHITECTURE.md describes. */
+export type Holder =
+  | { readonly type: 'ownership' | 'wake_queue' | 'load_window' | 'max_awake' | 'isolation' }
+  /** `error` is that of the failed read or write, if the node has kept it. */
+  | { readonly type: 'backoff'; readonly error: string | null }
+  | { readonly type: 'permit'; readonly steps: readonly QueuedStep[] };
+
+const TEXTS = {
+  ownership: 'its shard is moving to another node, which will run it',
+  wake_queue: 'it is in the wake-up queue of its node, behind other entities that are due',
+  load_window: 'it waits for the load window: its node loads only a few due entities at a time',
+  max_awake: 'all slots of maxAwake are taken by other entities',
+  isolation:
+    'it waits for its turn in crash isolation, since a process died or lost its lease during its work',
+  backoff: 'a read or write of its record has failed, and is retried after a backoff',
+} as const;
+
+/** A wide parent may have hundreds of queued steps. */
+const MAX_NAMED = 3;
+
+/** `paused`: the names of the limits that are known to be paused. */
+export function holderText(holder: Holder, paused: readonly string[]): string {
+  if (holder.type === 'backoff' && holder.error) return `${TEXTS.backoff}: ${holder.error}`;
+  if (holder.type !== 'permit') return TEXTS[holder.type];
+  const named = holder.steps.slice(0, MAX_NAMED).map(({ step, limit }) => {
+    if (limit === null) return `the step ${step} waits for a permit of its concurrency`;
+    const pause = paused.includes(limit) ? ', which is paused' : '';
+    return `the step ${step} waits for a permit of the limit ${limit}${pause}`;
+  });
+  const more = holder.steps.length - named.length;
+  return [...named, ...(more > 0 ? [`${more} more wait`] : [])].join('; ');
+}

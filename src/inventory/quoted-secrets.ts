@@ -1,0 +1,45 @@
+/**
+ * Hides the secret values of an entity where an error quotes them. `redactedText` cannot find
+ * these: in "account DE89… is closed", neither a name nor a form gives the value away.
+ */
+import { fieldsOf, isPlain } from '../fields.ts';
+import { type IsSecret, secretsIn, withoutQuoted } from './redaction.ts';
+
+/** The secrets that an error may quote. Listeners of `events$` get the error itself unchanged. */
+const QUOTABLE = new WeakMap<object, readonly string[]>();
+
+/** Notes the secrets for logs and views. A thrown string has no identity, and is redacted at once. */
+export function withQuotable(error: unknown, secrets: readonly string[]): unknown {
+  if (typeof error === 'string') return withoutQuoted(error, secrets);
+  if (typeof error === 'object' && error !== null) QUOTABLE.set(error, secrets);
+  return error;
+}
+
+/** Redacts a text about an error that `withQuotable` may have seen. */
+export function unquotedText(text: string, error: unknown): string {
+  const secrets = typeof error === 'object' && error !== null && QUOTABLE.get(error);
+  return secrets ? withoutQuoted(text, secrets) : text;
+}
+
+/**
+ * The secrets in the contexts and inputs of an actor and its descendants. It takes a live snapshot
+ * or a stored one. The ids of children are no field names: `chargeCard` is not a secret.
+ */
+export function secretsOfActor(snapshot: unknown, isSecret: IsSecret): readonly string[] {
+  const { context, input, children } = fieldsOf(snapshot);
+  const inner = Object.values(fieldsOf(children)).flatMap((child) => {
+    const { getSnapshot, snapshot: stored } = fieldsOf(child);
+    const own = typeof getSnapshot === 'function' ? getSnapshot.call(child) : stored;
+    return secretsOfActor(own, isSecret);
+  });
+  return [...new Set([...secretsIn([context, input], isSecret), ...inner])];
+}
+
+/** Redacts each string of a value that `shown` has returned. */
+export function withoutQuotedIn(value: unknown, secrets: readonly string[]): unknown {
+  if (typeof value === 'string') return withoutQuoted(value, secrets);
+  if (Array.isArray(value)) return value.map((part) => withoutQuotedIn(part, secrets));
+  if (!isPlain(value)) return value;
+  const fields = Object.entries(value);
+  return Object.fromEntries(fields.map(([name, part]) => [name, withoutQuotedIn(part, secrets)]));
+}

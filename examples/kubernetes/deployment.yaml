@@ -19,8 +19,8 @@ spec:
     spec:
       # Nodes find each other through the database, and need no rights.
       automountServiceAccountToken: false
-      # 5 s until no request comes, then `handOverMs` and `leaveTimeoutMs` (5 s and 2 s), and a
-      # reserve.
+      # 5 s until no request comes, then `handOverMs` and twice `leaveTimeoutMs` (5 s and 4 s),
+      # and a reserve.
       terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true

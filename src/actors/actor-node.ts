@@ -22,6 +22,7 @@ import { type NodeBusy, Pressure } from './association/pressure.ts';
 import { createResync } from './association/resync.ts';
 import { RetryQueue } from './association/retry-queue.ts';
 import { Service } from './association/service.ts';
+import { Drain } from './drain.ts';
 import { Endpoints } from './endpoints/endpoints.ts';
 import { GuestNews } from './guests/guest-news.ts';
 import { guestRights } from './guests/guest-rights.ts';
@@ -43,6 +44,7 @@ import { ExposedActors } from './running/exposed.ts';
 import type { Inspect } from './running/launch.ts';
 import { SpawnRequests } from './running/spawn-requests.ts';
 import { type ActorServices, SpawnService } from './running/spawn-service.ts';
+import { Terminations } from './running/terminations.ts';
 
 /** The parts that outlive this run of the node. */
 export interface ActorNodeOwner extends RefHost {
@@ -131,6 +133,8 @@ export class ActorNode
   readonly links = new Links(this);
   readonly exposedActors = new ExposedActors(this);
   readonly endpoints = new Endpoints(this);
+  readonly terminations = new Terminations();
+  readonly drain: Drain = new Drain(this);
   readonly guest = this.isGuest ? new GuestSide(this) : null;
   /** Returns why a request to or from a guest is refused, or null if it is allowed. */
   readonly refusalOf = guestRights(this.host);
@@ -158,6 +162,7 @@ export class ActorNode
       createManagement(this.owner.manager),
       this.guest ?? new GuestNews(this),
       new InventoryService(this),
+      this.drain,
     ],
     this.refusalOf,
   );
@@ -211,6 +216,13 @@ export class ActorNode
     const inbound = this.#inbound.get(peerId);
     // The session may belong to an earlier run of the peer.
     if (inbound?.association.uid === peerUid) inbound.gone();
+  }
+
+  whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void {
+    const association = this.#associations.get(peer);
+    // An older release fails this ask. Its failure also follows its names, and so serves as well.
+    if (association) association.callService(['entries.all'], timeoutMs, done);
+    else done();
   }
 
   #meet(association: Association): void {

@@ -2,7 +2,7 @@
 
 import { AskError, NameError, NameTakenError } from '../errors/actors.ts';
 import type { NodeId } from '../membership/node-id.ts';
-import type { Actors } from './actors.ts';
+import type { Actors, NodeRun } from './actors.ts';
 import type { AskOptions, Association } from './association/association.ts';
 import type { ServiceAsk } from './association/service-messages.ts';
 import type { Directory } from './names/directory.ts';
@@ -22,6 +22,11 @@ export class Naming {
   /** Names and groups. Undefined before the first start. */
   get directory(): Directory | undefined {
     return this.#actors.directory;
+  }
+
+  /** The current run of this node. Null while the node is stopped. */
+  get run(): NodeRun | null {
+    return this.#actors.openLife;
   }
 
   /** Rejects with NameTakenError, NameError, OverloadedError or ClusterNotStartedError. */

@@ -103,6 +103,10 @@ export class LocalCluster {
    * An unreachable seed is not an error, and is tried again later. With a `store`, it also tries
    * the nodes that the store lists.
    *
+   * It then waits for the names and groups of every live node that it has learned of, unless the
+   * dial to that node fails. After `joinTimeoutMs` it resolves in any case, and the names of a slow
+   * node arrive later.
+   *
    * A node is refused if its secret or `clusterName` differs, if its id is taken, or if its seed
    * leads to a node of another name. It still starts, and stays alone. It keeps trying, emits
    * `peer.refused`, and warns with `CHARTMESH_REFUSED` once for each reason.
@@ -120,9 +124,24 @@ export class LocalCluster {
   /**
    * Leaves the cluster and closes all connections. Resolves when `stopped`; never rejects.
    *
-   * Queued messages are sent first, for up to 3/5 of `leaveTimeoutMs`; the rest are lost. Pending
-   * calls fail with `ClusterNotStartedError`. Afterwards chartmesh no longer keeps the process
-   * alive.
+   * At the call, the status becomes `stopping`, and the node's actors leave their groups. Asks from
+   * other nodes then fail with the reason `stopping` and `delivered: 'no'`; one-way messages still
+   * arrive. A node with work goes through three phases, in which its own calls still work:
+   *
+   * 1. `draining`: it waits for the asks to and from actors that are open at the call.
+   * 2. `handingOver`: it hands its entities to other nodes, within `handOverMs`.
+   * 3. `terminating`: each server that has a `terminate` handles its queued messages, and takes no
+   *    more. The node awaits every `terminate`, also that of an earlier `ref.stop()`, and then the
+   *    asks that it has sent meanwhile. Functions and machines run until the end, but the node
+   *    serves no entities any more.
+   *
+   * The first and third phase share one `leaveTimeoutMs`, of which a quarter is reserved if there
+   * is a `terminate`. The warning `CHARTMESH_DRAIN_TIMEOUT` counts the work that is cut off. A
+   * `terminate` may await `stop`; if it calls `stop` after another `await`, the phase times out.
+   *
+   * The goodbye has a second `leaveTimeoutMs`. Queued messages are sent first, for up to 3/5 of it;
+   * the rest are lost. Pending calls such as `connect` fail with `ClusterNotStartedError`.
+   * Afterwards chartmesh no longer keeps the process alive.
    *
    * Other nodes do not dial a stopped node again, unless it is their seed, so it needs its own
    * seeds or a store to return. They dial a crashed node for `limits.downRetentionMs`.

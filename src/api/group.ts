@@ -1,13 +1,21 @@
 /** A group: actors on any nodes that joined the same name. */
 import type { Observable } from 'rxjs';
+import type { NodeRun } from '../actors/actors.ts';
 import type { AskOptions } from '../actors/association/association.ts';
-import { leastOf, memberFor } from '../actors/names/choice.ts';
+import { timeLimitMs } from '../actors/association/deadlines.ts';
+import { leastOf, memberFor, nextOf } from '../actors/names/choice.ts';
 import type { DirectoryWatch } from '../actors/names/directory-watch.ts';
+import type { GroupTable } from '../actors/names/registry.ts';
 import { checkName, type Naming } from '../actors/naming.ts';
 import type { Answer, Question } from '../actors/refs/messages.ts';
 import { currentAndChanges } from '../actors/refs/observe.ts';
 import type { Ref } from '../actors/refs/ref.ts';
-import { EmptyGroupError, InvalidArgumentError, NotSerializableError } from '../errors/actors.ts';
+import {
+  AskError,
+  EmptyGroupError,
+  InvalidArgumentError,
+  NotSerializableError,
+} from '../errors/actors.ts';
 import { preview } from '../errors.ts';
 import { checkRef } from './config/arguments.ts';
 
@@ -15,6 +23,9 @@ import { checkRef } from './config/arguments.ts';
  * Which member gets an ask. 'roundRobin': the members in turn. 'leastPending': the member with the
  * fewest pending asks from this node through this group. `key`: the same member for the same key,
  * on every node, as long as the actor is a member.
+ *
+ * 'roundRobin' and 'leastPending' skip the members on suspect nodes, which have missed heartbeats,
+ * while the group has another member. `key` does not: it moves only when its member has left.
  */
 export type MemberChoice = 'roundRobin' | 'leastPending' | { readonly key: string };
 
@@ -25,6 +36,8 @@ export interface GroupAskOptions extends AskOptions {
 
 /** Pending asks per member, for 'leastPending'. Nodes do not share `Ref` objects, or counts. */
 const pending = new WeakMap<Ref, number>();
+
+const NO_REFUSALS: readonly string[] = [];
 
 /**
  * A group of actors, found by name. A Group object holds no state of its own: it needs no closing,
@@ -97,7 +110,14 @@ export class Group<TMessage = unknown> {
   }
 
   /**
-   * Asks one member, as `Ref.ask` does. A failed ask is not retried with another member.
+   * Asks one member, as `Ref.ask` does.
+   *
+   * If the member's node is stopping, it refuses the ask with the reason `stopping`. The call then
+   * asks another member, within the same timeout, so do not modify `message` until the call has
+   * settled. No other failure is retried.
+   *
+   * A stopping node has left its groups. While a group has no other member, that node still asks
+   * its own former members, so that the work it is finishing can use them.
    *
    * @throws EmptyGroupError, AskError, NotSerializableError, OverloadedError, InvalidArgumentError
    */
@@ -105,31 +125,64 @@ export class Group<TMessage = unknown> {
     message: TQuestion,
     { by = 'roundRobin', ...options }: GroupAskOptions = {},
   ): Promise<Answer<TMessage, TQuestion>> {
-    const member = this.#choose(by);
-    if (!member) throw new EmptyGroupError(this.name);
-    pending.set(member, (pending.get(member) ?? 0) + 1);
-    try {
-      return await member.ask(message, options);
-    } finally {
-      pending.set(member, (pending.get(member) ?? 1) - 1);
+    checkChoice(by);
+    const { run } = this.#naming;
+    let member = run && this.#choose(run, by, NO_REFUSALS);
+    if (!run || !member) throw new EmptyGroupError(this.name);
+    const { clock } = run.ports;
+    const beganAt = clock.now();
+    let refusing = NO_REFUSALS;
+    let limited = options;
+    for (;;) {
+      const asked = member;
+      pending.set(asked, (pending.get(asked) ?? 0) + 1);
+      try {
+        return await asked.ask(message, limited);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        // Each refusal rules out a node, which bounds the loop.
+        refusing = [...refusing, asked.uid];
+        const timeoutMs = beganAt + timeLimitMs(options.timeoutMs) - clock.now();
+        member = timeoutMs > 0 ? this.#choose(run, by, refusing) : undefined;
+        if (!member) throw error;
+        limited = { ...options, timeoutMs };
+      } finally {
+        pending.set(asked, (pending.get(asked) ?? 1) - 1);
+      }
     }
   }
 
-  #choose(by: MemberChoice): Ref<TMessage> | undefined {
-    const { members } = this;
-    if (typeof by === 'object') {
-      if (typeof by?.key !== 'string') throw invalidChoice(by);
-      return memberFor(by.key, members);
-    }
-    const turn = this.#naming.directory?.groups.turn(this.name) ?? 0;
-    if (by === 'roundRobin') return members[turn];
-    if (by !== 'leastPending') throw invalidChoice(by);
-    return leastOf(members, turn, (member) => pending.get(member) ?? 0);
+  /** `refusing` has the uids of the stopping nodes that have refused this ask. */
+  #choose(run: NodeRun, by: MemberChoice, refusing: readonly string[]): Ref<TMessage> | undefined {
+    const { formerGroups, groups } = run.node.directory;
+    const isWilling = ({ uid }: Ref) => !refusing.includes(uid);
+    // All nodes must choose the same member for a key, but each node has its own suspects.
+    const isHealthy = (member: Ref) => isWilling(member) && !run.isSuspect(member.nodeId);
+    return (
+      this.#chooseIn(groups, by, typeof by === 'object' ? isWilling : isHealthy) ??
+      this.#chooseIn(groups, by, isWilling) ??
+      this.#chooseIn(formerGroups, by, isWilling)
+    );
+  }
+
+  #chooseIn(table: GroupTable, by: MemberChoice, isEligible: (member: Ref) => boolean) {
+    const members = table.members(this.name);
+    if (typeof by === 'object') return memberFor(by.key, members.filter(isEligible));
+    if (by === 'roundRobin') return nextOf(members, () => table.turn(this.name), isEligible);
+    const count = (member: Ref) =>
+      isEligible(member) ? (pending.get(member) ?? 0) : Number.POSITIVE_INFINITY;
+    return leastOf(members, table.turn(this.name), count);
   }
 }
 
-function invalidChoice(by: unknown): InvalidArgumentError {
-  return new InvalidArgumentError(
+function isRefusal(error: unknown): boolean {
+  return error instanceof AskError && error.reason === 'stopping' && error.delivered === 'no';
+}
+
+function checkChoice(by: MemberChoice): void {
+  const isKey = typeof by === 'object' && typeof by?.key === 'string';
+  if (isKey || by === 'roundRobin' || by === 'leastPending') return;
+  throw new InvalidArgumentError(
     `by must be 'roundRobin', 'leastPending' or { key }, got ${preview(by)}`,
   );
 }

@@ -32,6 +32,8 @@ import { withRemedy } from './reports/log.ts';
 import type { Reports } from './reports/reports.ts';
 
 const STATUSES = ['starting', 'running', 'stopping'] as const;
+/** The phases of `stopping` in which the node still works as it does while `running`. */
+const DRAIN_PHASES = ['draining', 'handingOver', 'terminating'] as const;
 
 export class NodeLifecycle {
   /** The lifecycle chart: starts, runs and stops the node. */
@@ -50,8 +52,12 @@ export class NodeLifecycle {
   /** The store error with which the last start failed, if any. */
   #storeFailure: ClusterStartError | null = null;
   status: ClusterStatus = 'stopped';
-  /** True from the call of `stop`, while this node hands over its shards and entities. */
+  /** True from the call of `stop`, or from a remote request to drain, until `stopped`. */
   isLeaving = false;
+  /** Whether the chart is in one of the `DRAIN_PHASES`. */
+  #isDraining = false;
+  /** Whether a remote request has handed over the shards and entities of this run. */
+  #hasHandedOver = false;
   #incarnation = 0;
   /** Settles the promise of the last start. Only its first call has an effect. */
   #starting: { readonly resolve: () => void; readonly reject: (error: Error) => void } | null =
@@ -75,8 +81,12 @@ export class NodeLifecycle {
           .filter(({ address }) => isStoreAddress(address))
           .map(({ peerId }) => peerId),
       }),
-      handOver: () => this.#handOver(ports.actors.beforeDraining, ports.actors.beforeLeaving),
-      leave: () => this.#leave(),
+      handOver: async () => {
+        this.isLeaving = true;
+        await callAll([...ports.actors.beforeDraining, ...ports.actors.beforeLeaving]);
+        this.#hasHandedOver = this.isLeaving;
+      },
+      leave: () => this.stop(),
     };
     this.chart = createLifecycle(ports.clock, () => this.#effects());
     this.#inventory = new Inventory(ports.clock);
@@ -86,6 +96,9 @@ export class NodeLifecycle {
     this.chart.subscribe({
       // A node that was not started counts as stopped.
       next: (snapshot) => {
+        const wasDraining = this.#isDraining;
+        this.#isDraining = DRAIN_PHASES.some((stopping) => snapshot.matches({ stopping }));
+        if (wasDraining && !this.#isDraining) this.#close('stopping');
         this.#statusChanged(STATUSES.find((status) => snapshot.matches(status)) ?? 'stopped');
         if (this.status === 'starting' && this.node) this.#listing?.begin(this.node);
       },
@@ -105,10 +118,14 @@ export class NodeLifecycle {
     return this.#brokenError() !== null;
   }
 
+  get #isServing(): boolean {
+    return this.status === 'running' || this.#isDraining;
+  }
+
   /** @throws ClusterNotStartedError */
   running(): RunningNode {
     const { node } = this;
-    if (this.status !== 'running' || !node) throw new ClusterNotStartedError();
+    if (!this.#isServing || !node) throw new ClusterNotStartedError();
     return node;
   }
 
@@ -152,6 +169,7 @@ export class NodeLifecycle {
       minIncarnation: this.#incarnation + 1,
       createDataPlane: (host) => this.#ports.actors.begin(host, this.#reports.inspector.inspect),
       owner: this.#reports,
+      handOver: (done) => this.#handOver(done),
     });
     const started = new Promise<void>((resolve, reject) => {
       this.#starting = { resolve, reject };
@@ -196,7 +214,7 @@ export class NodeLifecycle {
       // Omit the hint of a `StoreError`: it only points to the cause, which the message includes.
       const detail = StoreError.is(cause) ? cause.message : withRemedy(cause);
       this.#storeFailure = new ClusterStartError('store', detail, { cause });
-      void this.#leave();
+      void this.#leave('stop');
     };
     const listing = new Listing(store, config, clock, {
       links: this.#links,
@@ -216,23 +234,32 @@ export class NodeLifecycle {
   async stop(): Promise<void> {
     // Check `#node` too: a callback may have called `start` before the chart has left `stopped`.
     if (this.status === 'stopped' && !this.#node) return;
-    const { beforeLeaving } = this.#ports.actors;
-    if (this.status === 'running' && beforeLeaving.size > 0) await this.#handOver(beforeLeaving);
-    return this.#leave();
-  }
-
-  /** Hands over shards and entities before the goodbye. */
-  async #handOver(...groups: readonly ReadonlySet<() => Promise<void>>[]): Promise<void> {
+    const { beforeLeaving, openLife } = this.#ports.actors;
+    openLife?.node.terminations.forgetCaller();
+    if (this.status !== 'running' || !openLife) return this.#leave('stop');
     this.isLeaving = true;
-    await Promise.all(groups.flatMap((group) => [...group]).map((handOver) => handOver()));
+    const { drain } = openLife.node;
+    drain.begin();
+    if (!drain.isIdle || beforeLeaving.size > 0) return this.#leave('drain');
+    drain.close();
+    return this.#leave('stop');
   }
 
-  /** Sends `stop` to the chart synchronously, so that a `start` may follow in the same tick. */
-  #leave(): Promise<void> {
+  #handOver(done: () => void): void {
+    const { beforeLeaving, openLife } = this.#ports.actors;
+    if (this.#hasHandedOver || beforeLeaving.size === 0) return done();
+    // A stop must end in any case. The entities then move when the lease expires.
+    void callAll([...beforeLeaving])
+      .catch((error: unknown) => openLife?.reporter.bug(error))
+      .then(done);
+  }
+
+  /** Sends the event to the chart synchronously, so that a `start` may follow in the same tick. */
+  #leave(type: 'drain' | 'stop'): Promise<void> {
     if (this.status === 'stopped' && !this.#node) return Promise.resolve();
     const stopped = new Promise<void>((resolve) => this.#waitingForStop.push(resolve));
     const listing = this.#listing;
-    this.chart.send({ type: 'stop' });
+    this.chart.send({ type });
     return listing ? stopped.then(() => listing.close()) : stopped;
   }
 
@@ -257,7 +284,7 @@ export class NodeLifecycle {
   #statusChanged(status: ClusterStatus): void {
     if (status === this.status) return;
     this.status = status;
-    if (status === 'stopping' || status === 'stopped') this.#close(status);
+    if (status === 'stopped' || (status === 'stopping' && !this.#isDraining)) this.#close(status);
     this.#reports.status(status);
     if (status === 'running') this.#started();
     if (status === 'stopped') {
@@ -270,7 +297,7 @@ export class NodeLifecycle {
     const node = this.#node;
     if (node?.running) this.#checkOwnCertificate(node.running);
     this.#ports.clock.afterPoll(() => {
-      if (this.#node === node && this.status === 'running') this.#reports.release();
+      if (this.#node === node && this.#isServing) this.#reports.release();
     });
   }
 
@@ -284,6 +311,7 @@ export class NodeLifecycle {
     this.#incarnation = this.#node?.running?.nodes.self.incarnation ?? this.#incarnation;
     this.#node = null;
     this.isLeaving = false;
+    this.#hasHandedOver = false;
     this.#releaseSignals?.();
     this.#releaseSignals = undefined;
   }
@@ -310,9 +338,14 @@ export class NodeLifecycle {
 
   /** The chart has thrown, or the application has stopped its actor. Closes all links at once. */
   #chartFailed(error: unknown): void {
+    this.#isDraining = false;
     this.#node?.cutAll();
     const message = `the lifecycle chart failed: ${String(error)}`;
     this.#reports.warn([{ code: 'CHARTMESH_CHART_FAILED', message }]);
     this.#statusChanged('stopped');
   }
+}
+
+async function callAll(hooks: readonly (() => Promise<void>)[]): Promise<void> {
+  await Promise.all(hooks.map((hook) => hook()));
 }

@@ -119,6 +119,7 @@ const ASK_ADVICE = {
     node_down: 'The node of the actor is gone: find or spawn another one, and ask again.',
     no_actor: 'There is no such actor any more: find or spawn another one.',
     stopped: 'The actor ended before it answered: find or spawn another one.',
+    stopping: 'The node of the actor is stopping, and takes no more asks: ask another actor.',
     failed: 'The actor threw: see `cause`.',
     busy: 'Too many messages wait for the actor, or the actor restarts: send fewer asks, or retry later.',
     cancelled: 'The signal was aborted: see `cause`.',
@@ -131,7 +132,7 @@ const ASK_ADVICE = {
     no_transition:
       'The machine has no transition for this event in its current state: see `cause`, and the event type.',
   },
-  retryable: ['timeout', 'node_down', 'no_actor', 'stopped', 'busy', 'no_transition'],
+  retryable: ['timeout', 'node_down', 'no_actor', 'stopped', 'stopping', 'busy', 'no_transition'],
 } as const;
 
 export type AskReason = keyof typeof ASK_ADVICE.hints;
@@ -150,8 +151,8 @@ export const isAskReason = reasonIn(ASK_ADVICE);
  * - `no` for all other reasons.
  *
  * After `no` it is safe to ask again. After `maybe`, retry only idempotent messages. After
- * `node_down`, `no_actor` and `stopped` the actor is gone, so look up or spawn one for each
- * attempt.
+ * `no_actor`, `stopped` and `stopping` the actor is gone or about to end, so look up or spawn one
+ * for each attempt. `node_down` means that its node is unreachable: the actor may still run.
  */
 export class AskError extends ReasonError<AskReason> {
   readonly code = 'ASK_FAILED';

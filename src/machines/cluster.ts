@@ -1,20 +1,24 @@
 /**
  * The lifecycle of the local node.
  *
- *   stopped ──start──▶ starting ──joined──▶ running ──stop──▶ stopping ──▶ stopped
- *      ▲               binding                                goodbye
- *      │               joining                                closing
- *      └─ listener.failed ┘ └──────────── stop ───────────────────▲
+ *   stopped ──start──▶ starting ──▶ running           stopping ──▶ stopped
+ *      ▲               binding        ├────drain────▶ draining
+ *      │               joining        │               handingOver
+ *      │               syncing        │               terminating
+ *      └─ listener.failed ┘ └─────────┴────stop─────▶ goodbye
+ *                                                     closing
  *
  * One actor serves a Cluster object through all its starts and stops. The charts of peers and seeds
- * are its children. The node provides the listener, the goodbye and the teardown.
+ * are its children. The node provides the listener, and the work of each phase.
  */
 import {
   assertEvent,
   assign,
   type CallbackActorLogic,
+  cancel,
   type EventObject,
   fromCallback,
+  raise,
   setup,
   spawnChild,
   stopChild,
@@ -39,13 +43,28 @@ export interface StartFailure {
 
 export type LifecycleEvent =
   | { readonly type: 'start'; readonly options: StartOptions }
+  /** Stops a node that has work to finish before its goodbye. */
+  | { readonly type: 'drain' }
+  /** Stops a node without such work. */
   | { readonly type: 'stop' }
   | { readonly type: 'listener.bound' }
   | ({ readonly type: 'listener.failed' } & StartFailure)
   /** The first round of dials to a seed has ended, successfully or not. */
   | { readonly type: 'seed.settled'; readonly seed: string }
+  /** The names and groups of all live nodes are known. */
+  | { readonly type: 'sync.done' }
+  /** Raised by the chart itself, `joinTimeoutMs` after the port was bound. */
+  | { readonly type: 'join.timeout' }
   | { readonly type: 'peer.known'; readonly peer: PeerInput }
   | { readonly type: 'peer.forgotten'; readonly peer: string }
+  /** The asks that were open at the stop have finished, or their time is up. */
+  | { readonly type: 'drain.done' }
+  /** Other nodes serve the entities of this node. */
+  | { readonly type: 'handOver.done' }
+  /** Every `terminate` has finished, or its time is up. */
+  | { readonly type: 'terminate.done' }
+  /** Raised by the chart itself, `leaveTimeoutMs` after the goodbye began. */
+  | { readonly type: 'leave.timeout' }
   /** Every peer has acknowledged the goodbye or has gone. */
   | { readonly type: 'goodbye.done' }
   /** The port is free and every link is closed. */
@@ -86,6 +105,10 @@ const base = setup({
   },
   actors: {
     listener: unprovided,
+    sync: unprovided,
+    drain: unprovided,
+    handOver: unprovided,
+    terminate: unprovided,
     goodbye: unprovided,
     teardown: unprovided,
     peer: peerMachine,
@@ -122,6 +145,9 @@ const lifecycle = base.extend({
       pending: ({ context }, { seed }: { seed: string }) =>
         context.pending.filter((pending) => pending !== seed),
     }),
+    // These timeouts span two sibling states, so `after` cannot express them.
+    limitJoin: raise({ type: 'join.timeout' }, { id: 'join', delay: 'joinTimeout' }),
+    limitLeave: raise({ type: 'leave.timeout' }, { id: 'leave', delay: 'leaveTimeout' }),
     openListener: spawnChild('listener', { id: 'listener' }),
     closeListener: stopChild('listener'),
     spawnSeeds: base.enqueueActions(({ context, enqueue }) => {
@@ -152,7 +178,7 @@ const lifecycle = base.extend({
   },
 });
 
-/** Peers are added and removed in both `starting` and `running`. */
+/** Peers are added and removed from the start until the goodbye. */
 const peerEvents = lifecycle.createStateConfig({
   on: {
     'peer.known': {
@@ -176,6 +202,7 @@ export const clusterMachine = lifecycle.createMachine({
 
     starting: {
       entry: 'openListener',
+      exit: cancel('join'),
       initial: 'binding',
       on: { stop: 'stopping', ...peerEvents.on },
       states: {
@@ -193,31 +220,48 @@ export const clusterMachine = lifecycle.createMachine({
           },
         },
         joining: {
-          entry: 'spawnSeeds',
-          always: { guard: 'areSeedsSettled', target: '#cluster.running' },
-          on: { 'seed.settled': { actions: { type: 'settle', params: ({ event }) => event } } },
-          after: { joinTimeout: '#cluster.running' },
+          entry: ['spawnSeeds', 'limitJoin'],
+          always: { guard: 'areSeedsSettled', target: 'syncing' },
+          on: {
+            'seed.settled': { actions: { type: 'settle', params: ({ event }) => event } },
+            'join.timeout': '#cluster.running',
+          },
+        },
+        syncing: {
+          invoke: { src: 'sync' },
+          on: { 'sync.done': '#cluster.running', 'join.timeout': '#cluster.running' },
         },
       },
     },
 
-    running: { on: { stop: 'stopping', ...peerEvents.on } },
+    running: { on: { drain: 'stopping.draining', stop: 'stopping', ...peerEvents.on } },
 
     stopping: {
-      entry: 'stopSeeds',
       initial: 'goodbye',
-      after: { leaveTimeout: 'stopped' },
-      exit: ['stopPeers', 'closeListener', 'cutAll'],
+      exit: [cancel('leave'), 'stopPeers', 'closeListener', 'cutAll'],
       states: {
+        draining: {
+          invoke: { src: 'drain' },
+          on: { 'drain.done': 'handingOver', ...peerEvents.on },
+        },
+        handingOver: {
+          invoke: { src: 'handOver' },
+          on: { 'handOver.done': 'terminating', ...peerEvents.on },
+        },
+        terminating: {
+          invoke: { src: 'terminate' },
+          on: { 'terminate.done': 'goodbye', ...peerEvents.on },
+        },
         goodbye: {
+          entry: ['stopSeeds', 'limitLeave'],
           invoke: { src: 'goodbye' },
-          on: { 'goodbye.done': 'closing' },
+          on: { 'goodbye.done': 'closing', 'leave.timeout': '#cluster.stopped' },
           after: { goodbyeTimeout: 'closing' },
         },
         closing: {
           entry: ['stopPeers', 'closeListener'],
           invoke: { src: 'teardown' },
-          on: { 'teardown.done': '#cluster.stopped' },
+          on: { 'teardown.done': '#cluster.stopped', 'leave.timeout': '#cluster.stopped' },
         },
       },
     },

@@ -23,6 +23,7 @@ import type { SecretRing } from './handshake/secrets.ts';
 import { SessionLifecycle } from './handshake/session-lifecycle.ts';
 import { HeartbeatLoop } from './heartbeat-loop.ts';
 import { receive } from './inbox.ts';
+import { NameSync } from './name-sync.ts';
 import type { NodeParts } from './parts.ts';
 import { peerEmitted } from './peer-events.ts';
 import type { DataPlane, DataPlaneHost, LinkMaker } from './session/data-plane.ts';
@@ -51,6 +52,7 @@ export interface CoreInput {
 }
 
 export interface Core extends NodeParts {
+  readonly nameSync: NameSync;
   start(): void;
   /** Ends all timers and dials. Sessions and links stay. */
   stop(): void;
@@ -61,7 +63,10 @@ export function createCore(input: CoreInput): Core {
   const { boundHost, config, createDataPlane, lifecycle, owner, ports, secrets, self } = input;
   const { clock } = ports;
   const { limits } = config;
-  const changed = owner.changed.bind(owner);
+  const changed = () => {
+    owner.changed();
+    nameSync.changed();
+  };
   const event = owner.event.bind(owner);
   const warn = owner.warn.bind(owner);
   const sessions = new SessionTable();
@@ -109,12 +114,14 @@ export function createCore(input: CoreInput): Core {
     entityCacheBytes: config.entityCacheBytes,
     environment: config.environment,
     isLeaving: () => sessionLifecycle.isLeaving,
+    isSuspect: (id) => (sessions.with(id)?.liveness.verdict ?? 'fresh') !== 'fresh',
     links,
     nodes: () => nodes.withSessions(),
   });
   const receiving = (session: Session, message: ControlMessage) => receive(parts, session, message);
   const proving = { ...view, dataPlane, receive: receiving, secrets, sessionLifecycle };
   const admission = new Admission(proving);
+  const nameSync = new NameSync(proving);
 
   const addressAlarm = new AddressAlarm({ boundHost, config, warn });
   const dials = { ...proving, addressAlarm, admission };
@@ -167,6 +174,7 @@ export function createCore(input: CoreInput): Core {
 
   return {
     ...parts,
+    nameSync,
     start: () => {
       heartbeatLoop.start();
       // Deferred, since a listener for the warning may stop the node.

@@ -49,9 +49,11 @@ export class Damper extends Part<Parts> {
   /** The recent ups and downs, by node. */
   readonly #flapping = new Map<NodeId, Flapping>();
   readonly #held = new Map<NodeId, Timer>();
+  /** When each node said goodbye. Neither a goodbye nor the start that follows it is a flap. */
+  readonly #left = new Map<NodeId, number>();
 
   up(id: NodeId): void {
-    const holdMs = this.#note(id, true);
+    const holdMs = this.#left.delete(id) ? 0 : this.#note(id, true);
     const { clock, event, nodes, owner } = this.parts;
     if (holdMs === 0) return owner.up(nodes.infoOf(id));
     const timer = clock.setTimeout(() => {
@@ -64,7 +66,8 @@ export class Damper extends Part<Parts> {
 
   /** Reports a node as down, unless its nodeUp is still delayed: then the user sees neither. */
   down(id: NodeId, reason: NodeDownReason): void {
-    this.#note(id, false);
+    if (reason === 'graceful_shutdown') this.#left.set(id, this.parts.clock.now());
+    else this.#note(id, false);
     const timer = this.#held.get(id);
     if (timer === undefined) return this.parts.owner.down(id, reason);
     this.parts.clock.clearTimeout(timer);
@@ -76,6 +79,7 @@ export class Damper extends Part<Parts> {
     for (const [id, flapping] of this.#flapping) {
       if (isSteady(flapping, now)) this.#flapping.delete(id);
     }
+    for (const [id, at] of this.#left) if (now - at >= FLAP_WINDOW_MS) this.#left.delete(id);
   }
 
   stop(): void {

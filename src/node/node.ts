@@ -21,6 +21,8 @@ export interface NodeInput extends Omit<CoreInput, 'boundHost' | 'secrets' | 'se
    * A lower bound for the incarnation, which must grow across starts even if the clock goes back.
    */
   readonly minIncarnation: number;
+  /** Hands the entities over to other nodes. Calls `done` once, possibly synchronously. */
+  readonly handOver: (done: () => void) => void;
 }
 
 /** A node whose port is bound, as the facade uses it. */
@@ -120,6 +122,30 @@ export class ClusterNode implements Effects {
     const secrets = this.#secrets;
     this.#core = createCore({ ...this.#input, self, boundHost: bound.host, secrets });
     this.#core.start();
+  }
+
+  syncNames(report: (event: LifecycleEvent) => void): () => void {
+    return this.#boundCore().nameSync.wait(() => report({ type: 'sync.done' }));
+  }
+
+  drain(report: (event: LifecycleEvent) => void): () => void {
+    const { config, dataPlane } = this.#boundCore();
+    return dataPlane.drain.finishAsks(config.leaveTimeoutMs, () => report({ type: 'drain.done' }));
+  }
+
+  handOver(report: (event: LifecycleEvent) => void): () => void {
+    this.#input.handOver(() => report({ type: 'handOver.done' }));
+    return () => {};
+  }
+
+  terminate(report: (event: LifecycleEvent) => void): () => void {
+    return this.#boundCore().dataPlane.drain.terminate(() => report({ type: 'terminate.done' }));
+  }
+
+  #boundCore(): Core {
+    // The chart reaches the phases that call this only after `listener.bound`.
+    if (!this.#core) throw new Error('the lifecycle acted before the port was bound');
+    return this.#core;
   }
 
   sayGoodbye(report: (event: LifecycleEvent) => void): () => void {

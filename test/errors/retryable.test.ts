@@ -11,6 +11,7 @@ test.each(
     node_down: true,
     no_actor: true,
     stopped: true,
+    stopping: true,
     busy: true,
     no_transition: true,
     cancelled: false,

@@ -57,7 +57,11 @@ const RUNS: Record<string, readonly string[]> = {
   stopped: [],
   binding: ['listener'],
   joining: ['listener', 'seeds'],
+  syncing: ['listener', 'seeds', 'sync'],
   running: ['listener', 'seeds'],
+  draining: ['drain', 'listener', 'seeds'],
+  handingOver: ['handOver', 'listener', 'seeds'],
+  terminating: ['listener', 'seeds', 'terminate'],
   goodbye: ['goodbye', 'listener'],
   closing: ['teardown'],
 };
@@ -71,7 +75,7 @@ function expected(test: ReturnType<typeof createTestCluster>): string[] {
 
 /** Invoked actors have random ids, so they are named by their effects. */
 function actual(test: ReturnType<typeof createTestCluster>): string[] {
-  const invoked = test.open.filter((name) => name === 'goodbye' || name === 'teardown');
+  const invoked = test.open.filter((name) => name !== 'listener' && !name.includes(' '));
   const own = test.children().filter((id) => !id.includes('cluster.'));
   return [...own, ...invoked].sort();
 }
@@ -121,12 +125,22 @@ describe('a cluster, after any events', () => {
       fc.property(steps, (steps) => {
         const test = createTestCluster();
         for (const step of steps) apply(test, step);
-        test.send(EVENTS.stop);
+        test.send(
+          EVENTS.stop,
+          EVENTS['drain.done'],
+          EVENTS['handOver.done'],
+          EVENTS['terminate.done'],
+        );
         test.clock.advance(2_000);
         expect(test.state()).toBe('stopped');
         expect([test.open, test.children(), test.clock.pending]).toEqual([[], [], 0]);
 
-        test.send(EVENTS['start/alone'], EVENTS['listener.bound'], EVENTS['peer.known']);
+        test.send(
+          EVENTS['start/alone'],
+          EVENTS['listener.bound'],
+          EVENTS['sync.done'],
+          EVENTS['peer.known'],
+        );
         expect(test.state()).toBe('running');
         expect(test.children()).toEqual(['listener', 'peer:p1']);
         expect(test.errors).toEqual([]);

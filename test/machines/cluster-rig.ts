@@ -53,6 +53,10 @@ export function createTestCluster() {
   const machine = clusterMachine.provide({
     actors: {
       listener: effect('listener'),
+      sync: effect('sync'),
+      drain: effect('drain'),
+      handOver: effect('handOver'),
+      terminate: effect('terminate'),
       goodbye: effect('goodbye'),
       teardown: effect('teardown'),
       peer: peerMachine.provide({
@@ -95,6 +99,7 @@ export function createTestCluster() {
 export const EVENTS = {
   start: { type: 'start', options: optionsWith('s1', 's2') },
   'start/alone': { type: 'start', options: optionsWith() },
+  drain: { type: 'drain' },
   stop: { type: 'stop' },
   'listener.bound': { type: 'listener.bound' },
   'listener.failed': {
@@ -109,6 +114,10 @@ export const EVENTS = {
   'peer.known/other': { type: 'peer.known', peer: peerInput('p2') },
   'peer.forgotten': { type: 'peer.forgotten', peer: 'p1' },
   'peer.forgotten/other': { type: 'peer.forgotten', peer: 'p2' },
+  'sync.done': { type: 'sync.done' },
+  'drain.done': { type: 'drain.done' },
+  'handOver.done': { type: 'handOver.done' },
+  'terminate.done': { type: 'terminate.done' },
   'goodbye.done': { type: 'goodbye.done' },
   'teardown.done': { type: 'teardown.done' },
 } as const satisfies Record<string, LifecycleEvent>;

@@ -6,10 +6,10 @@ const begin = (...names: readonly EventName[]) => {
   test.send(...names.map((name) => EVENTS[name]));
   return test;
 };
-const RUN = ['start', 'listener.bound', 'seed.settled', 'seed.settled/other'] as const;
+const RUN = ['start', 'listener.bound', 'seed.settled', 'seed.settled/other', 'sync.done'] as const;
 
 describe('a cluster that starts', () => {
-  it('binds, tries its seeds, and runs once each has ended its first round', () => {
+  it('binds, tries its seeds, and runs once it knows the names of its peers', () => {
     const test = begin('start');
     expect(test.open).toEqual(['listener']);
     test.send(EVENTS['listener.bound']);
@@ -17,13 +17,25 @@ describe('a cluster that starts', () => {
     test.send(EVENTS['seed.settled'], EVENTS['seed.settled']);
     expect(test.state()).toBe('joining');
     test.send(EVENTS['seed.settled/other']);
+    expect(test.open.at(-1)).toBe('sync');
+    test.send(EVENTS['sync.done']);
     expect(test.state()).toBe('running');
     expect(test.clock.pending).toBe(0);
     expect(test.children()).toEqual(['listener', 'seed:s1', 'seed:s2']);
   });
 
-  it('runs as soon as the port is bound when there are no seeds, without leaving a timer', () => {
-    const test = begin('start/alone', 'listener.bound');
+  it('has one join timeout for the seeds and the names together', () => {
+    const test = begin('start', 'listener.bound');
+    test.clock.advance(1_000);
+    test.send(EVENTS['seed.settled'], EVENTS['seed.settled/other']);
+    test.clock.advance(1_999);
+    expect(test.state()).toBe('syncing');
+    test.clock.advance(1);
+    expect([test.state(), test.open.includes('sync')]).toEqual(['running', false]);
+  });
+
+  it('waits for no seed when there is none, and leaves no timer', () => {
+    const test = begin('start/alone', 'listener.bound', 'sync.done');
     expect(test.state()).toBe('running');
     expect([test.children(), test.clock.pending]).toEqual([['listener'], 0]);
   });
@@ -116,6 +128,8 @@ describe('a cluster that stops', () => {
     const test = begin('start/alone', 'listener.bound', 'stop', 'goodbye.done', 'teardown.done');
     expect(test.journal).toEqual([
       '+listener',
+      '+sync',
+      '-sync',
       '+goodbye',
       '-goodbye',
       '-listener',
@@ -123,6 +137,19 @@ describe('a cluster that stops', () => {
       'cutAll',
       '-teardown',
     ]);
+    expect(test.state()).toBe('stopped');
+  });
+
+  it('gives the goodbye its whole time after a drain of any length', () => {
+    const test = begin(...RUN, 'drain');
+    test.clock.advance(60_000);
+    test.send(EVENTS['drain.done'], EVENTS['handOver.done'], EVENTS['terminate.done']);
+    expect(
+      test.journal.filter((entry) => /^\+(drain|handOver|terminate|goodbye)/.test(entry)),
+    ).toEqual(['+drain', '+handOver', '+terminate', '+goodbye']);
+    test.clock.advance(1_999);
+    expect(test.state()).toBe('closing');
+    test.clock.advance(1);
     expect(test.state()).toBe('stopped');
   });
 
@@ -181,7 +208,7 @@ describe('a cluster that stops', () => {
     expect(test.state()).toBe('joining');
     expect(test.context()).toMatchObject({ pending: ['s3'], peers: [], failure: null });
     expect(test.children()).toEqual(['listener', 'seed:s3']);
-    test.send(EVENTS['peer.known'], { type: 'seed.settled', seed: 's3' });
+    test.send(EVENTS['peer.known'], { type: 'seed.settled', seed: 's3' }, EVENTS['sync.done']);
     expect(test.state()).toBe('running');
     expect(test.errors).toEqual([]);
   });

@@ -5,13 +5,19 @@ import { clusterMachine } from '../../src/machines/cluster.ts';
 import { EVENTS, type EventName, isEventName } from './cluster-rig.ts';
 import { eventTable, leafOf } from './event-table.ts';
 
+const RUN = ['start/alone', 'listener.bound', 'sync.done'] as const;
+
 const GIVEN: Record<string, readonly EventName[]> = {
   stopped: [],
   binding: ['start'],
   joining: ['start', 'listener.bound', 'seed.settled/other'],
-  running: ['start/alone', 'listener.bound'],
-  goodbye: ['start/alone', 'listener.bound', 'stop'],
-  closing: ['start/alone', 'listener.bound', 'stop', 'goodbye.done'],
+  syncing: ['start/alone', 'listener.bound'],
+  running: RUN,
+  draining: [...RUN, 'drain'],
+  handingOver: [...RUN, 'drain', 'drain.done'],
+  terminating: [...RUN, 'drain', 'drain.done', 'handOver.done'],
+  goodbye: [...RUN, 'stop'],
+  closing: [...RUN, 'stop', 'goodbye.done'],
 };
 
 function reach(names: readonly EventName[]) {
@@ -24,18 +30,23 @@ function reach(names: readonly EventName[]) {
 describe('the cluster chart as a function', () => {
   // A row with the same state in both places: the event causes an action, and the state stays.
   const moves = eventTable(`
-                         stopped  binding  joining  running  goodbye  closing
-    start                binding  .        .        .        .        .
-    start/alone          binding  .        .        .        .        .
-    stop                 .        goodbye  goodbye  goodbye  .        .
-    listener.bound       .        joining  .        .        .        .
-    listener.failed      .        stopped  .        .        .        .
-    seed.settled         .        .        running  .        .        .
-    seed.settled/other   .        .        joining  .        .        .
-    peer.known           .        binding  joining  running  .        .
-    peer.forgotten       .        binding  joining  running  .        .
-    goodbye.done         .        .        .        .        closing  .
-    teardown.done        .        .        .        .        .        stopped
+                        stopped  binding  joining  syncing  running   draining     handingOver  terminating  goodbye  closing
+    start               binding  .        .        .        .         .            .            .            .        .
+    start/alone         binding  .        .        .        .         .            .            .            .        .
+    drain               .        .        .        .        draining  .            .            .            .        .
+    stop                .        goodbye  goodbye  goodbye  goodbye   .            .            .            .        .
+    listener.bound      .        joining  .        .        .         .            .            .            .        .
+    listener.failed     .        stopped  .        .        .         .            .            .            .        .
+    seed.settled        .        .        syncing  .        .         .            .            .            .        .
+    seed.settled/other  .        .        joining  .        .         .            .            .            .        .
+    sync.done           .        .        .        running  .         .            .            .            .        .
+    peer.known          .        binding  joining  syncing  running   draining     handingOver  terminating  .        .
+    peer.forgotten      .        binding  joining  syncing  running   draining     handingOver  terminating  .        .
+    drain.done          .        .        .        .        .         handingOver  .            .            .        .
+    handOver.done       .        .        .        .        .         .            terminating  .            .        .
+    terminate.done      .        .        .        .        .         .            .            goodbye      .        .
+    goodbye.done        .        .        .        .        .         .            .            .            closing  .
+    teardown.done       .        .        .        .        .         .            .            .            .        stopped
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
@@ -75,7 +86,8 @@ describe('the cluster chart as a function', () => {
 
   it.each([
     ['starting', ['start']],
-    ['running', ['start/alone', 'listener.bound']],
+    ['running', RUN],
+    ['stopping', [...RUN, 'drain']],
     ['stopping', ['start', 'stop']],
     ['stopped', []],
   ] as const)('counts %s as a public status', (status, names) => {
@@ -90,6 +102,11 @@ describe('the cluster chart as a function', () => {
         EVENTS['listener.bound'],
         EVENTS['seed.settled'],
         EVENTS['seed.settled/other'],
+        EVENTS['sync.done'],
+        EVENTS.drain,
+        EVENTS['drain.done'],
+        EVENTS['handOver.done'],
+        EVENTS['terminate.done'],
         EVENTS['goodbye.done'],
         EVENTS['teardown.done'],
       ],
@@ -100,10 +117,14 @@ describe('the cluster chart as a function', () => {
     expect([...leaves].sort()).toEqual([
       'binding',
       'closing',
+      'draining',
       'goodbye',
+      'handingOver',
       'joining',
       'running',
       'stopped',
+      'syncing',
+      'terminating',
     ]);
   });
 

@@ -56,6 +56,14 @@ export class Association implements DataSink {
   #sentBefore = 0;
   /** The trace context that the peer has announced for its next ask. */
   #traced: { readonly ask: number; readonly trace: string } | null = null;
+  /** The highest number of an ask that the peer has sent to an actor here. */
+  #lastReceivedAsk = 0;
+  /** The highest number of an ask that was pending when a link was replaced. */
+  #lastMovedAsk = 0;
+  /** Whether this node is stopping, and refuses the peer's asks to actors. */
+  #refusesAsks = false;
+  /** Why new asks to the peer's actors fail at once: either node is stopping. Otherwise null. */
+  #askFailure: AskReason | null = null;
 
   constructor(
     nodeId: NodeId,
@@ -83,6 +91,7 @@ export class Association implements DataSink {
     this.outbox?.handOver(to);
     this.outbox = to;
     this.#tally.move(to);
+    for (const ask of this.pending.all()) this.#lastMovedAsk = Math.max(this.#lastMovedAsk, ask);
   }
 
   /** Switches to a new link's outbox while there is no link, and moves the buffered messages. */
@@ -162,42 +171,64 @@ export class Association implements DataSink {
     options: AskOptions | undefined,
     trace?: string,
   ): Promise<unknown> {
-    return new Promise((resolve, reject) => {
-      const { outbox } = this;
-      checkAskOptions(options);
-      const timeoutMs = timeLimitMs(options?.timeoutMs);
-      const signal = usableSignal(options?.signal);
-      if (outbox === null) throw this.failure('node_down', 'no', target);
-      if (this.pending.size >= this.#maxAsks(target)) {
-        throw new OverloadedError(this.nodeId, 'asks');
-      }
-      if (signal?.aborted) throw this.failure('cancelled', 'no', target, signal.reason);
-      const deadline = this.#host.ports.clock.now() + timeoutMs;
-      const pending: PendingAsk = { deadline, target, resolve, reject, detach: null };
-      const ask = this.pending.add(pending);
-      try {
-        if (trace !== undefined) this.sendToService(['trace', ask, trace]);
-        const writer = openMessage(outbox, this.nodeId);
-        writer.number(DATA.ask);
-        writer.number(target);
-        writeAsk(writer, ask);
-        writer.number(Math.ceil(timeoutMs));
-        closeMessage(outbox, writer, payload, this.#host.foreign, target);
-        this.#tally.sent += 1;
-      } catch (error) {
-        this.pending.take(ask);
-        throw error;
-      }
-      this.#host.deadlines.expect(deadline);
-      if (signal) {
-        pending.detach = onAbort(signal, () => this.#giveUp(ask, 'cancelled', signal.reason));
-      }
-    });
+    return new Promise((resolve, reject) =>
+      this.#sendAsk(target, payload, options, resolve, reject, trace),
+    );
+  }
+
+  /** Throws if the ask cannot be sent. Otherwise calls `resolve` or `reject` later. */
+  #sendAsk(
+    target: number,
+    payload: unknown,
+    options: AskOptions | undefined,
+    resolve: PendingAsk['resolve'],
+    reject: PendingAsk['reject'],
+    trace?: string,
+  ): void {
+    const { outbox } = this;
+    checkAskOptions(options);
+    const timeoutMs = timeLimitMs(options?.timeoutMs);
+    const signal = usableSignal(options?.signal);
+    if (outbox === null) throw this.failure('node_down', 'no', target);
+    if (this.#askFailure && target !== SERVICE) throw this.failure(this.#askFailure, 'no', target);
+    if (this.pending.size >= this.#maxAsks(target)) {
+      throw new OverloadedError(this.nodeId, 'asks');
+    }
+    if (signal?.aborted) throw this.failure('cancelled', 'no', target, signal.reason);
+    const deadline = this.#host.ports.clock.now() + timeoutMs;
+    const pending: PendingAsk = { deadline, target, resolve, reject, detach: null };
+    const ask = this.pending.add(pending);
+    try {
+      if (trace !== undefined) this.sendToService(['trace', ask, trace]);
+      const writer = openMessage(outbox, this.nodeId);
+      writer.number(DATA.ask);
+      writer.number(target);
+      writeAsk(writer, ask);
+      writer.number(Math.ceil(timeoutMs));
+      closeMessage(outbox, writer, payload, this.#host.foreign, target);
+      this.#tally.sent += 1;
+    } catch (error) {
+      this.pending.take(ask);
+      throw error;
+    }
+    this.#host.deadlines.expect(deadline);
+    if (signal) {
+      pending.detach = onAbort(signal, () => this.#giveUp(ask, 'cancelled', signal.reason));
+    }
   }
 
   /** Asks the service of the peer. The reply is untrusted, so the caller must validate it. */
   askService(message: ServiceAsk, options?: AskOptions): Promise<unknown> {
     return this.ask(SERVICE, message, options);
+  }
+
+  /** As `askService`, for callers without promises: calls `settled` whatever the outcome. */
+  callService(message: ServiceAsk, timeoutMs: number, settled: () => void): void {
+    try {
+      this.#sendAsk(SERVICE, message, { timeoutMs }, settled, settled);
+    } catch {
+      settled();
+    }
   }
 
   #giveUp(ask: number, reason: AskReason, cause?: unknown): void {
@@ -237,6 +268,10 @@ export class Association implements DataSink {
     const { incomingAsks } = this;
     if (incomingAsks.open.size > 0 && incomingAsks.open.has(ask))
       throw new MalformedError('an ask has the number of one that is open');
+    if (target !== SERVICE) {
+      if (this.#refusesAsks) return incomingAsks.fail(target, ask, 'stopping', 'no');
+      if (ask > this.#lastReceivedAsk) this.#lastReceivedAsk = ask;
+    }
     const localActor = this.#host.table.get(target);
     if (localActor === undefined) return incomingAsks.fail(target, ask, 'no_actor', 'no');
     if (incomingAsks.open.size >= this.#maxAsks(target)) {
@@ -294,6 +329,34 @@ export class Association implements DataSink {
   }
 
   // ---- the end -------------------------------------------------------------------------------
+
+  get refusesAsks(): boolean {
+    return this.#refusesAsks;
+  }
+
+  /** Refuses the peer's further asks to actors. Returns the highest number of an accepted one. */
+  refuseAsks(): number {
+    this.#refusesAsks = true;
+    return this.#lastReceivedAsk;
+  }
+
+  /** Fails this node's further asks to actors, because it is about to say goodbye. */
+  stopAsking(): void {
+    this.#askFailure = 'node_down';
+  }
+
+  /**
+   * Fails the asks that the stopping peer has not accepted, and all further ones. The peer's own
+   * refusal of an ask in transit could come after its goodbye, which would leave the ask in doubt.
+   */
+  peerStopping(lastAsk: number): void {
+    this.#askFailure ??= 'stopping';
+    // With a replaced link, the peer may have forgotten the asks that it had accepted before.
+    const lastAccepted = Math.max(lastAsk, this.#lastMovedAsk);
+    for (const ask of this.pending.all(({ target }) => target !== SERVICE)) {
+      if (ask > lastAccepted) this.#settle(ask, 'stopping', 'no');
+    }
+  }
 
   /** Settles the asks that have timed out, and returns the earliest deadline of the others. */
   expire(now: number): number {

@@ -55,7 +55,10 @@ export function closeMessage(
 export type AskFailure = readonly [reason: AskReason, delivered: Delivered, error?: unknown];
 
 /** Reasons that the first release does not know, each with the fallback that its nodes read. */
-const LATER: ReadonlyMap<AskReason, AskReason> = new Map([['no_transition', 'busy']]);
+const LATER: ReadonlyMap<AskReason, AskReason> = new Map([
+  ['no_transition', 'busy'],
+  ['stopping', 'stopped'],
+]);
 
 /** Stands in for an error that cannot be serialized, and keeps its message. */
 export class ThrownText extends Error {

@@ -27,6 +27,8 @@ export interface ServiceSends {
   resync(): void;
   /** The W3C `traceparent` of the ask with this number, which comes next. */
   trace(ask: number, trace: string): void;
+  /** The sender stops. Its actors get no ask of the receiver with a number above `lastAsk`. */
+  stopping(lastAsk: number): void;
 
   // ---- monitors: `OutgoingMonitors` on one node, `IncomingMonitors` on the node of the actor ----
 
@@ -126,6 +128,8 @@ export interface ServiceAsks {
   join(group: string, actor: number): EnterAnswer;
   /** Answers whether the actor was a member. */
   leave(group: string, actor: number): boolean;
+  /** Answered once all names and groups of the asked node were sent to the asking node. */
+  'entries.all'(): true;
 
   // ---- states: `StatePublisher` answers ---------------------------------------------------------
 

@@ -4,8 +4,8 @@ import type { Ref } from '../refs/ref.ts';
 
 /**
  * `normal`: the actor finished. `stopped`: a call stopped the actor. `error`: the actor failed.
- * `no_actor`: the actor does not exist, or has ended before. `node_down`: the actor's node is gone,
- * or was not connected.
+ * `no_actor`: the actor does not exist, or has ended before. `node_down`: the actor's node has left
+ * or is unreachable. An unreachable node may return with the actor, which then has its names again.
  */
 export type DownReason = EndReason | 'no_actor' | 'node_down';
 

@@ -12,7 +12,24 @@ export function memberFor<T extends { readonly id: string }>(
   return highest(members, ({ id }) => mixed(fnv1a(ofKey, id)));
 }
 
-/** The member with the lowest count. Ties go to the first one from the index `turn` on. */
+/** The next eligible member. `turn` advances the round-robin position, and returns it. */
+export function nextOf<T>(
+  members: readonly T[],
+  turn: () => number,
+  isEligible: (member: T) => boolean,
+): T | undefined {
+  // Skipped members use up their turn, or their successor would get their share as well.
+  for (let tries = 0; tries < members.length; tries += 1) {
+    const member = members[turn()];
+    if (member !== undefined && isEligible(member)) return member;
+  }
+  return undefined;
+}
+
+/**
+ * The member with the lowest count. Ties go to the first one from the index `turn` on. A member
+ * with an infinite count is never chosen.
+ */
 export function leastOf<T>(
   members: readonly T[],
   turn: number,

@@ -12,7 +12,7 @@ import type { Ref, RefHost } from '../refs/ref.ts';
 import type { DirectoryWatch, NameLost } from './directory-watch.ts';
 import { changeBytes, isActorName, keyOf, type NameEntry, readChange } from './entry.ts';
 import { OwnEntries } from './own-entries.ts';
-import { HybridClock, type Owner, Registry } from './registry.ts';
+import { GroupTable, HybridClock, type Owner, Registry } from './registry.ts';
 
 export interface DirectoryHost
   extends Pick<PartHost, 'self' | 'ports' | 'limits' | 'table' | 'requestResync'> {
@@ -47,6 +47,9 @@ export class Directory extends Registry implements ServicePart {
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
   readonly #lost: NameLost[] = [];
+  /** The memberships of this node's actors, once its stop has taken them out of `groups`. */
+  readonly formerGroups = new GroupTable(() => 0);
+  #hasLeftGroups = false;
   /** Emits changes once per tick: listeners read whole groups, and thousands may leave at once. */
   readonly #planChanges: () => void;
 
@@ -77,6 +80,8 @@ export class Directory extends Registry implements ServicePart {
       replyTo.send(typeof name === 'string' ? this.locals.get(name) : undefined),
     join: ([group, number], replyTo) => replyTo.send(this.#enter('member', group, number)),
     leave: ([group, number], replyTo) => replyTo.send(this.#leave('member', group, number)),
+    'entries.all': (_, replyTo, from) =>
+      replyTo.hold(this.#ownEntries.whenSent(from, () => replyTo.send(true))),
   } satisfies AskHandlers;
 
   met(association: Association): void {
@@ -115,6 +120,17 @@ export class Directory extends Registry implements ServicePart {
     if (this.#ownEntries.removeOf(number)) this.#flush();
   }
 
+  /** Takes the actors of this node out of all groups, including those that they join later. */
+  leaveGroups(): void {
+    this.#hasLeftGroups = true;
+    for (const [key, { kind, name, number }] of [...this.#ownEntries.entries]) {
+      if (kind !== 'member') continue;
+      this.#ownEntries.remove(key);
+      this.formerGroups.add(name, this.refTo(this.#ownEntries, number));
+    }
+    this.#flush();
+  }
+
   stopped(): void {
     this.#ownEntries.clear();
     this.#refusalPause.stop();
@@ -142,7 +158,9 @@ export class Directory extends Registry implements ServicePart {
     // An entry must fit into a message to other nodes.
     if (changeBytes(entry) + MESSAGE_OVERHEAD_BYTES > limits.maxMessageBytes) return ['invalid'];
     if (this.#ownEntries.entries.size >= limits.maxNames) return ['full'];
-    this.#ownEntries.put(entry);
+    if (kind === 'member' && this.#hasLeftGroups) {
+      this.formerGroups.add(name, this.refTo(this.#ownEntries, number));
+    } else this.#ownEntries.put(entry);
     // The entry is sent before the answer: the asking node must find the name when the call
     // resolves.
     this.#flush();

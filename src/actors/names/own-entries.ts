@@ -20,6 +20,8 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
   readonly #byActor = new Map<number, Set<string>>();
   readonly #peers = new Map<Association, DirectorySync>();
   readonly #retry = pauseBefore(() => this.flush(), this.node.ports.clock, RETRY_MS);
+  /** The callbacks of `whenSent`, with the peer that each waits for. */
+  readonly #waiting = new Map<() => void, Association>();
 
   met(association: Association): void {
     const peer = new DirectorySync(association, this.node.limits.maxMessageBytes);
@@ -71,6 +73,20 @@ export class OwnEntries extends NodePart<OwnHost> implements Owner {
    */
   flush(): void {
     for (const peer of this.#peers.values()) if (!peer.flush()) this.#retry.plan();
+    for (const [done, association] of this.#waiting) this.#callIfSent(association, done);
+  }
+
+  /** Calls back once no change waits for room in the peer's send queue. The result cancels. */
+  whenSent(association: Association, done: () => void): () => void {
+    this.#waiting.set(done, association);
+    this.#callIfSent(association, done);
+    return () => void this.#waiting.delete(done);
+  }
+
+  #callIfSent(association: Association, done: () => void): void {
+    if (this.#peers.get(association)?.flush() === false) return this.#retry.plan();
+    this.#waiting.delete(done);
+    done();
   }
 
   clear(): void {

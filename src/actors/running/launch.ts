@@ -6,6 +6,7 @@ import type { ClassifiedBehavior } from '../refs/behavior.ts';
 import { HandlerActor } from './handler-actor.ts';
 import { LogicActor } from './logic-actor.ts';
 import { ServerActor } from './server-actor.ts';
+import type { Terminations } from './terminations.ts';
 
 /** Starts one actor and calls `ready`, possibly at once. A failed start calls only `host.ended`. */
 export type Launch = (host: ActorHost, ready: (localActor: LocalActor) => void) => void;
@@ -19,6 +20,8 @@ export interface LaunchOptions {
   /** One clock for all actors. */
   readonly chartClock: ChartClock;
   readonly maxMailbox: number;
+  /** Omitted if the owner of the actor awaits its `terminate` itself. */
+  readonly terminations?: Terminations;
   /** Sees an XState actor and its children. Null without an inspector. */
   readonly inspect?: Inspect | null;
   /** Called before an XState actor starts, as the actor may put itself into a message at once. */
@@ -45,7 +48,7 @@ export function launchOf(classified: ClassifiedBehavior, options: LaunchOptions)
       };
     case 'server':
       return (host, ready) => {
-        const server = new ServerActor(classified.server, maxMailbox, host);
+        const server = new ServerActor(classified.server, maxMailbox, host, options.terminations);
         server.start(input).then(
           () => ready(server),
           (error: unknown) => host.ended('error', error),

@@ -5,6 +5,7 @@ import type { ActorHost, ActorState, EndReason, LocalActor } from '../associatio
 import type { ReplyTo, Sender } from '../association/reply-to.ts';
 import type { Server } from '../refs/behavior.ts';
 import { Ref } from '../refs/ref.ts';
+import type { Terminable, Terminations } from './terminations.ts';
 
 interface Job {
   readonly message: unknown;
@@ -14,42 +15,52 @@ interface Job {
 }
 
 /** Runs a `Server` with a mailbox. The server ends when one of its functions throws. */
-export class ServerActor implements LocalActor {
+export class ServerActor implements LocalActor, Terminable {
   readonly isSerial = true;
   readonly #server: Server;
   readonly #host: ActorHost;
   readonly #maxMailbox: number;
+  readonly #terminations: Terminations | undefined;
   #state: unknown;
   readonly #mailbox = new Fifo<Job>();
   #current: Job | null = null;
   #isReady = false;
+  /** True once the node is stopping: the server takes no further messages. */
+  #isClosing = false;
+  /** True once `terminate` was called. */
   #isOver = false;
+  /** True once the host was notified of the end. */
+  #hasEnded = false;
   #onChange: (() => void) | null = null;
   /** Called when the mailbox is empty. */
   #idle: (() => void) | null = null;
   #terminated: Promise<void> | null = null;
 
-  constructor(server: Server, maxMailbox: number, host: ActorHost) {
+  constructor(server: Server, maxMailbox: number, host: ActorHost, terminations?: Terminations) {
     this.#server = server;
     this.#host = host;
     this.#maxMailbox = maxMailbox;
+    this.#terminations = server.terminate ? terminations : undefined;
   }
 
   /** Rejects when `init` throws. */
   async start(input: unknown): Promise<void> {
     this.#state = await this.#server.init(input);
     this.#isReady = true;
+    this.#terminations?.add(this);
     this.#next();
   }
 
   receive(message: unknown, from: Sender): void {
-    if (!this.#put({ message, replyTo: null, from }))
-      this.#host.deadLetter(this.#isOver ? 'stopped' : 'mailbox_full', message, from);
+    if (this.#put({ message, replyTo: null, from })) return;
+    const isStopped = this.#isOver || this.#isClosing;
+    this.#host.deadLetter(isStopped ? 'stopped' : 'mailbox_full', message, from);
   }
 
   receiveAsk(message: unknown, replyTo: ReplyTo, from: Sender): void {
     replyTo.hold(null);
-    if (!this.#put({ message, replyTo, from })) replyTo.fail('busy', 'no');
+    if (!this.#put({ message, replyTo, from }))
+      replyTo.fail(this.#isClosing ? 'stopping' : 'busy', 'no');
   }
 
   snapshot(): ActorState {
@@ -68,6 +79,13 @@ export class ServerActor implements LocalActor {
     this.#end(error === undefined ? 'stopped' : 'error', error);
   }
 
+  /** Only `stop` reports the end, so that monitors and links on other nodes get `node_down`. */
+  shutDown(isLate: boolean): void {
+    this.#isClosing = true;
+    if (isLate) this.#finish('stopped');
+    else this.#next();
+  }
+
   async settled(): Promise<void> {
     if (this.#current !== null && !this.#isOver) {
       await new Promise<void>((resolve) => {
@@ -78,7 +96,7 @@ export class ServerActor implements LocalActor {
   }
 
   #put(job: Job): boolean {
-    if (this.#isOver || this.#mailbox.length >= this.#maxMailbox) return false;
+    if (this.#isOver || this.#isClosing || this.#mailbox.length >= this.#maxMailbox) return false;
     this.#mailbox.push(job);
     this.#next();
     return true;
@@ -88,7 +106,7 @@ export class ServerActor implements LocalActor {
   #next(): void {
     while (this.#isReady && this.#current === null && !this.#isOver) {
       const job = this.#mailbox.shift();
-      if (job === undefined) return this.#idle?.();
+      if (job === undefined) return this.#isClosing ? this.#finish('stopped') : this.#idle?.();
       // Skip an ask whose caller has given up.
       if (job.replyTo?.isDone) continue;
       this.#current = job;
@@ -145,23 +163,31 @@ export class ServerActor implements LocalActor {
   }
 
   #end(reason: EndReason, error?: unknown): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    this.#finish(reason, error);
+    this.#host.ended(reason, error);
+  }
+
+  /** Fails the open asks, and calls `terminate`. */
+  #finish(reason: EndReason, error?: unknown): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#current?.replyTo?.fail('stopped', 'yes', error);
     for (const { message, replyTo, from } of this.#mailbox.take()) {
       if (replyTo === null) this.#host.deadLetter('stopped', message, from);
-      else replyTo.fail('stopped', 'no', error);
+      else replyTo.fail(this.#isClosing ? 'stopping' : 'stopped', 'no', error);
     }
     this.#terminate(reason);
     this.#idle?.();
-    this.#host.ended(reason, error);
   }
 
-  /** Only `settled` waits for a promise of `terminate`. */
+  /** Only `settled` and the stop of the node wait for a promise of `terminate`. */
   #terminate(reason: EndReason): void {
     const threw = (error: unknown) => this.#host.threw(error);
     try {
-      const result = this.#server.terminate?.(reason, this.#state);
+      const terminate = () => this.#server.terminate?.(reason, this.#state);
+      const result = this.#terminations ? this.#terminations.run(this, terminate) : terminate();
       if (isThenable(result)) this.#terminated = Promise.resolve(result).then(() => {}, threw);
     } catch (error) {
       threw(error);

@@ -27,6 +27,7 @@ import { type Inspect, type Launch, type LaunchOptions, launchOf } from './launc
 import { RESTART_DEFAULTS } from './restart-policy.ts';
 import { isInfo } from './server-actor.ts';
 import { supervised } from './supervised.ts';
+import type { Terminations } from './terminations.ts';
 
 const CHILD = 'only the parent of a child actor may stop it';
 
@@ -66,6 +67,8 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
   readonly asks = {
     spawn: ([token, name, input, id], replyTo, from) => {
       if (typeof token !== 'number') return replyTo.fail('failed', 'no');
+      // The actor would end at once. After `node_down` the spawner tries its next candidate.
+      if (from.refusesAsks) return replyTo.fail('node_down', 'no');
       const options = { input, id: typeof id === 'string' ? id : undefined };
       this.#spawn(token, name, options, replyTo, from);
     },
@@ -137,7 +140,15 @@ export class SpawnService extends NodePart<ActorServices> implements ServicePart
     };
     const { maxMailbox } = limits;
     const { clock, random, counters } = ports;
-    const options = { id, maxMailbox, introduce, inspect, chartClock: this.#chartClock };
+    const { terminations } = this.node;
+    const options = {
+      id,
+      maxMailbox,
+      introduce,
+      inspect,
+      terminations,
+      chartClock: this.#chartClock,
+    };
     const inputs = restart.when === 'never' ? () => input : copiesOf(input, foreign);
     const launch: Launch = (host, ready) =>
       launchOf(classified, { ...options, input: inputs() })(host, ready);
@@ -176,6 +187,7 @@ export interface ActorServices extends PartHost {
   readonly inventory: Inventory | null;
   readonly reporter: Pick<Reporter, 'actorFailed' | 'actorRestarted' | 'threw'>;
   readonly incomingMonitors: IncomingMonitors;
+  readonly terminations: Terminations;
   /** Called exactly once for every started actor. `detail`: the error, or the output. */
   ended(number: number, reason: EndReason, detail?: unknown): void;
 }

@@ -182,9 +182,12 @@ export interface ClusterConfig {
    * characters. Default 'default'.
    */
   readonly clusterName?: string | undefined;
-  /** The longest time that `start` waits for the seeds. Default 3,000. */
+  /** The longest time that `start` waits for the seeds and the names of peers. Default 3,000. */
   readonly joinTimeoutMs?: number | undefined;
-  /** The longest time that `stop` takes to close the connections, 0 or more. Default 2,000. */
+  /**
+   * The longest time that `stop` waits for asks and `terminate`, and the longest time that it then
+   * takes to close the connections. 0 or more. Default 2,000.
+   */
   readonly leaveTimeoutMs?: number | undefined;
   /**
    * How long this node keeps its entities while it does not renew its lease in the store, as when
@@ -240,7 +243,7 @@ export interface ClusterConfig {
    *
    * The event `node.held` reports the delay. If the node goes down during it, the callbacks,
    * `nodeUp$` and `nodeDown$` report neither change. `connect()` and `events$` are never delayed. A
-   * quiet minute resets the count.
+   * quiet minute resets the count. A goodbye and the start that follows it do not count.
    */
   readonly flapDamping?: boolean | undefined;
   /**

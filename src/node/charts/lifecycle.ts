@@ -26,6 +26,10 @@ export interface DialEffects {
 /** The effects of the charts. Each returns a function to end or undo the effect. None may throw. */
 export interface Effects {
   listen(report: (event: LifecycleEvent) => void): Cleanup;
+  syncNames(report: (event: LifecycleEvent) => void): Cleanup;
+  drain(report: (event: LifecycleEvent) => void): Cleanup;
+  handOver(report: (event: LifecycleEvent) => void): Cleanup;
+  terminate(report: (event: LifecycleEvent) => void): Cleanup;
   sayGoodbye(report: (event: LifecycleEvent) => void): Cleanup;
   tearDown(report: (event: LifecycleEvent) => void): Cleanup;
   /** Closes all open links and sockets at once. */
@@ -79,6 +83,10 @@ const machine = clusterMachine.provide({
     peer,
     seed,
     listener: fromCallback(({ sendBack, system }) => effectsOf(system).listen(sendBack)),
+    sync: fromCallback(({ sendBack, system }) => effectsOf(system).syncNames(sendBack)),
+    drain: fromCallback(({ sendBack, system }) => effectsOf(system).drain(sendBack)),
+    handOver: fromCallback(({ sendBack, system }) => effectsOf(system).handOver(sendBack)),
+    terminate: fromCallback(({ sendBack, system }) => effectsOf(system).terminate(sendBack)),
     goodbye: fromCallback(({ sendBack, system }) => effectsOf(system).sayGoodbye(sendBack)),
     teardown: fromCallback(({ sendBack, system }) => effectsOf(system).tearDown(sendBack)),
   },

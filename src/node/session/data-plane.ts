@@ -13,10 +13,20 @@ export interface DataPlane {
   opened(session: Session): void;
   /** Called when the peer's last session has ended without a replacement. */
   gone(session: Session): void;
+  /** Calls `done` once: when the peer's names are known, it is gone, or the time is up. */
+  whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void;
+  readonly drain: DrainPhases;
   /** Called when the node stops. */
   stop(): void;
   /** Set only on a guest. */
   readonly guest?: GuestPlane | null | undefined;
+}
+
+/** The waits of an orderly stop. Each calls `done` once, unless its result has cancelled it. */
+export interface DrainPhases {
+  finishAsks(limitMs: number, done: () => void): () => void;
+  /** Gets the part of the limit that `finishAsks` has left. */
+  terminate(done: () => void): () => void;
 }
 
 /** Which links a guest needs. */
@@ -80,6 +90,8 @@ export interface DataPlaneHost {
   readonly warn?: (warnings: readonly { code: string; message: string }[]) => void;
   /** Whether the node is about to stop. */
   isLeaving(): boolean;
+  /** Whether a connected node has missed heartbeats. */
+  isSuspect(id: NodeId): boolean;
   /** Set only on a guest. */
   readonly links?: LinkMaker | null | undefined;
   /** This node first, then every node with a session. */

@@ -87,5 +87,6 @@ export function convergenceLimitMs(config: SimulatedConfig): number {
 
 /** The longest time until all resources of a stopped node are released. */
 export function shutdownLimitMs({ leaveTimeoutMs }: SimulatedConfig): number {
-  return (leaveTimeoutMs ?? CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS) + SLACK_MS;
+  // The drain and the goodbye each have this limit.
+  return 2 * (leaveTimeoutMs ?? CLUSTER_DEFAULTS.LEAVE_TIMEOUT_MS) + SLACK_MS;
 }

@@ -619,9 +619,11 @@ test('an ask that reuses the number of a pending ask is malformed', async () => 
 
 describe('when the node of an actor is gone', () => {
   test('pending asks fail at once, and later messages are not delivered', async () => {
-    const { here, there } = await startPair();
+    const { here, there } = await startPair({ leaveTimeoutMs: 100 });
     const ref = await spawnOn(here, there, silent);
     const asked = failure(ref.ask('x'));
+    // The reply shows that the ask has arrived, so that the stop cuts it off.
+    await ref.snapshot();
     await there.node.cluster.stop();
     expect(await asked).toMatchObject({ reason: 'node_down', delivered: 'maybe' });
     await here.node.journal.waitForDown(there.id, 2_000);

@@ -1,0 +1,53 @@
+/** Tracks the `terminate` functions of this node's servers, so that a stop can await them. */
+import { isThenable } from '../../codec/realm.ts';
+
+/** A running server that has a `terminate` function. */
+export interface Terminable {
+  /**
+   * Refuses further messages, and calls `terminate`: after the queued messages or, with `isLate`,
+   * at once.
+   */
+  shutDown(isLate: boolean): void;
+}
+
+export class Terminations {
+  /** The servers whose `terminate` has not been called yet, or has not finished. */
+  readonly #unfinished = new Set<Terminable>();
+  /** The server whose `terminate` is on the call stack. */
+  #calling: Terminable | null = null;
+
+  get size(): number {
+    return this.#unfinished.size;
+  }
+
+  add(server: Terminable): void {
+    this.#unfinished.add(server);
+  }
+
+  /** Calls a server's `terminate`, and forgets the server when that has finished or thrown. */
+  run(server: Terminable, terminate: () => unknown): unknown {
+    const forget = () => void this.#unfinished.delete(server);
+    const outer = this.#calling;
+    this.#calling = server;
+    let result: unknown;
+    try {
+      result = terminate();
+    } finally {
+      this.#calling = outer;
+      if (!isThenable(result)) forget();
+    }
+    if (!isThenable(result)) return result;
+    const finished = Promise.resolve(result);
+    finished.then(forget, forget);
+    return finished;
+  }
+
+  /** Forgets the `terminate` on the call stack, if any: it calls `stop`, and may await that. */
+  forgetCaller(): void {
+    if (this.#calling) this.#unfinished.delete(this.#calling);
+  }
+
+  shutDownAll(isLate: boolean): void {
+    for (const server of [...this.#unfinished]) server.shutDown(isLate);
+  }
+}

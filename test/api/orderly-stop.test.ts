@@ -1,0 +1,218 @@
+import { firstValueFrom } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { setup } from 'xstate';
+import { defineKind, entities } from '../../src/durable/index.ts';
+import { step } from '../../src/machine.ts';
+import type { Simulation } from '../../src/testing/index.ts';
+import { addWorker, outcomeOf, services, sleep, timeOf } from './services.ts';
+
+/** Spawns a server on n2 that counts casts, and whose asks take the given time. */
+function spawnServer(sim: Simulation, terminate: (reason: string, count: number) => unknown) {
+  const node = sim.node('n2');
+  node.cluster.actors.behaviors.register('server', {
+    init: () => 0,
+    handleCall: (ms: number, count: number) => sleep(node, ms).then(() => ['done', count] as const),
+    handleCast: (_: unknown, count: number) => sleep(node, 10).then(() => count + 1),
+    terminate,
+  });
+  return sim.settle(node.cluster.actors.spawn('server'));
+}
+
+const stop = (sim: Simulation) => sim.node('n2').cluster.stop();
+
+describe('the asks of a node that stops', () => {
+  it('finish if they have begun, and are refused as not delivered if they come later', async () => {
+    const { sim, actorsOf, warnings } = await services();
+    await addWorker(sim, 'n2');
+    const ask = () => outcomeOf(actorsOf('n1').whereis('n2')?.ask(1_900));
+    const begun = ask();
+    await sim.advance(10);
+    const stopped = stop(sim);
+    const inTransit = ask();
+    await sim.advance(10);
+    expect(actorsOf('n1').group('workers').members).toEqual([]);
+    const outcomes = await sim.settle(Promise.all([begun, inTransit, ask()]));
+    expect(outcomes).toEqual(['n2', 'stopping, no', 'stopping, no']);
+    await sim.settle(stopped);
+    expect(warnings).toEqual([]);
+  });
+
+  it('are not left in doubt when they cross the goodbye of an idle node', async () => {
+    const { sim, actorsOf } = await services();
+    await addWorker(sim, 'n2');
+    const asked = outcomeOf(actorsOf('n1').whereis('n2')?.ask(0));
+    void stop(sim);
+    expect(await sim.settle(asked)).toBe('stopping, no');
+  });
+
+  it('include those that the node has sent', async () => {
+    const { sim, actorsOf } = await services();
+    await addWorker(sim, 'n3');
+    const ask = (ms: number) => outcomeOf(actorsOf('n2').whereis('n3')?.ask(ms));
+    const before = ask(100);
+    void stop(sim);
+    const meanwhile = ask(300);
+    await sim.advance(200);
+    const outcomes = await sim.settle(Promise.all([before, meanwhile, ask(0)]));
+    expect(outcomes).toEqual(['n3', 'n3', 'node_down, no']);
+  });
+
+  it('are cut off after leaveTimeoutMs, with a warning', async () => {
+    const { sim, actorsOf, warnings } = await services({ config: { leaveTimeoutMs: 500 } });
+    await addWorker(sim, 'n2');
+    const asked = outcomeOf(actorsOf('n1').group('workers').ask(4_000));
+    await sim.advance(10);
+    expect(await timeOf(sim, stop(sim))).toBe(510);
+    expect(await asked).toBe('node_down, maybe');
+    expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
+  });
+
+  it('add no time to the stop of an idle node', async () => {
+    const { sim } = await services();
+    await addWorker(sim, 'n2');
+    await spawnServer(sim, () => {});
+    await sim.advance(10);
+    const withActors = await timeOf(sim, stop(sim));
+    expect([withActors, await timeOf(sim, sim.node('n3').cluster.stop())]).toEqual([10, 10]);
+  });
+
+  it('spawn no actor there, so that the next node is chosen', async () => {
+    const { sim, actorsOf } = await services();
+    await spawnServer(sim, () => sleep(sim.node('n2'), 500));
+    void stop(sim);
+    const spawned = actorsOf('n1').spawn('work', { on: sim.node('n2').id });
+    await expect(sim.settle(spawned)).rejects.toMatchObject({ reason: 'node_down' });
+  });
+});
+
+describe('the ask of a group', () => {
+  it.each(['roundRobin', 'leastPending', { key: 'a' }, { key: 'b' }, { key: 'c' }] as const)(
+    'goes to another member after the refusal of a stopping node, by %j',
+    async (by) => {
+      const { sim, actorsOf } = await services();
+      await addWorker(sim, 'n2');
+      await addWorker(sim, 'n3');
+      void stop(sim);
+      const asks = [0, 0].map((ms) => actorsOf('n1').group('workers').ask(ms, { by }));
+      expect(await sim.settle(Promise.all(asks))).toEqual(['n3', 'n3']);
+    },
+  );
+
+  it('keeps its timeout across members', async () => {
+    const { sim, actorsOf } = await services({ network: { latencyMs: { min: 50, max: 50 } } });
+    await addWorker(sim, 'n2');
+    await addWorker(sim, 'n3');
+    void stop(sim);
+    const ask = () => outcomeOf(actorsOf('n1').group('workers').ask(900, { timeoutMs: 200 }));
+    expect(await timeOf(sim, Promise.all([ask(), ask()]))).toBe(200);
+  });
+
+  it('fails with the refusal if no other member exists', async () => {
+    const { sim, actorsOf } = await services();
+    await addWorker(sim, 'n2');
+    void stop(sim);
+    const asked = outcomeOf(actorsOf('n1').group('workers').ask(0));
+    expect(await sim.settle(asked)).toBe('stopping, no');
+  });
+});
+
+describe('terminate', () => {
+  it('follows the queued messages, is awaited, and can call other nodes', async () => {
+    const { sim, actorsOf } = await services();
+    await addWorker(sim, 'n3');
+    const seen: unknown[] = [];
+    const ref = await spawnServer(sim, async (reason, count) => {
+      seen.push(reason, count, await actorsOf('n2').group('workers').ask(300));
+    });
+    ref.send('one');
+    ref.send('two');
+    await sim.settle(stop(sim));
+    expect(seen).toEqual(['stopped', 2, 'n3']);
+  });
+
+  it('of an earlier ref.stop() is awaited by the node, and not by that call', async () => {
+    const { sim } = await services();
+    const ref = await spawnServer(sim, () => sleep(sim.node('n2'), 300));
+    expect(await timeOf(sim, ref.stop())).toBe(0);
+    expect(await timeOf(sim, stop(sim))).toBeGreaterThanOrEqual(300);
+  });
+
+  it('still gets time after an ask that is stuck', async () => {
+    const { sim, warnings } = await services();
+    let isFlushed = false;
+    const ref = await spawnServer(sim, async () => {
+      await sleep(sim.node('n2'), 400);
+      isFlushed = true;
+    });
+    const asked = outcomeOf(ref.ask(4_000));
+    await sim.settle(stop(sim));
+    expect([isFlushed, await asked, warnings]).toEqual([true, 'stopped, yes', []]);
+  });
+
+  it.each(['ref', 'node'])('may await the stop of its node, when the %s stops', async (first) => {
+    const { sim, warnings } = await services();
+    const ref = await spawnServer(sim, () => stop(sim));
+    void (first === 'ref' ? outcomeOf(ref.stop()) : stop(sim));
+    await sim.advance(50);
+    expect([sim.node('n2').status, warnings]).toEqual(['stopped', []]);
+  });
+
+  it('is cut off with a warning, even if it awaits the stop after other work', async () => {
+    const { sim, warnings } = await services();
+    await spawnServer(sim, () => sleep(sim.node('n2'), 10).then(() => stop(sim)));
+    expect(await timeOf(sim, stop(sim))).toBe(2_010);
+    expect(warnings).toEqual([expect.stringContaining('has not finished: 1)')]);
+  });
+
+  it('runs once, and monitors on other nodes still get node_down', async () => {
+    const { sim, actorsOf } = await services();
+    let calls = 0;
+    const ref = await spawnServer(sim, () => {
+      calls += 1;
+      return sleep(sim.node('n2'), 100);
+    });
+    await sim.settle(actorsOf('n2').register('server', ref));
+    await sim.advance(10);
+    const down = firstValueFrom(actorsOf('n1').down$(actorsOf('n1').whereis('server') ?? ref));
+    await sim.advance(10);
+    await sim.settle(stop(sim));
+    expect([(await down).reason, calls]).toEqual(['node_down', 1]);
+  });
+});
+
+describe('a stop with entities', () => {
+  it('shows its phases, and lets a running step use local actors and groups', async () => {
+    const { sim, actorsOf } = await services();
+    const { cluster } = sim.node('n2');
+    const log: unknown[] = [];
+    await addWorker(sim, 'n2');
+    const server = await spawnServer(sim, () => log.push('terminate'));
+    const call = step(async () => {
+      await sleep(sim.node('n2'), 200);
+      log.push(await server.ask(10), await actorsOf('n2').group('workers').ask(10));
+    });
+    const machine = setup({ actors: { call } }).createMachine({
+      initial: 'calling',
+      states: {
+        calling: { invoke: { id: 'call', src: 'call', onDone: 'done' } },
+        done: {},
+      },
+    });
+    const jobs = entities(cluster, defineKind({ name: 'jobs', machine }), { store: sim.store });
+    await sim.settle(jobs.create('a'));
+    await sim.advance(50);
+    let last: unknown;
+    cluster.actor.subscribe(({ value }) => {
+      const phase = typeof value === 'object' && 'stopping' in value ? value.stopping : value;
+      if (phase !== last) log.push(phase);
+      last = phase;
+    });
+    const stopped = stop(sim);
+    expect([cluster.getStatus(), cluster.ready().reason]).toEqual(['stopping', 'stopping']);
+    await sim.settle(stopped);
+    expect(log).toEqual([
+      ...['draining', 'handingOver', 'done', 'n2', 'terminate'],
+      ...['terminating', 'goodbye', 'closing', 'stopped'],
+    ]);
+  });
+});

@@ -1,0 +1,74 @@
+/** Today's nodes start and stop beside the nodes of each release. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type Build, Member } from './member.ts';
+import { describeReleases } from './release.ts';
+
+/** A node with an actor that has the node's name, and is in the group `workers`. */
+async function startWorker(build: Build, nodeName: string, seeds: string[] = []) {
+  // A long limit, so that a loaded machine does not cut off the drain.
+  const member = await Member.start(build, { nodeName, seeds, leaveTimeoutMs: 30_000 });
+  onTestFinished(() => member.kill());
+  await member.run(async ({ actors, cluster }, name) => {
+    actors.behaviors.register('work', async (does: string) => {
+      if (does !== 'stop') return name;
+      await null;
+      void cluster.stop();
+      // The ask outlasts the call of `stop`.
+      await new Promise((resolve) => setTimeout(resolve, 300));
+      return name;
+    });
+    const ref = await actors.spawn('work');
+    await actors.register(name, ref);
+    await actors.group('workers').join(ref);
+  }, nodeName);
+  return member;
+}
+
+function testServices(release: Build): void {
+  test('a start resolves with their names and groups, before the join timeout', async () => {
+    const a = await startWorker(release, 'a');
+    await startWorker(release, 'b', [a.id]);
+    const joiner = await Member.fork('today');
+    onTestFinished(() => joiner.kill());
+    const known = await joiner.run(async ({ actors, cluster }, seed) => {
+      // The timeout is longer than the test may take.
+      const config = { nodeName: 'c', host: '127.0.0.1', port: 0, joinTimeoutMs: 600_000 };
+      await cluster.start({ ...config, seeds: [seed] });
+      const holders = ['a', 'b'].map((name) => actors.whereis(name)?.nodeId[0]);
+      return [holders, actors.group('workers').members.length];
+    }, a.id);
+    expect(known).toEqual([['a', 'b'], 2]);
+  });
+
+  test('a stop finishes their running asks, and refuses later ones as not delivered', async () => {
+    const a = await startWorker(release, 'a');
+    await startWorker('today', 'b', [a.id]);
+    const outcomes = await a.run(async ({ actors, until }) => {
+      const workers = actors.group('workers');
+      await until(workers.members$, ({ length }) => length === 2);
+      const running = actors.whereis('b')?.ask('stop');
+      await until(workers.members$, ({ length }) => length === 1);
+      const late = actors.whereis('b')?.ask('late');
+      const refusal = await late?.catch(({ reason, delivered }) => [reason, delivered]);
+      return [await running, refusal, await workers.ask('any')];
+    });
+    expect(outcomes).toEqual(['b', ['stopped', 'no'], 'a']);
+  });
+
+  test('an ask that their stop cuts off is reported as in doubt', async () => {
+    const a = await startWorker(release, 'a');
+    const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
+    onTestFinished(() => b.kill());
+    const failure = await b.run(({ actors }) =>
+      actors
+        .group('workers')
+        .ask('stop')
+        .catch(({ reason, delivered }) => [reason, delivered]),
+    );
+    expect(failure).toEqual(['node_down', 'maybe']);
+  });
+}
+
+describeReleases('starts and stops beside nodes of release', testServices, {
+  full: ['66eb89d5', '1e0283a1', '121bcbef'],
+});

@@ -17,6 +17,7 @@ import type {
   TakeDeadResult,
 } from './letters.ts';
 import type { LimitSession } from './limit-session.ts';
+import type { CleanTally, RetentionSession } from './retention-session.ts';
 import type { FieldChanges, Fields, Searches } from './search.ts';
 import type { Statistics } from './statistics.ts';
 
@@ -66,6 +67,11 @@ export interface Served {
    * Releases up to 0.2.0 neither read nor write it.
    */
   readonly forgetAfterMs?: number | null;
+  /**
+   * The kind's option `history.keepMs` on this node; null without a history. Releases up to 0.3.0
+   * neither read nor write it.
+   */
+  readonly keepHistoryMs?: number | null;
   /** The feeds that this node declares, if any. Releases up to 0.2.0 neither read nor write it. */
   readonly feeds?: readonly string[];
   /** Set by releases that obey the marks of `chartmesh move`, which 0.2.0 does not. */
@@ -598,7 +604,13 @@ export interface EntityStore extends ClusterStore {
  * string argument cannot be stored, for example because it contains a NUL, the method rejects with
  * `UnstorableTextError` before it sends anything.
  */
-export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSession, Searches {
+export interface StoreSession
+  extends NodeList,
+    Statistics,
+    FeedSession,
+    LimitSession,
+    RetentionSession,
+    Searches {
   /** Identifies the store. All sessions on the same tables have the same id. */
   readonly id: string;
   /**
@@ -701,7 +713,10 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    * is empty if no entity has the key.
    */
   history(query: HistoryQuery): Promise<readonly HistoryRow[]>;
-  /** Sets the history retention of the kind. `clean` applies it even if no node serves the kind. */
+  /**
+   * Sets the history retention of the kind at once. `clean` applies it even if no node serves the
+   * kind. Nodes use `swapRetention` instead, unless a wrapper of the store lacks it.
+   */
   keepHistory(kind: string, keepMs: number): Promise<void>;
   /** Inserts the row into the inbox, unless an earlier call with the same `callId` already has. */
   post(row: PostedRow): Promise<void>;
@@ -749,7 +764,7 @@ export interface StoreSession extends NodeList, Statistics, FeedSession, LimitSe
    *   `WriteRequest.erases`).
    *
    * Some node should call this every minute, and again while it returns `DURABLE.maxCleaned` or
-   * more.
+   * more. `now` must not be ahead of the store's clock.
    */
-  clean(now: number): Promise<number>;
+  clean(now: number, tally?: CleanTally): Promise<number>;
 }

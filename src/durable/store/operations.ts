@@ -137,6 +137,14 @@ export const OPERATIONS: { readonly [Name in OperationName]: Declaration<Argumen
   readLimit: { access: 'read', monitoring: 'health' },
   swapLimit: { access: 'write', monitoring: 'health' },
 
+  // The remembered retention
+  readRetention: {
+    access: 'read',
+    monitoring: 'health',
+    check: ([kinds]) => kinds.forEach(checkKind),
+  },
+  swapRetention: { access: 'write', monitoring: 'health', check: kindInQuery },
+
   // Statistics
   states: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },
   count: { access: 'read', monitoring: 'metrics', check: ([kind]) => checkFilter(kind) },

@@ -257,6 +257,8 @@ export class World {
       mark: (...args) => call('mark', () => session.mark(...args)),
       readLimit: (name) => session.readLimit(name),
       swapLimit: (swap) => session.swapLimit(swap),
+      readRetention: (kinds) => session.readRetention(kinds),
+      swapRetention: (swap) => session.swapRetention(swap),
       feedLag: () => session.feedLag(),
       firstSteps: (...args) => session.firstSteps(...args),
       endFeed: (...args) => session.endFeed(...args),

@@ -1217,6 +1217,58 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(await numbers(on)).toEqual([1_004, 1_005]);
     });
 
+    test('counts the expired transitions and dead letters of each kind', async () => {
+      const { on, write, send, refuse } = await post();
+      await write('o', { history: steps(1, 3) });
+      await send([newMessage('o', 'a'), newMessage('o', 'b')]);
+      await refuse('o', 1_000);
+      await on.keepHistory(KIND, 1_000);
+      const sums: Record<string, number> = {};
+      await on.clean(DURABLE.keepDeadMs + 2_000, (kind, data, count) => {
+        sums[`${kind} ${data}`] = (sums[`${kind} ${data}`] ?? 0) + count;
+      });
+      expect(sums).toEqual({ 'orders history': 3, 'orders deadLetters': 2 });
+    });
+
+    test('swaps the retention of a kind together with that of its history', async () => {
+      const { on, write } = await post();
+      await write('o', { history: steps(1, 3) });
+      const rows = async () => (await on.readRetention([KIND, 'zöe'])).rows;
+      const none = { kind: 'zöe', tag: 0, body: null, historyMs: null, oldestEntryAt: null };
+      expect(await rows()).toEqual([{ ...none, kind: KIND, oldestEntryAt: 1 }, none]);
+      const swap = (was: number, body: string, historyMs: number | null) =>
+        on.swapRetention({ kind: KIND, was, body, historyMs });
+      expect(await swap(0, '{"a":1}', 5_000)).toBe(true);
+      expect(await swap(0, '{"a":2}', 1)).toBe(false);
+      expect(await swap(1, '{"a":3}', null)).toBe(true);
+      expect(await rows()).toEqual([
+        { kind: KIND, tag: 2, body: '{"a":3}', historyMs: 5_000, oldestEntryAt: 1 },
+        none,
+      ]);
+      expect(await on.clean(5_002)).toBe(1);
+    });
+
+    test('reads its time, and an ended lease for as long as that owns a shard', async () => {
+      const on = await session();
+      const [owner, idle, next] = [newId(), newId(), newId()];
+      const serves = [{ kind: KIND, version: 1, forgetAfterMs: null }];
+      for (const life of [owner, idle]) await on.join(life, 'a', serves, SHARDS);
+      await on.claim(owner, [{ kind: KIND, shard: SHARD, epoch: 0 }]);
+      await on.renew(owner);
+      for (const life of [owner, idle]) await on.end(life, null);
+      await on.join(next, 'b', [], SHARDS);
+      const before = Date.now();
+      const { now, leases } = await on.readRetention([]);
+      expect(now).toBeGreaterThanOrEqual(before - 1);
+      expect(now).toBeLessThanOrEqual(Date.now());
+      expect(new Set(leases)).toEqual(
+        new Set([
+          { life: owner, beat: 1, serves, hasEnded: true },
+          { life: next, beat: 0, serves: [], hasEnded: false },
+        ]),
+      );
+    });
+
     test('keeps the feeds that have begun for an entity', async () => {
       const { read, write } = await post();
       await write('o', { columns: newColumns({ feeds: 'sales/search' }) });

@@ -80,7 +80,7 @@ test("only failures of a node's background operations count for health", async (
   const call = (name: OperationName) => invoke<OperationName, unknown>(store, { name, args: [] });
   await Promise.allSettled(OPERATION_NAMES.map(call));
   expect(failed.sort().join(' ')).toBe(
-    'claim clean due end give keepHistory mark pack park read readLimit renew shards swapLimit unpack waiting waitingKinds write',
+    'claim clean due end give keepHistory mark pack park read readLimit readRetention renew shards swapLimit swapRetention unpack waiting waitingKinds write',
   );
   expect(OPERATION_NAMES.filter((name) => !timed.includes(name))).toEqual([
     'enlist',

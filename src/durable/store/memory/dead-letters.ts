@@ -8,6 +8,7 @@ import {
   NEWEST,
   type TakeDeadRequest,
 } from '../letters.ts';
+import type { CleanTally } from '../retention-session.ts';
 import type { Message } from './inbox.ts';
 import { SortedSet } from './sorted-set.ts';
 
@@ -119,8 +120,10 @@ export class DeadLetters {
   }
 
   /** Removes dead letters from before the given time, and returns their number. */
-  clean(before: number): number {
-    return this.#remove(this.#oldestFirst.shift(({ at }) => at < before, DURABLE.maxCleaned));
+  clean(before: number, tally?: CleanTally): number {
+    const letters = this.#oldestFirst.shift(({ at }) => at < before, DURABLE.maxCleaned);
+    for (const { kind } of letters) tally?.(kind, 'deadLetters', 1);
+    return this.#remove(letters);
   }
 
   #remove(letters: readonly DeadLetter[]): number {

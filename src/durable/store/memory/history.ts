@@ -2,6 +2,7 @@ import { DURABLE } from '../../../limits/durable.ts';
 import { compareStrings } from '../comparators.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
+import type { CleanTally, RetentionRow } from '../retention-session.ts';
 import { SortedSet } from './sorted-set.ts';
 
 interface Owner {
@@ -55,6 +56,14 @@ export class History {
     this.#retentionMs.set(kind, keepMs);
   }
 
+  retentionOf(kind: string): Pick<RetentionRow, 'historyMs' | 'oldestEntryAt'> {
+    const oldest = this.#byTime.first((row) => compareStrings(row.kind, kind) >= 0);
+    return {
+      historyMs: this.#retentionMs.get(kind) ?? null,
+      oldestEntryAt: oldest?.kind === kind ? oldest.at : null,
+    };
+  }
+
   /**
    * Deletes up to `limit` history rows of a key, and returns how many it deleted. If a new entity
    * has since been created with the same key, `spared` is its generation, and its rows are kept.
@@ -70,12 +79,14 @@ export class History {
   }
 
   /** Removes rows that are past their retention period, and returns their number. */
-  clean(now: number): number {
+  clean(now: number, tally?: CleanTally): number {
     let left: number = DURABLE.maxCleaned;
     for (const [kind, keepMs] of this.#retentionMs) {
       const isReached = (row: Transition) => compareStrings(row.kind, kind) >= 0;
       const isOld = (row: Transition) => row.kind === kind && row.at < Math.floor(now) - keepMs;
-      left -= this.#remove(this.#byTime.range(isReached, isOld, left));
+      const count = this.#remove(this.#byTime.range(isReached, isOld, left));
+      tally?.(kind, 'history', count);
+      left -= count;
     }
     return DURABLE.maxCleaned - left;
   }

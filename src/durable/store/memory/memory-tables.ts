@@ -37,6 +37,7 @@ import { firstRows } from '../first-rows.ts';
 import { walkInbox } from '../inbox-pages.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
+import type { CleanTally, RetentionSwap, StoredRetentions } from '../retention-session.ts';
 import { whollyFinal } from '../search.ts';
 import {
   capped,
@@ -81,6 +82,8 @@ export class MemoryTables implements Tables {
   readonly mailboxes = new Mailboxes();
   readonly #leases = new Map<LeaseId, LeaseRow>();
   readonly #ended = new Set<LeaseId>();
+  /** The rows of ended leases. As in a database, `join` deletes those that own no shard. */
+  readonly #endedRows = new Map<LeaseId, LeaseRow>();
   readonly #shards = new ByKind<number, ShardState>();
   readonly #entities = new ByKind<string, Row>();
   /** The entities that have a due time, by kind and shard. */
@@ -101,6 +104,7 @@ export class MemoryTables implements Tables {
     isLeaseActive: (life) => this.#leases.has(life),
   });
   readonly #limits = new MemoryLimits();
+  readonly #retentions = new Map<string, { readonly tag: number; readonly body: string }>();
   readonly #dead = new DeadLetters();
   readonly #history = new History();
   /** Deleted entities that still have history rows or stored replies, which `clean` will remove. */
@@ -130,6 +134,9 @@ export class MemoryTables implements Tables {
         this.#shards.set(kind, shard, { kind, shard, epoch: 0, life: null, isMarked: false });
       }
     }
+    const owners = new Set(this.#shards.values().map((row) => row.life));
+    for (const ended of this.#endedRows.keys())
+      if (!owners.has(ended)) this.#endedRows.delete(ended);
     if (this.#ended.has(life)) return;
     const beat = this.#leases.get(life)?.beat ?? 0;
     this.#leases.set(life, { life, name, beat, serves: serves.map((each) => ({ ...each })) });
@@ -146,6 +153,7 @@ export class MemoryTables implements Tables {
     if (row !== undefined && beat !== null && row.beat !== beat) return false;
     this.#leases.delete(life);
     this.#ended.add(life);
+    if (row !== undefined) this.#endedRows.set(life, row);
     return true;
   }
 
@@ -398,6 +406,25 @@ export class MemoryTables implements Tables {
     return { ...troubleOf(this.#present(query.kind), messages, query), deadLetters };
   }
 
+  readRetention(kinds: readonly string[]): StoredRetentions {
+    const rows = kinds.map((kind) => ({
+      kind,
+      ...(this.#retentions.get(kind) ?? { tag: 0, body: null }),
+      ...this.#history.retentionOf(kind),
+    }));
+    const leases = [...this.#leases.values(), ...this.#endedRows.values()].map(
+      ({ life, beat, serves }) => ({ life, beat, serves, hasEnded: this.#ended.has(life) }),
+    );
+    return { now: this.now, rows, leases };
+  }
+
+  swapRetention({ kind, was, body, historyMs }: RetentionSwap): boolean {
+    if ((this.#retentions.get(kind)?.tag ?? was) !== was) return false;
+    this.#retentions.set(kind, { tag: was + 1, body });
+    if (historyMs !== null) this.#history.keep(kind, historyMs);
+    return true;
+  }
+
   readLimit(name: string): LimitRow {
     return this.#limits.read(name, this.now);
   }
@@ -441,7 +468,7 @@ export class MemoryTables implements Tables {
     return this.#entities.values().filter((row) => row.kind === kind && row.length !== null);
   }
 
-  clean(now: number): number {
+  clean(now: number, tally?: CleanTally): number {
     const before = now - DURABLE.keepForgottenMs;
     const forgotten = this.#forgotten.shift(
       ({ columns }) => columns.since < before,
@@ -451,8 +478,8 @@ export class MemoryTables implements Tables {
       this.#entities.delete(row.kind, row.key);
       if (row.due !== null) this.#dueIn(row).delete(row);
     }
-    const expired = this.#once.clean(before) + this.#dead.clean(now - DURABLE.keepDeadMs);
-    return forgotten.length + expired + this.#history.clean(now) + this.#eraseRest();
+    const expired = this.#once.clean(before) + this.#dead.clean(now - DURABLE.keepDeadMs, tally);
+    return forgotten.length + expired + this.#history.clean(now, tally) + this.#eraseRest();
   }
 
   #eraseRest(): number {

@@ -49,6 +49,6 @@ with removed as (
       where cluster = $1 and kind = kept.key and at < $2::bigint - kept.at
       order by at limit ${maxCleaned} for update skip locked
     ) h limit ${maxCleaned}
-  )) returning 1
+  )) returning kind
 )
-select count(*) from removed`;
+select count(*), kind from removed group by kind`;

@@ -30,6 +30,7 @@ import type { FeedLag, FeedTransaction, WaitingEntry } from '../feed-session.ts'
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { MoveSession } from '../move-marks.ts';
 import { type Call, invoke } from '../operations.ts';
+import type { CleanTally } from '../retention-session.ts';
 import { whollyFinal } from '../search.ts';
 import {
   capped,
@@ -62,6 +63,7 @@ import { PostgresLimits } from './limit-rows.ts';
 import { PostgresMailbox } from './mailbox.ts';
 import { postQueue } from './posts.ts';
 import { Reads } from './reads.ts';
+import { readRetention, swapRetention } from './retention.ts';
 import { inAscii, storableRelayRow } from './sanitize.ts';
 import { PostgresSearches } from './searches.ts';
 import * as sql from './sql.ts';
@@ -493,20 +495,27 @@ class Statements implements Omit<StoreSession, 'list'> {
   readonly readLimit: StoreSession['readLimit'] = (name) => this.#limits.readLimit(name);
   readonly swapLimit: StoreSession['swapLimit'] = (swap) => this.#limits.swapLimit(swap);
 
+  readonly readRetention: StoreSession['readRetention'] = (kinds) =>
+    readRetention(this.#others, this.#cluster, kinds);
+  readonly swapRetention: StoreSession['swapRetention'] = (swap) =>
+    swapRetention(this.#others, this.#cluster, swap);
+
   readonly find: StoreSession['find'] = (...args) => this.#searches.find(...args);
   readonly scanShapes: StoreSession['scanShapes'] = (...args) => this.#searches.scanShapes(...args);
   readonly shapes: StoreSession['shapes'] = (...args) => this.#searches.shapes(...args);
   readonly finalStates: StoreSession['finalStates'] = (kind) => this.#searches.finalStates(kind);
   readonly noteShapes: StoreSession['noteShapes'] = (...args) => this.#searches.noteShapes(...args);
 
-  async clean(now: number): Promise<number> {
+  async clean(now: number, tally?: CleanTally): Promise<number> {
     const { keepForgottenMs, keepDeadMs, slowStatementMs } = DURABLE;
     const times = [keepForgottenMs, keepDeadMs].map((keptMs) => `${Math.floor(now - keptMs)}`);
-    const [expired] = await this.#runSlow(sql.CLEAN, [this.#cluster, ...times], slowStatementMs);
+    const expired = await this.#runSlow(sql.CLEAN, [this.#cluster, ...times], slowStatementMs);
+    for (const [count, kind] of expired) if (kind) tally?.(kind, 'deadLetters', Number(count));
     const [erased] = await this.#runSlow(sql.ERASE, [this.#cluster], slowStatementMs);
     const dated = [this.#cluster, `${Math.floor(now)}`];
-    const [old] = await this.#runSlow(CLEAN_HISTORY, dated, slowStatementMs);
-    return Number(expired?.[0]) + Number(erased?.[0]) + Number(old?.[0]);
+    const old = await this.#runSlow(CLEAN_HISTORY, dated, slowStatementMs);
+    for (const [count, kind] of old) if (kind) tally?.(kind, 'history', Number(count));
+    return [...expired, ...old].reduce((sum, [count]) => sum + Number(count), Number(erased?.[0]));
   }
 
   close(): Promise<void> {

@@ -319,6 +319,7 @@ where cluster = $1 and kind = $2 and halted is not null and body is not null`;
 /**
  * Deletes expired rows. $2 is the cutoff time for receipts (stored replies), and for the rows
  * without a `body` that deleted entities leave behind. $3 is the cutoff time for dead letters.
+ * Returns the number of dead letters by kind, and that of the other rows without a kind.
  */
 export const CLEAN = `
 with recursive forgotten as (
@@ -345,10 +346,10 @@ with recursive forgotten as (
       select ctid from chartmesh_dead where cluster = $1 and kind = kinds.kind and at < $3::bigint
       order by at limit ${maxCleaned}
     ) d limit ${maxCleaned}
-  )) returning 1
+  )) returning kind
 )
-select (select count(*) from forgotten) + (select count(*) from answers)
-  + (select count(*) from dead)`;
+select (select count(*) from forgotten) + (select count(*) from answers), null
+union all select count(*), kind from dead group by kind`;
 
 /**
  * SQL condition: the history row belongs to an earlier, deleted entity with this key. Such rows can

@@ -6,7 +6,7 @@ const isLeaseActive = (life: string) => `exists (
   select 1 from chartmesh_life l where l.cluster = :cluster and l.life = ${life} and not l.gone
 )`;
 
-const NOW = `cast((julianday('now') - 2440587.5) * 86400000 as integer)`;
+export const NOW = `cast((julianday('now') - 2440587.5) * 86400000 as integer)`;
 
 export const REMOVE_OLD_NODES = `
 delete from chartmesh_node where cluster = :cluster and abs(${NOW} - seen) > :kept`;
@@ -248,7 +248,7 @@ export const CLEAN_ENTITIES = clean('chartmesh_entity', 'body is null and since'
 
 export const CLEAN_RECEIPTS = clean('chartmesh_once', 'until');
 
-export const CLEAN_DEAD = clean('chartmesh_dead', 'at');
+export const CLEAN_DEAD = `${clean('chartmesh_dead', 'at')} returning kind`;
 
 /**
  * SQL condition: the row belongs to the entity with the generation id `:born`. That id tells apart

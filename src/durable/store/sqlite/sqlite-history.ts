@@ -8,6 +8,7 @@
 import { DURABLE } from '../../../limits/durable.ts';
 import type { HistoryQuery, HistoryRow } from '../entity-store.ts';
 import { firstRows } from '../first-rows.ts';
+import type { CleanTally } from '../retention-session.ts';
 import { direction } from '../search-sql.ts';
 import { blobOf } from './connection.ts';
 import type { Statements } from './statements.ts';
@@ -77,10 +78,12 @@ export class SqliteHistory {
   }
 
   /** Deletes expired history, and returns the number of deleted rows. */
-  clean(now: number): number {
+  clean(now: number, tally?: CleanTally): number {
     let limit: number = DURABLE.maxCleaned;
     for (const { kind, keepMs } of this.#statements.all<{ kind: string; keepMs: number }>(KEPT)) {
-      limit -= this.#statements.run(CLEAN, { kind, before: Math.floor(now) - keepMs, limit });
+      const count = this.#statements.run(CLEAN, { kind, before: Math.floor(now) - keepMs, limit });
+      tally?.(kind, 'history', count);
+      limit -= count;
     }
     return DURABLE.maxCleaned - limit;
   }

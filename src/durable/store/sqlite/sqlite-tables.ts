@@ -33,6 +33,7 @@ import type { FeedLag, WaitingEntry } from '../feed-session.ts';
 import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } from '../letters.ts';
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { MoveMark } from '../move-marks.ts';
+import type { CleanTally, RetentionSwap, StoredRetentions } from '../retention-session.ts';
 import { fieldsIn, whollyFinal } from '../search.ts';
 import {
   capped,
@@ -53,6 +54,7 @@ import { SqliteHistory } from './sqlite-history.ts';
 import { SqliteInbox } from './sqlite-inbox.ts';
 import * as letters from './sqlite-letters.ts';
 import { SqliteLimits } from './sqlite-limits.ts';
+import { readRetention, swapRetention } from './sqlite-retention.ts';
 import { SqliteSearches } from './sqlite-searches.ts';
 import { Statements } from './statements.ts';
 import { countStuck, troubleOf, versionsOf } from './statistics.ts';
@@ -383,6 +385,16 @@ export class SqliteTables implements Tables {
     return troubleOf(this.#statements, query);
   }
 
+  readRetention(kinds: readonly string[]): StoredRetentions {
+    return readRetention(this.#statements, kinds);
+  }
+
+  swapRetention(swap: RetentionSwap): boolean {
+    const isSwapped = swapRetention(this.#statements, swap);
+    if (isSwapped && swap.historyMs !== null) this.#history.keep(swap.kind, swap.historyMs);
+    return isSwapped;
+  }
+
   readLimit(name: string): LimitRow {
     return this.#limits.read(name);
   }
@@ -405,13 +417,15 @@ export class SqliteTables implements Tables {
   readonly shapes: Tables['shapes'] = (...args) => this.#searches.shapes(...args);
   readonly noteShapes: Tables['noteShapes'] = (...args) => this.#searches.noteShapes(...args);
 
-  clean(now: number): number {
+  clean(now: number, tally?: CleanTally): number {
     const limit = DURABLE.maxCleaned;
     const values = { before: now - DURABLE.keepForgottenMs, limit };
     const expired =
       this.#statements.run(sql.CLEAN_ENTITIES, values) +
       this.#statements.run(sql.CLEAN_RECEIPTS, values);
-    const dead = this.#statements.run(sql.CLEAN_DEAD, { before: now - DURABLE.keepDeadMs, limit });
+    const before = now - DURABLE.keepDeadMs;
+    const dead = this.#statements.all<{ kind: string }>(sql.CLEAN_DEAD, { before, limit });
+    for (const { kind } of dead) tally?.(kind, 'deadLetters', 1);
     const budgets = sql.ERASE.map((text) => ({ text, left: limit }));
     for (const erased of this.#statements.all<Erased>(sql.ERASED, { limit })) {
       if (!this.#eraseWithin(erased, budgets)) break;
@@ -419,7 +433,7 @@ export class SqliteTables implements Tables {
     }
     return budgets.reduce(
       (sum, { left }) => sum + limit - left,
-      expired + dead + this.#history.clean(now),
+      expired + dead.length + this.#history.clean(now, tally),
     );
   }
 

@@ -1,0 +1,51 @@
+/**
+ * The store operations that remember the retention of each kind. Like the mark of a move, the
+ * retention is a row of `chartmesh_history` whose `kind` is `/`, which earlier releases ignore. Its
+ * column `at` holds the compare-and-swap tag.
+ */
+import type { LeaseRow } from './entity-store.ts';
+
+export const RETENTION_PREFIX = 'retention/';
+
+export interface RetentionRow {
+  readonly kind: string;
+  /** The compare-and-swap tag, which counts the writes. It is 0 if the kind has no row. */
+  readonly tag: number;
+  /** JSON, or null if the kind has no row. */
+  readonly body: string | null;
+  /** The retention that `clean` applies to the history, in all releases. Null if none is set. */
+  readonly historyMs: number | null;
+  /** The time of the oldest history entry, in milliseconds since 1970. Null if there is none. */
+  readonly oldestEntryAt: number | null;
+}
+
+export interface StoredLease extends Pick<LeaseRow, 'life' | 'beat' | 'serves'> {
+  readonly hasEnded: boolean;
+}
+
+export interface StoredRetentions {
+  /** The store's wall-clock time during the statement, rounded down to whole ms. */
+  readonly now: number;
+  /** One row for each requested kind. */
+  readonly rows: readonly RetentionRow[];
+  /** The active leases, and the ended ones that `join` has not deleted yet. */
+  readonly leases: readonly StoredLease[];
+}
+
+export interface RetentionSwap extends Pick<RetentionRow, 'kind' | 'historyMs'> {
+  /** The tag that the row must still have. The new tag is one higher. */
+  readonly was: number;
+  readonly body: string;
+}
+
+/** Receives the number of rows that `clean` has deleted of a kind's history or dead letters. */
+export type CleanTally = (kind: string, data: 'history' | 'deadLetters', count: number) => void;
+
+export interface RetentionSession {
+  readRetention(kinds: readonly string[]): Promise<StoredRetentions>;
+  /**
+   * Replaces the kind's row if it still has the tag `was`, and returns whether it did. Unless
+   * `historyMs` is null, the same transaction sets it, as `keepHistory` would.
+   */
+  swapRetention(swap: RetentionSwap): Promise<boolean>;
+}

@@ -1,0 +1,55 @@
+/** Reads and writes the rows that remember the retention of each kind. */
+import {
+  RETENTION_PREFIX,
+  type RetentionRow,
+  type RetentionSwap,
+  type StoredRetentions,
+} from '../retention-session.ts';
+import { NOW } from './sql.ts';
+import type { Statements } from './statements.ts';
+
+const OWN_ROW = `chartmesh_history
+  where cluster = :cluster and kind = '/' and key = '${RETENTION_PREFIX}' || :kind`;
+
+const READ = `
+select :kind as kind,
+  coalesce((select at from ${OWN_ROW}), 0) as tag,
+  (select cast(body as text) from ${OWN_ROW}) as body,
+  (select at from chartmesh_history where cluster = :cluster and kind = '' and key = :kind)
+    as historyMs,
+  (select min(at) from chartmesh_history where cluster = :cluster and kind = :kind)
+    as oldestEntryAt`;
+
+const LEASES = 'select life, beat, serves, gone from chartmesh_life where cluster = :cluster';
+
+const SWAP = `
+insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
+values (:cluster, '/', '${RETENTION_PREFIX}' || :kind, 0, 0, :was + 1, cast(:body as blob))
+on conflict (cluster, kind, key, born, revision)
+do update set at = excluded.at, body = excluded.body where at = :was`;
+
+interface LeaseColumns {
+  readonly life: number;
+  readonly beat: number;
+  readonly serves: string;
+  readonly gone: number;
+}
+
+export function readRetention(statements: Statements, kinds: readonly string[]): StoredRetentions {
+  const [time] = statements.all<{ now: number }>(`select ${NOW} as now, :cluster`);
+  return {
+    now: time?.now ?? 0,
+    rows: kinds.flatMap((kind) => statements.all<RetentionRow>(READ, { kind })),
+    leases: statements.all<LeaseColumns>(LEASES).map(({ life, beat, serves, gone }) => ({
+      life,
+      beat,
+      serves: JSON.parse(serves),
+      hasEnded: gone !== 0,
+    })),
+  };
+}
+
+/** Replaces the kind's own row. The caller sets the retention of the history. */
+export function swapRetention(statements: Statements, { kind, was, body }: RetentionSwap): boolean {
+  return statements.run(SWAP, { kind, was, body }) > 0;
+}

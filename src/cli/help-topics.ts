@@ -414,6 +414,7 @@ minutes after the last attempt.
 --strict, and the last two never do. With --json, \`trouble\` is:
 
   unserved          no node serves the kind of these entities or messages
+  retention         a shorter forgetAfterMs or history.keepMs will delete older data
   halted            their machine threw an error; grouped by cause
   unreadable        their records do not fit the machine; grouped by cause
   dead_letters      the store keeps messages that were refused

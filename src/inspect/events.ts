@@ -226,6 +226,17 @@ export type ClusterEvent =
    * from the stored state, which may lack acknowledged events.
    */
   | { readonly type: 'store.rewound'; readonly store: string }
+  /**
+   * This node has deleted `count` expired entities, history entries or dead letters of a kind since
+   * its last such event. The first event comes within seconds, later ones at most every ten
+   * minutes, and the last when the node stops. The history of a deleted entity is not counted.
+   */
+  | {
+      readonly type: 'data.expired';
+      readonly kind: string;
+      readonly data: 'entities' | 'history' | 'deadLetters';
+      readonly count: number;
+    }
   /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
   | DeadLetterEvent
   /** This process was paused or busy. The lost time does not count towards any peer's timeout. */
@@ -238,3 +249,5 @@ export type ClusterEvent =
       readonly code: WarningCode | (string & {});
       readonly message: string;
     };
+
+export type ExpiredData = Extract<ClusterEvent, { type: 'data.expired' }>['data'];

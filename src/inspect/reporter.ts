@@ -5,7 +5,7 @@ import type { ConnectReason } from '../errors.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import type { Clock } from '../ports.ts';
 import type { DeadLetter } from './dead-letter.ts';
-import type { ClusterEvent, FailedAttempt } from './events.ts';
+import type { ClusterEvent, ExpiredData, FailedAttempt } from './events.ts';
 import { troubleCodeOf } from './trouble-code.ts';
 
 type RefusedEvent = Extract<ClusterEvent, { readonly type: 'peer.refused' }>;
@@ -181,6 +181,10 @@ export class Reporter {
 
   storeRewound(store: string): void {
     this.#emit({ type: 'store.rewound', store });
+  }
+
+  dataExpired(kind: string, data: ExpiredData, count: number): void {
+    this.#emit({ type: 'data.expired', kind, data, count });
   }
 
   nameConflict(nodeId: NodeId, address: string): void {

@@ -18,6 +18,10 @@ export type WarningCode =
   | 'CHARTMESH_BLOCKED'
   /** Nodes of an earlier release ignore `leaseMs`. */
   | 'CHARTMESH_FIXED_LEASE'
+  /** A shorter `forgetAfterMs` or `history.keepMs` will delete older data. A rollback cancels it. */
+  | 'CHARTMESH_RETENTION'
+  /** The clock of this node is over a minute ahead of the store's. Synchronize them. */
+  | 'CHARTMESH_CLOCK'
   /** The list of nodes in the store has failed for 10 s. */
   | 'CHARTMESH_NOT_LISTED'
   /** The node has no secret. Set a `clusterSecret` of 32 random bytes. */

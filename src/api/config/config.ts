@@ -301,8 +301,8 @@ export interface ClusterConfig {
   readonly stopOnSignals?: boolean | undefined;
   /**
    * Gets each event of `events$` as a line of text. By default a node prints to stderr only the
-   * failures of entities and their stores, and lost nodes if it has a `store`. `false` turns that
-   * off.
+   * failures of entities and their stores, the counts of expired data, and lost nodes if it has a
+   * `store`. `false` turns that off.
    *
    * The default log hides secrets in errors, but prints the key of an entity as it is. Within
    * `limits.reportIntervalMs`, it prints each code once for an entity and at most 8 times for a

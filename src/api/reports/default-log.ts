@@ -1,5 +1,6 @@
 /**
- * What a node without a `logger` prints: failures of entities that reach no caller, and lost nodes.
+ * What a node without a `logger` prints: failures of entities that reach no caller, lost nodes, and
+ * the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
@@ -120,6 +121,10 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
       return { code: 'STORE_RECOVERED', scope: event.store, subject: '' };
     case 'store.rewound':
       return { code: 'STORE_REWOUND', scope: event.store, subject: '' };
+    case 'data.expired': {
+      const code = event.data === 'deadLetters' ? 'DEAD_LETTERS_EXPIRED' : 'DATA_EXPIRED';
+      return { code, scope: event.kind, subject: `${event.data} ${event.count}` };
+    }
     case 'node.down':
       if (!hasStore || event.reason === 'graceful_shutdown') return null;
       return { code: 'NODE_DOWN', scope: 'nodes', subject: event.nodeId, remedy: LOST_NODE_REMEDY };

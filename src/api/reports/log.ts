@@ -33,7 +33,9 @@ const LEVELS: { readonly [T in ClusterEvent['type']]?: Level } = {
 
 export function levelOf(event: ClusterEvent): Level {
   const isGracefulShutdown = event.type === 'node.down' && event.reason === 'graceful_shutdown';
-  return isGracefulShutdown ? 'info' : (LEVELS[event.type] ?? 'warn');
+  // A dead letter is an acknowledged event that never ran, so its expiry is more than routine.
+  const isRoutine = event.type === 'data.expired' && event.data !== 'deadLetters';
+  return isGracefulShutdown || isRoutine ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
 
 /** Logs an event as structured fields plus a message. Errors of the logger itself are ignored. */
@@ -99,6 +101,7 @@ const TEXTS: Texts = {
   'store.recovered': ({ store }) => `the ${store} store is available again: its entities resume`,
   'store.rewound': ({ store }) =>
     `the ${store} store has lost commits, as after a restore or a fail-over: acknowledged events may be missing, and steps may run again. Reconcile recently changed entities with your other systems.`,
+  'data.expired': describeExpired,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
   'observer.failed': ({ observer, error }, redact) => `${observer} threw: ${redact(textOf(error))}`,
@@ -125,6 +128,15 @@ function escaped(sign: string): string {
 function describeDialBack(failure: string): string {
   if (failure === 'certificate') return 'the certificate is refused';
   return `it does not answer (${failure})`;
+}
+
+function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'data.expired' }>) {
+  const counted = (one: string, many: string) =>
+    `${count} ${count === 1 ? one : many} of the kind ${kind}`;
+  if (data === 'entities')
+    return `forgetAfterMs has deleted ${counted('finished entity', 'finished entities')}`;
+  if (data === 'history') return `history.keepMs has deleted ${counted('entry', 'entries')}`;
+  return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them in time.`;
 }
 
 function describeAttempt(

@@ -529,9 +529,10 @@ export interface EntitiesOf<TKind extends AnyKind>
    * Deletes a feed that the kind no longer declares, and resolves to the number of waiting
    * transitions that were removed. It deletes in batches, and `timeoutMs` applies to each batch.
    *
-   * Remove the feed from `feeds` on all nodes first. A node that still declares it refuses the
-   * call, or brings the feed back. The call can be repeated after a failure. Entities that are
-   * awake reload their state and repeat their running work, with the same idempotency keys.
+   * Remove the feed from `feeds` on all nodes first. The call is refused while a running node
+   * declares it, except one of release 0.2.0 or earlier, which brings the feed back. The call can
+   * be repeated after a failure. Entities that are awake reload their state and repeat their
+   * running work, with the same idempotency keys.
    *
    * @throws InvalidEntityOptionError, EntityError
    */

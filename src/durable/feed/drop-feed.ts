@@ -51,7 +51,7 @@ export async function dropFeed(
  * @throws InvalidEntityOptionError, StoreError
  */
 export async function dropPortion(
-  served: Pick<BackfillHost, 'kind' | 'store' | 'clock' | 'random'>,
+  served: Pick<BackfillHost, 'kind' | 'store' | 'clock' | 'random' | 'leases'>,
   args: unknown,
 ): Promise<Dropped> {
   const { kind, store, random } = served;
@@ -60,9 +60,16 @@ export async function dropPortion(
   if (!isName || Buffer.byteLength(kind.name + feed) >= DURABLE.maxKindBytes) {
     throw new InvalidEntityOptionError(`dropFeed() needs the name of a feed, got ${preview(feed)}`);
   }
-  if (kind.feeds.includes(feed)) {
+  // Any node of the kind may get this request, also one of a build that never had the feed.
+  const declaring = served
+    .leases()
+    .find(({ serves }) =>
+      serves.some((each) => each.kind === kind.name && each.feeds?.includes(feed)),
+    );
+  if (declaring || kind.feeds.includes(feed)) {
+    const where = declaring ? ` on ${declaring.name}` : '';
     throw new InvalidEntityOptionError(
-      `'${kind.name}' still declares ${preview(feed)}: first remove it from \`feeds\` on all nodes`,
+      `'${kind.name}' still declares ${preview(feed)}${where}: first remove it from \`feeds\` on all nodes`,
     );
   }
   if (after === null) return { after, steps: await store.dropSteps(feedKindOf(kind.name, feed)) };

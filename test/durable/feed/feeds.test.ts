@@ -362,6 +362,24 @@ describe('a feed', () => {
     expect(told()).toEqual(['tills unconsumed']);
   });
 
+  test('is not dropped through a node without it while another declares it', {
+    tags: 'slow',
+  }, async () => {
+    const { sim, program, tills, sell, lag } = await shop(null, { nodes: 2 });
+    await sell('ab');
+    program.feeds = [];
+    sim.kill('n2', { power: false });
+    sim.start('n2');
+    await sim.advance(5_000);
+    const stale = entities<TillKind>(sim.node('n2').cluster, { name: 'tills' });
+    const before = await lag();
+    for (const handle of [stale, tills()]) {
+      const refusal = await sim.settle(handle.dropFeed('sales').catch(String));
+      expect(refusal).toContain(`'tills' still declares "sales" on n1@`);
+    }
+    expect(await lag()).toMatchObject([{ waiting: before[0]?.waiting }]);
+  });
+
   test('that is no longer declared is reported, and gets no entries once it is dropped', {
     tags: 'slow',
   }, async () => {

@@ -1,6 +1,7 @@
 /** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
 
 import { ClusterError } from '../errors.ts';
+import { describeShortening } from '../inventory/shortening.ts';
 import type { Unserved } from '../inventory/stored.ts';
 import { DURABLE } from '../limits/durable.ts';
 import {
@@ -76,6 +77,10 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
   switch (finding.type) {
     case 'unserved':
       return unservedTrouble(finding);
+    case 'retention': {
+      const { problem, remedy } = describeShortening(finding);
+      return { trouble, kind, count: 1, says: `${kind}: ${problem}`, causes: [], remedy };
+    }
     case 'halted':
       return one(
         finding.count,

@@ -2,6 +2,7 @@
 import type { Cause } from './causes.ts';
 import type { Chart } from './chart.ts';
 import type { InstanceFilter, InstanceRows } from './instances.ts';
+import type { PendingShortening } from './shortening.ts';
 import type { InstanceView } from './view.ts';
 
 export interface StoredTotals {
@@ -48,6 +49,8 @@ export interface StoredTrouble {
   /** Records of a lower version than the node has. Null while a large kind is being counted. */
   readonly oldVersions: number | null;
   readonly feeds: readonly FeedLag[];
+  /** Missing if there are none, and up to 0.3.0. */
+  readonly shortenings?: readonly PendingShortening[] | undefined;
   /** Other kinds of the same store. No node of their own is there to report them. */
   readonly unserved?: readonly Unserved[] | undefined;
 }

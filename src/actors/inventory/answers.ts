@@ -86,6 +86,17 @@ const trouble = v.object({
       since: v.nullable(v.number()),
     }),
   ),
+  shortenings: v.optional(
+    v.array(
+      v.object({
+        data: v.picklist(['entities', 'history']),
+        keepMs: v.number(),
+        formerMs: v.nullable(v.number()),
+        since: v.number(),
+        until: v.number(),
+      }),
+    ),
+  ),
   unserved: v.optional(
     v.array(v.object({ kind: v.string(), count: v.number(), isCapped: v.optional(v.boolean()) })),
   ),

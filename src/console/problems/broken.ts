@@ -2,6 +2,7 @@
 
 import { shortened } from '../../errors/short-text.ts';
 import { spanText } from '../../inventory/labels.ts';
+import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import type { Problem } from '../protocol/views.ts';
@@ -63,6 +64,17 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       const title = `The store of ${name} does not answer in time`;
       const detail = 'Its counts are unknown or old, so problems may be hidden';
       return { kind: 'mute', title, detail, since: null, place };
+    }
+    case 'retention': {
+      const { option, problem, remedy } = describeShortening(finding);
+      const title = `A shorter ${option} will delete data of ${name}`;
+      return {
+        kind: 'store',
+        title,
+        detail: `${problem} ${remedy}`,
+        since: finding.since,
+        place,
+      };
     }
     case 'failed_attempts': {
       const { step, attempts, since, key, error } = finding;

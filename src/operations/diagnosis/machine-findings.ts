@@ -4,6 +4,7 @@
  */
 import type { Cause } from '../../inventory/causes.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';
+import type { PendingShortening } from '../../inventory/shortening.ts';
 import {
   type FeedLag,
   LAGGING_MS,
@@ -24,6 +25,7 @@ export type MachineFinding = { readonly machine: string } & (
       /** The most frequent first. Their counts may add up to less than `count`. */
       readonly causes: readonly Cause[];
     }
+  | ({ readonly type: 'retention' } & PendingShortening)
   | { readonly type: 'dead_letters'; readonly count: number }
   | ({ readonly type: 'failed_attempts' } & FailingStep)
   | {
@@ -70,6 +72,9 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
     causes.filter((cause) => cause.isUnreadable === isUnreadable);
   const all: readonly MachineFinding[] = [
     ...(total.total === null ? [{ type: 'uncounted', machine } as const] : []),
+    ...(trouble?.shortenings ?? []).map(
+      (each) => ({ type: 'retention', machine, ...each }) as const,
+    ),
     { type: 'halted', machine, count: halted, causes: causesOf(false) },
     { type: 'unreadable', machine, count: unreadable, causes: causesOf(true) },
     { type: 'dead_letters', machine, count: deadLetters },

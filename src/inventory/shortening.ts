@@ -1,0 +1,47 @@
+/** A shorter retention that has not reached all older data, and how operators are told of it. */
+import { DURABLE } from '../limits/durable.ts';
+
+export interface PendingShortening {
+  readonly data: 'entities' | 'history';
+  readonly keepMs: number;
+  /** Null if there was no limit, or if none is recorded. */
+  readonly formerMs: number | null;
+  /** When the value came into force, in milliseconds since 1970. */
+  readonly since: number;
+  /** When it reaches the oldest data, in milliseconds since 1970. */
+  readonly until: number;
+}
+
+const UNITS = [
+  ['day', 86_400_000],
+  ['hour', 3_600_000],
+  ['minute', 60_000],
+  ['second', 1_000],
+] as const;
+
+/** The number as it stands in the code, and in a unit that reveals a mistake. */
+function durationText(ms: number): string {
+  const [unit, unitMs] = UNITS.find(([, each]) => ms >= each) ?? [];
+  if (!unit) return `${ms} ms`;
+  const count = Number((ms / unitMs).toFixed(1));
+  return `${ms} ms (${count} ${unit}${count === 1 ? '' : 's'})`;
+}
+
+function formerText(ms: number | null): string {
+  if (ms === null) return 'no recorded limit';
+  return ms >= DURABLE.maxKeptMs ? 'Infinity' : durationText(ms);
+}
+
+export function describeShortening({ data, keepMs, formerMs, since, until }: PendingShortening) {
+  const [start, end] = [since, until].map((at) => new Date(at).toISOString());
+  const option = data === 'entities' ? 'forgetAfterMs' : 'history.keepMs';
+  const effect =
+    data === 'entities'
+      ? `It deletes finished entities that are older, with their history: the most recent from ${start} on, and all from ${end} on.`
+      : `It deletes all history entries that are older from ${end} on.`;
+  return {
+    option,
+    problem: `${option} is shortened from ${formerText(formerMs)} to ${durationText(keepMs)}. ${effect}`,
+    remedy: 'If that is a mistake, roll back: a node with the longer value cancels it.',
+  };
+}

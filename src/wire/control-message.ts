@@ -1,5 +1,5 @@
 /** The control messages, in which nodes inform each other about the cluster. */
-import type { Metadata } from '../membership/metadata.ts';
+import type { Metadata } from '../codec/metadata.ts';
 
 export interface WireEntry {
   readonly id: string;

@@ -2,7 +2,7 @@
  * Converts control messages to records and back. A body is `[type, fields, type, fields, ...]`.
  * Later releases may append to the array `fields`; a receiver ignores fields unknown to it.
  */
-import { type Metadata, readMetadata } from '../membership/metadata.ts';
+import { type Metadata, readMetadata } from '../codec/metadata.ts';
 import { decode, encode } from './codec.ts';
 import {
   DIGEST_BYTES,

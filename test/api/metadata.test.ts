@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { parseConfig } from '../../src/api/config/config.ts';
-import { metadataText } from '../../src/membership/metadata.ts';
+import { metadataText } from '../../src/codec/metadata.ts';
 import { encode } from '../../src/wire/codec.ts';
 import { decodeControl } from '../../src/wire/messages.ts';
 import { A, B, C, virtualWorld } from './virtual-nodes.ts';

@@ -10,7 +10,7 @@ import { DURABLE } from '../../limits/durable.ts';
 import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
-import { readMetadata } from '../../membership/metadata.ts';
+import { readMetadata } from '../../codec/metadata.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
 import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';

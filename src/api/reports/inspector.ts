@@ -1,8 +1,8 @@
 /**
  * Connects XState inspection with the user's inspector. Errors of the inspector are caught, since
  * they would break the transition. Session ids get a prefix, to be unique across processes. The
- * inspector sees one tree for each node: the lifecycle chart, named by the node's id, is the parent
- * of the node's other charts and of the user's machines.
+ * inspector sees one tree for each node: the lifecycle chart, named `cluster@` and the node's id, is
+ * the parent of the node's other charts and of the user's machines.
  */
 import type { ActorRefLike, AnyActorRef, InspectionEvent, Subscription } from 'xstate';
 import { matchesState, type StateValue } from 'xstate';
@@ -60,10 +60,11 @@ export class InspectorBridge {
     return this.#inspect && ((event) => this.#deliver(event));
   }
 
-  #release(rootName: string): void {
+  #release(node: string): void {
     const held = this.#held ?? [];
     this.#held = null;
-    this.#rootName = rootName;
+    // The name begins with the id of the chart, by which programs recognize a lifecycle chart.
+    this.#rootName = `cluster@${node}`;
     for (const event of held) this.#deliver(event);
   }
 

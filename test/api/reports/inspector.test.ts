@@ -39,7 +39,7 @@ describe('inspect', () => {
   it('receives the charts of the node, the root first and named by its id', async () => {
     const { seen } = await inspectedPair();
     expect(created(seen.b).map(idOf)).toEqual([
-      'b@10.0.0.2:4369',
+      'cluster@b@10.0.0.2:4369',
       'seed:a@10.0.0.1:4369',
       'peer:a@10.0.0.1:4369',
     ]);
@@ -117,7 +117,7 @@ describe('inspect', () => {
     await world.advance(5);
     expect(await refused).toMatchObject({ reason: 'port_in_use' });
     await world.start(second, { nodeName: 'late', host: A, port: 4370, inspect });
-    expect(seen).toEqual(['late', 'late@10.0.0.1:4370']);
+    expect(seen).toEqual(['cluster@late', 'cluster@late@10.0.0.1:4370']);
   });
 
   it('receives nothing from idle nodes that have themselves as seeds', {

@@ -17,7 +17,9 @@ const heapBytes = () => {
 };
 
 const emptyBytes = heapBytes();
-const sim = createSimulation({ seed: 1, nodes: size + 1, maxTraceLines: 1 });
+let falseDowns = 0;
+const onStart = ({ cluster }) => cluster.onNodeDown(() => falseDowns++);
+const sim = createSimulation({ seed: 1, nodes: size + 1, maxTraceLines: 1, onStart });
 const met = async (begin) => {
   const from = sim.clock.now();
   begin();
@@ -34,5 +36,5 @@ sim.run(IDLE_MS);
 const idleCpuMs = cpuMs() - before;
 const joinMs = await met(() => sim.start(newcomer));
 const cpuPercent = Math.round((idleCpuMs / IDLE_MS / size) * 100_000) / 1_000;
-console.log(JSON.stringify({ nodes: size, meshMs, heapKiB, cpuPercent, joinMs }));
+console.log(JSON.stringify({ nodes: size, meshMs, heapKiB, cpuPercent, joinMs, falseDowns }));
 process.exit();

@@ -2,7 +2,7 @@ import { HELP_TOPICS } from './help-topics.ts';
 
 export const HELP = `Inspects and manages a running cluster.
 
-  chartmesh members              the nodes of the cluster
+  chartmesh members              the nodes, with their metadata; also \`ls nodes\`
   chartmesh page                 all of this in a browser: charts, states, problems
   chartmesh ls                   how many actors and entities are in which state
   chartmesh ls actors [KIND]     machines of \`spawn\`, with state, age and node

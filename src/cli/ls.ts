@@ -12,6 +12,7 @@ import { UsageError } from './failures.ts';
 import { kindOfMachine } from './kind-names.ts';
 import { letters } from './letters.ts';
 import { listLimits } from './limits.ts';
+import { members } from './members.ts';
 import { kindsIn, type Listing, type Page, pagesOf, warnOfGaps } from './selection.ts';
 import { TroubleError, troublesIn } from './troubles.ts';
 import { readerFor } from './where.ts';
@@ -24,6 +25,7 @@ const LISTS: ReadonlyMap<string, (call: Call) => Promise<void>> = new Map(
     letters,
     shards,
     names,
+    nodes: members.run,
     limits: listLimits,
   }),
 );

@@ -1,6 +1,7 @@
 /** `members` and `ls nodes`: the nodes of the cluster. */
-import type { Diagnosis } from '../inspect/diagnosis.ts';
+
 import { metadataText } from '../codec/metadata.ts';
+import type { Diagnosis } from '../inspect/diagnosis.ts';
 import type { NodeInfo } from '../membership/node-info.ts';
 import { storeLinksIn } from '../operations/inventory/examined.ts';
 import type { Command } from './call.ts';

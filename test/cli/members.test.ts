@@ -4,13 +4,14 @@ import { LocalNode } from '../support/local-node.ts';
 
 const metadata = { role: 'gateway', note: 'two words \u001b[2J\u202e' };
 
-test('`members` prints the metadata of a node as text', async () => {
+test.each(['members', 'ls nodes'])('`%s` prints the metadata of a node as text', async (words) => {
+  const command = words.split(' ');
   const node = await LocalNode.start({ nodeName: 'web', metadata });
-  const { stdout } = await callProgram(['members', '--seed', node.id]);
+  const { stdout } = await callProgram([...command, '--seed', node.id]);
   const [head, row] = stdout.split('\n');
   expect(head).toMatch(/^node +status +actors +uptime +metadata$/);
   expect(row?.split('  ').at(-1)?.trim()).toBe('role=gateway note="two words \\u001b[2J\ufffd"');
-  const json = await callProgram(['members', '--json', '--seed', node.id]);
+  const json = await callProgram([...command, '--json', '--seed', node.id]);
   expect(JSON.parse(json.stdout)).toMatchObject({ name: 'web', metadata });
 });
 

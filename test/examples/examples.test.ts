@@ -45,7 +45,7 @@ const EXPECTED = {
     'cluster teardown.done          -> "stopped"',
   ],
   inspector: [
-    'an actor appears: inspected',
+    'an actor appears: cluster',
     'an actor appears: peer:other',
     'kinds of events received: @xstate.actor, @xstate.event, @xstate.snapshot',
   ],

@@ -3,6 +3,7 @@
 import * as v from 'valibot';
 import type { InspectionEvent, Observer } from 'xstate';
 import { hasMethods } from '../../actors/refs/behavior.ts';
+import { readMetadata } from '../../codec/metadata.ts';
 import { isBytes } from '../../codec/realm.ts';
 import { InvalidNodeIdError } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
@@ -10,7 +11,6 @@ import { DURABLE } from '../../limits/durable.ts';
 import { CLUSTER_DEFAULTS, FIXED, LIMITS, type Limits } from '../../limits.ts';
 import { isWildcard, parseSeed, type Seed } from '../../membership/address.ts';
 import { bareHost, hostProblem } from '../../membership/host.ts';
-import { readMetadata } from '../../codec/metadata.ts';
 import { nodeNameProblem, similarNodeName } from '../../membership/node-name.ts';
 import { PHI_DEFAULTS, type PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore, Logger } from '../../ports.ts';

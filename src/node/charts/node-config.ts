@@ -1,6 +1,6 @@
+import type { Metadata } from '../../codec/metadata.ts';
 import type { Limits } from '../../limits.ts';
 import type { Seed } from '../../membership/address.ts';
-import type { Metadata } from '../../codec/metadata.ts';
 import type { PhiOptions } from '../../membership/phi.ts';
 import type { ClusterStore } from '../../ports.ts';
 

@@ -1,5 +1,5 @@
-import { withPort } from '../../membership/address.ts';
 import { type Metadata, NO_METADATA } from '../../codec/metadata.ts';
+import { withPort } from '../../membership/address.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import type { GuestInfo, NodeInfo } from '../../membership/node-info.ts';
 import type { RunIdentity } from '../../membership/view.ts';

@@ -1,0 +1,24 @@
+import { createWebSocketInspector } from '@statelyai/inspect';
+import { Cluster } from 'chartmesh';
+import { filter, firstValueFrom } from 'rxjs';
+
+const { NODE_NAME, NODE_PORT, SEEDS, CLUSTER_SECRET, VERSION, INSPECTOR_URL } = process.env;
+
+export async function startNode(role: string): Promise<void> {
+  await Cluster.start({
+    nodeName: NODE_NAME ?? role,
+    host: '127.0.0.1',
+    port: Number(NODE_PORT),
+    seeds: SEEDS,
+    clusterSecret: CLUSTER_SECRET,
+    metadata: { role, version: VERSION },
+    stopOnSignals: true,
+    inspect: INSPECTOR_URL ? createWebSocketInspector({ url: INSPECTOR_URL }).inspect : undefined,
+  });
+}
+
+/** Resolves once the service has a replica. */
+export async function waitFor(service: string): Promise<void> {
+  const { members$ } = Cluster.actors.group(service);
+  await firstValueFrom(members$.pipe(filter((members) => members.length > 0)));
+}

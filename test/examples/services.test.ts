@@ -1,0 +1,140 @@
+/** examples/services as its guide starts it, with real processes. */
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
+import { fileURLToPath } from 'node:url';
+import { expect, onTestFinished, test } from 'vitest';
+import { WebSocketServer } from 'ws';
+import { spawn } from '../../campaigns/support/child-process.mjs';
+import { blockOf } from '../readme/blocks.ts';
+import { freePort } from '../support/free-port.ts';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const read = (path: string) => readFileSync(`${root}${path}`, 'utf8');
+const CALLERS = 8;
+
+async function startServices(env: Record<string, string> = {}) {
+  const ports = await Promise.all(Array.from({ length: 9 }, () => freePort()));
+  const [, script = ''] =
+    /npm run (\w+)/.exec(blockOf('docs/cluster/services.md', 'npm install')) ?? [];
+  const main = JSON.parse(read('package.json')).scripts[script].replace('tsx ', '');
+  const child = spawn(process.execPath, ['--import', 'tsx', main], {
+    cwd: root,
+    env: { ...process.env, ...env, PORTS: ports.join() },
+    stdio: 'pipe',
+  });
+  const closed = once(child, 'close');
+  onTestFinished(async () => {
+    child.kill('SIGKILL');
+    // The services share the launcher's stderr, so this also waits until they have ended.
+    await closed;
+  });
+  const output = { stdout: '', stderr: '' };
+  for (const stream of ['stdout', 'stderr'] as const) {
+    child[stream]?.setEncoding('utf8').on('data', (text: string) => {
+      output[stream] += text;
+    });
+  }
+  const printed = (text: string) =>
+    expect.poll(() => output.stdout + output.stderr, { timeout: 240_000 }).toContain(text);
+  await printed('type deploy');
+  const get = async (path: string) => {
+    const response = await fetch(`http://127.0.0.1:${ports[0]}${path}`);
+    return { status: response.status, text: await response.text() };
+  };
+  return { child, closed, output, printed, get };
+}
+
+test('the guide shows the files of the example', () => {
+  const blocks = [
+    blockOf('docs/cluster/services.md', '// node.ts'),
+    blockOf('docs/cluster/services.md', '// inventory.ts'),
+    blockOf('docs/cluster/services.md', '// pricing.ts'),
+    blockOf('docs/cluster/services.md', '// gateway.ts'),
+  ];
+  for (const block of blocks) {
+    const [line = ''] = block.split('\n');
+    expect(block).toBe(`${line}\n${read(`examples/services/${line.slice(3)}`)}`);
+  }
+});
+
+test('a deploy of every service under load fails no request', { timeout: 480_000 }, async () => {
+  const { child, closed, output, printed, get } = await startServices();
+  const shown = blockOf('docs/cluster/services.md', '$ curl').split('\n');
+  const [quote, nodes] = [shown[1], shown[3]].map((line = '') => JSON.parse(line));
+  const nodesNow = async () => JSON.parse((await get('/nodes')).text);
+  await expect.poll(nodesNow).toEqual(nodes);
+  await expect.poll(async () => JSON.parse((await get('/quote/tea')).text)).toEqual(quote);
+
+  let [isLoaded, answered] = [true, 0];
+  const failures: unknown[] = [];
+  const callers = Array.from({ length: CALLERS }, async () => {
+    while (isLoaded && failures.length < 100) {
+      const answer = await get('/quote/cups').catch((error) => ({ status: 0, text: `${error}` }));
+      if (answer.status === 200 && JSON.parse(answer.text).stock === 3) answered += 1;
+      else failures.push(answer);
+    }
+  });
+  onTestFinished(() => {
+    isLoaded = false;
+  });
+  const load = () => expect.poll(() => answered + failures.length);
+  await load().toBeGreaterThan(CALLERS);
+  const [command, ...lines] = blockOf('docs/cluster/services.md', 'version 2 runs').split('\n');
+  const before = output.stdout.length;
+  child.stdin?.write(`${command}\n`);
+  await printed('version 2 runs');
+  isLoaded = false;
+  await Promise.all(callers);
+
+  expect(failures).toEqual([]);
+  expect(answered).toBeGreaterThan(100);
+  const deployed = output.stdout.slice(before).split('\n');
+  expect(deployed).toEqual(expect.arrayContaining(lines.filter((line) => line !== '...')));
+  expect(deployed.filter((line) => line.includes('ended'))).toEqual(
+    ['pricing-1', 'pricing-2', 'inventory-1', 'inventory-2', 'gateway-1'].map(
+      (name) => `${name}: ended (0)`,
+    ),
+  );
+  expect(await nodesNow()).toEqual(nodes.map((node: object) => ({ ...node, version: '2' })));
+
+  child.kill('SIGINT');
+  expect([await closed, output.stderr]).toEqual([[0, null], '']);
+});
+
+test('@statelyai/inspect gets one tree for each node', { timeout: 300_000 }, async () => {
+  // The package's own server listens on all interfaces, so this one receives in its place.
+  const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });
+  onTestFinished(() => server.close());
+  await once(server, 'listening');
+  const actors: { name: string; sessionId: string; parentId?: string }[] = [];
+  server.on('connection', (socket) =>
+    socket.on('message', (data) => {
+      const event = JSON.parse(String(data));
+      if (event.type === '@xstate.actor') actors.push(event);
+    }),
+  );
+  const [variable = ''] = blockOf('docs/cluster/services.md', 'INSPECTOR_URL=').split('=');
+  await startServices({ [variable]: `ws://127.0.0.1:${(server.address() as AddressInfo).port}` });
+
+  const below = (parent: string | undefined) =>
+    actors.filter(({ parentId }) => parentId === parent);
+  const labels = (list: typeof actors) =>
+    list.map(({ name }) => name.replace(/@?127.*/, '')).sort();
+  await expect
+    .poll(() => labels(below(undefined)))
+    .toEqual(
+      ['gateway-1', 'inventory-1', 'inventory-2', 'pricing-1', 'pricing-2'].map(
+        (name) => `cluster@${name}`,
+      ),
+    );
+  const node = actors.find(({ name }) => name.startsWith('cluster@inventory-1@'));
+  await expect
+    .poll(() => labels(below(node?.sessionId)))
+    .toEqual([
+      ...['inventory', 'peer:gateway-1', 'peer:inventory-2', 'peer:pricing-1', 'peer:pricing-2'],
+      ...['seed:', 'seed:', 'seed:', 'seed:'],
+    ]);
+  // Five nodes with four peers and four seeds each, and two machines: no dials.
+  await expect.poll(() => actors.length).toBe(47);
+});

@@ -124,9 +124,10 @@ export class LocalCluster {
   /**
    * Leaves the cluster and closes all connections. Resolves when `stopped`; never rejects.
    *
-   * At the call, the status becomes `stopping`, and the node's actors leave their groups. Asks from
-   * other nodes then fail with the reason `stopping` and `delivered: 'no'`; one-way messages still
-   * arrive. A node with work goes through three phases, in which its own calls still work:
+   * At the call, the node stops being `ready`, and its actors leave their groups. Asks from other
+   * nodes then fail with the reason `stopping` and `delivered: 'no'`; one-way messages still
+   * arrive. A node with work goes through three phases of the chart's state `stopping`. During
+   * these its own calls still work, and its status is still `running`:
    *
    * 1. `draining`: it waits for the asks to and from actors that are open at the call.
    * 2. `handingOver`: it hands its entities to other nodes, within `handOverMs`.
@@ -139,9 +140,10 @@ export class LocalCluster {
    * is a `terminate`. The warning `CHARTMESH_DRAIN_TIMEOUT` counts the work that is cut off. A
    * `terminate` may await `stop`; if it calls `stop` after another `await`, the phase times out.
    *
-   * The goodbye has a second `leaveTimeoutMs`. Queued messages are sent first, for up to 3/5 of it;
-   * the rest are lost. Pending calls such as `connect` fail with `ClusterNotStartedError`.
-   * Afterwards chartmesh no longer keeps the process alive.
+   * The status becomes `stopping` with the goodbye, which has a second `leaveTimeoutMs`. Queued
+   * messages are sent first, for up to 3/5 of it; the rest are lost. Pending calls such as
+   * `connect` fail with `ClusterNotStartedError`. Afterwards chartmesh no longer keeps the process
+   * alive.
    *
    * Other nodes do not dial a stopped node again, unless it is their seed, so it needs its own
    * seeds or a store to return. They dial a crashed node for `limits.downRetentionMs`.

@@ -32,7 +32,7 @@ import { withRemedy } from './reports/log.ts';
 import type { Reports } from './reports/reports.ts';
 
 const STATUSES = ['starting', 'running', 'stopping'] as const;
-/** The phases of `stopping` in which the node still works as it does while `running`. */
+/** The phases of `stopping` in which the node still works, and its status is still `running`. */
 const DRAIN_PHASES = ['draining', 'handingOver', 'terminating'] as const;
 
 export class NodeLifecycle {
@@ -96,10 +96,9 @@ export class NodeLifecycle {
     this.chart.subscribe({
       // A node that was not started counts as stopped.
       next: (snapshot) => {
-        const wasDraining = this.#isDraining;
         this.#isDraining = DRAIN_PHASES.some((stopping) => snapshot.matches({ stopping }));
-        if (wasDraining && !this.#isDraining) this.#close('stopping');
-        this.#statusChanged(STATUSES.find((status) => snapshot.matches(status)) ?? 'stopped');
+        const state = STATUSES.find((status) => snapshot.matches(status)) ?? 'stopped';
+        this.#statusChanged(this.#isDraining ? 'running' : state);
         if (this.status === 'starting' && this.node) this.#listing?.begin(this.node);
       },
       error: (error) => this.#chartFailed(error),
@@ -118,14 +117,10 @@ export class NodeLifecycle {
     return this.#brokenError() !== null;
   }
 
-  get #isServing(): boolean {
-    return this.status === 'running' || this.#isDraining;
-  }
-
   /** @throws ClusterNotStartedError */
   running(): RunningNode {
     const { node } = this;
-    if (!this.#isServing || !node) throw new ClusterNotStartedError();
+    if (this.status !== 'running' || !node) throw new ClusterNotStartedError();
     return node;
   }
 
@@ -236,7 +231,8 @@ export class NodeLifecycle {
     if (this.status === 'stopped' && !this.#node) return;
     const { beforeLeaving, openLife } = this.#ports.actors;
     openLife?.node.terminations.forgetCaller();
-    if (this.status !== 'running' || !openLife) return this.#leave('stop');
+    // The chart ignores `stop` once it is stopping, so a second call only waits.
+    if (this.status !== 'running' || this.#isDraining || !openLife) return this.#leave('stop');
     this.isLeaving = true;
     const { drain } = openLife.node;
     drain.begin();
@@ -284,7 +280,7 @@ export class NodeLifecycle {
   #statusChanged(status: ClusterStatus): void {
     if (status === this.status) return;
     this.status = status;
-    if (status === 'stopped' || (status === 'stopping' && !this.#isDraining)) this.#close(status);
+    if (status === 'stopping' || status === 'stopped') this.#close(status);
     this.#reports.status(status);
     if (status === 'running') this.#started();
     if (status === 'stopped') {
@@ -297,7 +293,7 @@ export class NodeLifecycle {
     const node = this.#node;
     if (node?.running) this.#checkOwnCertificate(node.running);
     this.#ports.clock.afterPoll(() => {
-      if (this.#node === node && this.#isServing) this.#reports.release();
+      if (this.#node === node && this.status === 'running') this.#reports.release();
     });
   }
 

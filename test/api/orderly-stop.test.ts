@@ -208,7 +208,7 @@ describe('a stop with entities', () => {
       last = phase;
     });
     const stopped = stop(sim);
-    expect([cluster.getStatus(), cluster.ready().reason]).toEqual(['stopping', 'stopping']);
+    expect([cluster.getStatus(), cluster.ready().reason]).toEqual(['running', 'stopping']);
     await sim.settle(stopped);
     expect(log).toEqual([
       ...['draining', 'handingOver', 'done', 'n2', 'terminate'],

@@ -9,7 +9,7 @@ export { withDeferred } from './durable/machine/defer.ts';
 export { isDefiniteFailure } from './durable/machine/definite-failure.ts';
 export { type Limit, type LimitOptions, limit, type Rate } from './durable/machine/limit.ts';
 export { hasNoAttempt } from './durable/machine/no-attempt.ts';
-export { now, scheduledAt } from './durable/machine/now.ts';
+export { now, receivedAt, scheduledAt } from './durable/machine/now.ts';
 export {
   type AskEntityOptions,
   askEntity,

@@ -22,7 +22,9 @@ function commandOf(scan: typeof checkKind): StoreCommand {
       const { store, close, label } = await openStore(given);
       let code = 0;
       try {
-        for (const kind of await kindsIn(target, flags.kind)) {
+        const kinds = await kindsIn(target, flags.kind);
+        const empty: string[] = [];
+        for (const kind of kinds) {
           const line = new ProgressLine(around.stderr);
           const onProgress = (progress: Progress) =>
             line.show(`${kind.name}: so far ${numbersOf(progress)}`);
@@ -32,14 +34,13 @@ function commandOf(scan: typeof checkKind): StoreCommand {
           const notes = (report.notes ?? []).map((text) => `  note: ${text}`);
           printer.say([...linesOf(facts, clusterName), ...notes], facts);
           if (!facts.ok || (flags.strict && report.warnings.length > 0)) code = 1;
-          if (report.total === 0 && facts.ok && !report.allFinished) {
-            const hint =
-              'Unless the kind is new, this may be the wrong database: see --store. ' +
-              'If the kind has its own database, as after `move`, select kinds with --kind.';
-            note(new NoEffectError(`${label} has no entity of the kind ${kind.name}`, hint));
-            if (flags['require-entities']) code = 1;
-          }
+          if (report.total === 0 && !report.otherClusters && !report.allFinished)
+            empty.push(kind.name);
         }
+        const isRequired = flags['require-entities'] === true && empty.length > 0;
+        const areAllEmpty = empty.length === kinds.length;
+        if (isRequired || areAllEmpty) note(noEntities(label, empty, areAllEmpty));
+        if (isRequired) code = 1;
       } finally {
         await close();
       }
@@ -48,13 +49,30 @@ function commandOf(scan: typeof checkKind): StoreCommand {
   };
 }
 
+function noEntities(store: string, kinds: readonly string[], areAllEmpty: boolean): NoEffectError {
+  const [noun, verb] = kinds.length === 1 ? ['kind', 'is'] : ['kinds', 'are'];
+  const hint = areAllEmpty
+    ? `Unless the ${noun} ${verb} new, this may be the wrong database: see --store.`
+    : 'If a kind is new, or has its own database as after `move`, select the others with --kind.';
+  return new NoEffectError(`${store} has no entity of the ${noun} ${kinds.join(', ')}`, hint);
+}
+
 interface Facts extends Report {
   readonly kind: string;
   readonly version: number;
 }
 
 function linesOf(report: Facts, cluster = 'default') {
-  const { kind, version, ok, total, findings, warnings, otherClusters } = report;
+  const mistakes = report.findings.filter(({ count }) => count === 0);
+  const findings = report.findings.filter(({ count }) => count > 0);
+  return [
+    ...entityLinesOf({ ...report, findings }, cluster),
+    ...mistakes.flatMap(({ text, remedy }) => [`  mistake: ${text}`, `    remedy: ${remedy}`]),
+  ];
+}
+
+function entityLinesOf(report: Facts, cluster: string) {
+  const { kind, version, total, findings, warnings, otherClusters } = report;
   const head = `${kind}, version ${version}: `;
   if (report.allFinished) return [`${head}all are finished, and were skipped`];
   if (total === 0) {
@@ -63,6 +81,7 @@ function linesOf(report: Facts, cluster = 'default') {
     const names = otherClusters.map((name) => preview(name)).join(', ');
     return [`${none}, but some are for ${names}; pass the right --cluster-name`];
   }
+  const ok = findings.every(({ reason }) => reason === 'not_started');
   const verdict = ok ? 'all are compatible' : 'some are incompatible, and will not run';
   return [
     `${head}${numbersOf(report)}; ${verdict}`,

@@ -8,13 +8,20 @@ import { preview } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { systemClock } from '../system/clock.ts';
 import { systemRandom } from '../system/random.ts';
+import { mistakesOf } from './executor/logic/definition-mistakes.ts';
 import { unknownStepIdsOf } from './executor/logic/step-guards.ts';
 import { unnamedPartsOf } from './executor/logic/unnamed-parts.ts';
 import { type AnyKind, definitionOf, isKind } from './kind.ts';
 import type { EntityStore, ScannedRecord } from './store/entity-store.ts';
 import { pause } from './support/timers.ts';
 import { DryRun } from './versions/dry-run.ts';
-import { type Progress, type Report, Tally, type Verdict } from './versions/report.ts';
+import {
+  type Progress,
+  type Report,
+  Tally,
+  type Verdict,
+  withMistakes,
+} from './versions/report.ts';
 import { Rewriter } from './versions/rewriter.ts';
 
 const UNCOUNTED =
@@ -51,8 +58,9 @@ export interface ScanOptions {
  *
  * The command `chartmesh check MODULE` checks each kind that the module exports, also in arrays and
  * plain objects. It loads TypeScript through `tsx` if the project has it, and otherwise by Node.js
- * itself. It exits with 1 if an entity would be unreadable, or if only other clusters in the store
- * have entities of a kind. If that kind really is new to this cluster, check a module without it.
+ * itself. It exits with 1 if an entity would be unreadable, if a machine's definition has a mistake,
+ * or if only other clusters in the store have entities of a kind. If that kind really is new to this
+ * cluster, check a module without it.
  *
  * @example
  * ```ts
@@ -76,7 +84,8 @@ export async function check(kind: AnyKind, options: ScanOptions): Promise<Report
     return new Map(page.map((record) => [record.key, dryRun.of(record)]));
   });
   const isUncounted = options.skipFinished && definitionOf(kind).forgetAfterMs !== null;
-  const report = expired === 0 || isUncounted ? found : { ...found, expired };
+  const counted = expired === 0 || isUncounted ? found : { ...found, expired };
+  const report = withMistakes(counted, mistakesOf(kind.machine, kind.name));
   const notes = [
     ...unnamedPartsOf(kind.machine, kind.name),
     ...unknownStepIdsOf(kind.machine, kind.name),

@@ -290,6 +290,12 @@ const TEXTS: Record<EntityErrorReason, string> = {
   stopped: 'this node is not running',
 };
 
+/** The remedy is part of the text too, because a halted entity stores only messages. */
+const TAKEN_KEY = {
+  text: 'its key is in use, perhaps by a finished entity. Give each invocation a new key or none, or forget that entity and retry the parent',
+  hint: 'Give each invocation of runEntity a new key or none, or forget the entity and retry the parent.',
+};
+
 export const isEntityErrorReason = reasonIn(ENTITY_ADVICE);
 
 /**
@@ -318,23 +324,35 @@ export class EntityError extends ReasonError<EntityErrorReason> {
 
   /**
    * `isRepeatable` means that the call is read-only or has an idempotency key (`once`). `subject`
-   * names the call in the message if it is not an event.
+   * names the call in the message if it is not an event. `isCreation` means that `runEntity` could
+   * not create the entity.
    */
   constructor(
     entity: string,
     reason: EntityErrorReason,
     delivered: Delivered,
-    options?: Cause & { readonly isRepeatable?: boolean; readonly subject?: string | undefined },
+    options?: Cause & {
+      readonly isRepeatable?: boolean;
+      readonly subject?: string | undefined;
+      readonly isCreation?: boolean;
+    },
   ) {
     // Copy the node, record or step that the cause names into the message: many logs print nothing
     // else.
     const isNamed = reason === 'outdated' || reason === 'unexpected';
     const named = isNamed ? fieldsOf(options?.cause).message : undefined;
-    const why = typeof named === 'string' ? named : TEXTS[reason];
-    const message = `${options?.subject ?? `The event for ${entity}`} failed: ${why}`;
+    const isTaken = options?.isCreation === true && reason === 'exists';
+    const why = typeof named === 'string' ? named : isTaken ? TAKEN_KEY.text : TEXTS[reason];
+    const call = options?.isCreation
+      ? `The creation of the child ${entity}`
+      : `The event for ${entity}`;
+    const message = `${options?.subject ?? call} failed: ${why}`;
     // Otherwise a retry could run the event twice, or would get the same stored refusal.
     const isSafe = delivered === 'no' || (options?.isRepeatable && reason !== 'no_transition');
-    super(message, reason, isSafe ? ENTITY_ADVICE : { ...ENTITY_ADVICE, retryable: [] }, options);
+    const hints = isTaken
+      ? { ...ENTITY_ADVICE.hints, exists: TAKEN_KEY.hint }
+      : ENTITY_ADVICE.hints;
+    super(message, reason, { hints, retryable: isSafe ? ENTITY_ADVICE.retryable : [] }, options);
     this.entity = entity;
     this.delivered = delivered;
   }

@@ -15,6 +15,19 @@ export function isDelayed(params: unknown): params is Delayed {
   return typeof fieldsOf(params).delay === 'number';
 }
 
+/** The name of the delay of a `raise` or `sendTo` as it is written; null if it names none. */
+export function delayNameOf(action: unknown): string | null {
+  if (typeof action !== 'function') return null;
+  const [type, delay] = [Reflect.get(action, 'type'), Reflect.get(action, 'delay')];
+  const isSending = type === 'xstate.raise' || type === 'xstate.sendTo';
+  return isSending && typeof delay === 'string' ? delay : null;
+}
+
+/** Whether XState has thrown this error for a `sendParent` in a machine without a parent. */
+export function lacksParent(error: unknown): boolean {
+  return String(fieldsOf(error).message).startsWith("Unable to send event to actor '#_parent'");
+}
+
 /** Of `sendTo`: the target may be outside of the stored actors. `raise` has none. */
 export function isSent(
   params: unknown,

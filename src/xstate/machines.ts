@@ -1,6 +1,7 @@
 /** Parts of machines that XState does not document. */
 
-import type { AnyActorLogic, AnyStateMachine } from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyStateMachine } from 'xstate';
+import { parentOf } from './actors.ts';
 import { slotInSrc } from './ids.ts';
 import { isOfXState6 } from './unsupported.ts';
 
@@ -78,6 +79,21 @@ export function ignoresEverywhere(machine: AnyStateMachine, type: string): boole
   const nodes = takers.get(machine) ?? statesOf(coreOf(machine).root).map(([, node]) => node);
   takers.set(machine, nodes);
   return !nodes.some((node) => takes(node, type));
+}
+
+/** Whether a machine above the actor has an enabled transition for its failure with this error. */
+export function isErrorHandled(actor: AnyActorRef, error: unknown): boolean {
+  const parent = parentOf(actor);
+  if (parent === undefined) return false;
+  const snapshot = parent.getSnapshot();
+  const event = { type: `xstate.error.actor.${actor.id}`, error, actorId: actor.id };
+  try {
+    if (snapshot.machine?.getTransitionData(snapshot, event).length > 0) return true;
+  } catch {
+    // A guard has thrown. The machine must get the event, so that it reports that error.
+    return true;
+  }
+  return isErrorHandled(parent, error);
 }
 
 /** Early releases of XState 5 took `{ src, input }` in `setup({ actors })`. */

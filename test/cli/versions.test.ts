@@ -101,12 +101,13 @@ describeSqlite('with a file of SQLite', () => {
     expect([await codeWith('--strict'), await codeWith('--require-entities')]).toEqual([0, 1]);
   });
 
-  test('`check` says that a store without the kind may be the wrong one', async () => {
+  test('`check` says that a store may be the wrong one only if all kinds are empty', async () => {
     const file = await storedRooms();
-    const { stderr } = await callProgram(['check', MODULE, '--store', file]);
+    expect((await callProgram(['check', MODULE, '--store', file])).stderr).not.toContain('wrong');
+    const { stderr } = await callProgram(['check', MODULE, '--store', file, '--kind', 'tables']);
     expect(stderr.split('\n').slice(-3)).toEqual([
       `chartmesh: ${file} has no entity of the kind tables`,
-      'Unless the kind is new, this may be the wrong database: see --store. If the kind has its own database, as after `move`, select kinds with --kind.',
+      'Unless the kind is new, this may be the wrong database: see --store.',
       '',
     ]);
   });

@@ -55,3 +55,34 @@ describeSqlite('a renamed state', () => {
     expect(await serve(steps.rollback)).toBe("open { cents: 420, currency: 'EUR' }\n");
   });
 });
+
+test('a changed shape reaches the step in the new form from all four places', async () => {
+  const page = blockOf('docs/entities/changing-a-machine.md', '// posts.ts');
+  const old = page
+    .replace(/^const upgraded = [^;]*;/m, 'const upgraded = ({ parts }) => ({ parts });')
+    .replace('console.log(input.parts[0]?.text)', 'new Promise(() => {})')
+    .replace(/ {2}version: 2,\n.*\n/, '');
+  const main = `
+    import { entities } from 'chartmesh/durable';
+    import { createSimulation } from 'chartmesh/testing';
+    import { postKind as old } from './old.ts';
+    import { postKind } from './posts.ts';
+    let [kind, posts] = [old];
+    const onLife = ({ cluster }) => void (posts = entities(cluster, kind));
+    const sim = createSimulation({ nodes: 1, onLife });
+    sim.start();
+    await sim.advance(5_000);
+    await sim.settle(posts.create('p-1', { parts: ['input'] }));
+    await sim.settle(posts.get('p-1').post({ type: 'edit', parts: ['event'] }));
+    await sim.advance(1_000);
+    kind = postKind;
+    sim.kill('n1');
+    sim.start('n1');
+    await sim.advance(30_000);
+    await sim.settle(posts.create('p-2', { parts: ['creation'] }));
+    await sim.advance(1_000);
+    await sim.dispose();`;
+  const program = runFiles({ 'old.ts': old, 'posts.ts': page, 'main.ts': main }, 'main.ts');
+  expect(await program.exit(), program.log).toBe(0);
+  expect(program.stdout).toBe('input\nevent\ncreation\n');
+});

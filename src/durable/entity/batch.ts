@@ -8,13 +8,15 @@ import type { Work } from '../../ports.ts';
 import type { Answered } from '../executor/asks.ts';
 import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import { replyToPaths } from '../executor/reply-to-paths.ts';
+import { withReceivedAt } from '../machine/now.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import { BatchParts } from './batch-parts.ts';
 import { Dispatcher, type Start } from './dispatcher.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
-import { fromCall, fromRow } from './incoming.ts';
+import { fromCall, fromRow, type RowContent, requestIdOf } from './incoming.ts';
 import { answered, DONE, failed, type Outcome } from './outcome.ts';
 import { type Entry, type EventRequest, type Queue, queueOf } from './queue.ts';
+import { refusalOfReturned, returnUnawaited } from './refused-creations.ts';
 import { settleCall, type Verdict } from './settle-call.ts';
 import { refuseRow, settleRow } from './settle-row.ts';
 import type { Settlement } from './settlement.ts';
@@ -39,6 +41,7 @@ export class Batch implements Settlement {
    * write, but here too many are waiting already (see `refusals.ts`).
    */
   readonly #storesRefusals: boolean;
+  readonly #record: StoredEntity;
 
   constructor(
     assignment: EntityAssignment,
@@ -50,6 +53,7 @@ export class Batch implements Settlement {
     this.entity = record.id;
     this.kind = assignment.kind;
     this.host = host;
+    this.#record = record;
     this.dispatcher = new Dispatcher(assignment, host, record, this.parts, execution, start);
     this.#storesRefusals = host.refusals.needWrite(record.id);
   }
@@ -102,20 +106,29 @@ export class Batch implements Settlement {
     );
     if (content.type === 'malformed') return refuseRow(this, { row, ...content }, content.refusal);
     if (content.type === 'reply') {
-      // Drop a reply that was meant for an earlier, deleted entity with this key. `generation` is
-      // the id that tells such entities apart.
-      if (content.generation === this.execution?.generation) {
-        this.dispatcher.receiveReply(entry, content.id, content.reply);
-      }
+      withReceivedAt(row.at, () => this.#addReply(entry, content));
       return void this.parts.ran.push(row.id);
     }
-    const { incoming, back } = content;
-    if (refusal) return refuseRow(this, { row, event: incoming.event, back }, refusal);
-    const decision = this.dispatcher.decide(incoming);
+    const { incoming, back, creation, storedAt } = content;
+    const received = { row, event: incoming.event, back, creation };
+    const hasReceipt = (id: string) => Boolean(this.#record.answerTo(id));
+    const decided =
+      refusal ??
+      (creation && refusalOfReturned(this, creation, requestIdOf(entry.request), hasReceipt));
+    if (decided) return refuseRow(this, received, decided);
+    const decision = withReceivedAt(storedAt, () => this.dispatcher.decide(incoming));
     if ('work' in decision && decision.work) {
       this.#traces.push([decision.work, decision.type === 'refused']);
     }
-    settleRow(this, { row, event: incoming.event, back }, incoming, decision);
+    settleRow(this, received, incoming, decision);
+  }
+
+  #addReply(entry: Entry, content: Extract<RowContent, { type: 'reply' }>): void {
+    const { generation, id, reply, creation } = content;
+    if (creation) returnUnawaited(this, this.host, { ...content, creation });
+    // Drop a reply that was meant for an earlier, deleted entity with this key. `generation` is the
+    // id that tells such entities apart.
+    if (generation === this.execution?.generation) this.dispatcher.receiveReply(entry, id, reply);
   }
 
   /** The refusal that the entity has already decided on for a row with a deferred event. */

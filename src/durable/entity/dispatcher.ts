@@ -15,7 +15,7 @@ import type { Execution, Refusal } from '../executor/execution.ts';
 import { isOfInvocation } from '../executor/logic/ask-logic.ts';
 import { isMachine } from '../executor/logic/prepare-machine.ts';
 import { markedAsWhole } from '../executor/logic/whole-events.ts';
-import { idempotencyKeyOf, isPersistent } from '../record/request-id.ts';
+import { forwardedId, idempotencyKeyOf, isPersistent } from '../record/request-id.ts';
 import type { BatchParts } from './batch-parts.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { InvalidEventError, misspeltFirst } from './event-checks.ts';
@@ -147,8 +147,9 @@ export class Dispatcher {
   receiveReply(entry: Entry, id: string, reply: Reply): void {
     const ask = this.execution?.asks.get(id);
     if (ask) this.execution?.replies.close(ask, reply);
-    else if (isOfInvocation(id)) this.execution?.receiveReply(id, reply, entry.refusal);
-    else return;
+    else if (!isOfInvocation(id)) return;
+    else if (!this.execution?.children.createAgain(id, reply.answer))
+      this.execution?.receiveReply(id, reply, entry.refusal);
     this.hasOwnWork = true;
     this.hasFailedAnswer = Boolean(this.execution?.invalidation);
   }
@@ -170,6 +171,8 @@ export class Dispatcher {
     if (entry.refusal) return refused(entry.refusal);
     const replaced = replaces && this.execution?.isFinished ? this.execution : null;
     if (this.#exists && replaced === null) {
+      // The request has already created this child: both `retry` and `resend` have repeated it.
+      if (parent && forwardedId(parent) === this.execution?.runId) return { type: 'taken', work };
       // A child has one parent, so a `runEntity` never adopts an entity.
       if (parent) return refused({ reason: 'exists', cause: new Error('the key is in use') });
       const isKept = replaces || ifExists === 'keep' || this.#wasCreatedWith(input);

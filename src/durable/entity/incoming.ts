@@ -15,7 +15,7 @@ import type { RecordForm } from '../executor/record-form.ts';
 import { type ForChild, isRunRequest, readForChild, unwrapped } from '../record/child-message.ts';
 import type { ReturnAddress } from '../record/entity-record.ts';
 import { eventHash } from '../record/event-hash.ts';
-import { type EventMessage, readMessage } from '../record/message.ts';
+import { type EventMessage, type RefusedCreation, readMessage } from '../record/message.ts';
 import { forwardedId, isOnce, onceId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
@@ -23,6 +23,7 @@ import { checkEvent, passSchema } from './event-checks.ts';
 import type { Expectation } from './expectation.ts';
 import type { EntityKind } from './kind.ts';
 import { type Entry, type EventRequest, queueOf, type Request } from './queue.ts';
+import type { Creation } from './refused-creations.ts';
 
 export interface Incoming {
   readonly entry: Entry;
@@ -72,7 +73,7 @@ export interface Incoming {
    *
    * @throws NotStorableError
    */
-  arrival(form: RecordForm): Pick<Arrival, 'id' | 'message' | 'row'>;
+  arrival(form: RecordForm): Pick<Arrival, 'id' | 'message' | 'row' | 'storedAt'>;
   /**
    * Starts the trace span in which the event runs, or returns the caller's span; undefined without
    * tracing. It must be called at most once, or it could start a second span.
@@ -95,12 +96,17 @@ export type RowContent =
       readonly incoming: Incoming;
       readonly back: ReturnAddress | null;
       readonly deferredId: string | undefined;
+      /** Set if the row asks for a child entity. */
+      readonly creation: Creation | undefined;
+      /** When the event was first stored. */
+      readonly storedAt: number;
     }
   | {
       readonly type: 'reply';
       readonly generation: string;
       readonly id: string;
       readonly reply: Reply;
+      readonly creation: RefusedCreation | undefined;
     }
   | {
       readonly type: 'malformed';
@@ -156,6 +162,7 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
         generation: read.generation,
         id: read.id,
         reply: form.readReply(read.answer),
+        creation: read.creation,
       };
     }
     message = read;
@@ -173,7 +180,9 @@ export function fromRow(entry: Entry, row: InboxRow, kind: EntityKind, host: Hos
     }
     const incoming = fromMessage(entry, row, event as EventObject, message, kind, host);
     const back = message?.type === 'event' ? message.back : null;
-    return { type: 'event', incoming, back, deferredId: message?.deferredId };
+    const creation = message && isRunRequest(event) ? { message, event } : undefined;
+    const storedAt = storedAtOf(entry, row, message);
+    return { type: 'event', incoming, back, deferredId: message?.deferredId, creation, storedAt };
   } catch (cause) {
     const refusal = { reason: 'not_an_event', cause } as const;
     return { type: 'malformed', event, back: message?.back ?? null, refusal };
@@ -214,6 +223,7 @@ function fromMessage(
     expect: undefined,
     arrival: () => ({
       id: `${row.at}-${row.id}`,
+      storedAt: storedAtOf(entry, row, message),
       message: message
         ? { from: message.from, event: message.event, back }
         : messageOf(event, null, form),
@@ -235,6 +245,11 @@ function fromMessage(
       return checked;
     },
   };
+}
+
+/** A row in a queue of deferred events is a copy. A dead letter that is resent arrives anew. */
+function storedAtOf(entry: Entry, row: InboxRow, message: EventMessage | null): number {
+  return queueOf(entry) === undefined ? row.at : (message?.storedAt ?? row.at);
 }
 
 function isCreationBy({ type }: EventMessage, event: unknown): boolean {

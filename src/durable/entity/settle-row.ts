@@ -10,6 +10,7 @@ import { forwardedId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Decision } from './dispatcher.ts';
 import { type Incoming, requestIdOf } from './incoming.ts';
+import { type Creation, refusalForParent } from './refused-creations.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 export interface ReceivedRow {
@@ -17,6 +18,7 @@ export interface ReceivedRow {
   readonly event: unknown;
   /** Where the reply goes; null if the sender waits for none. */
   readonly back: ReturnAddress | null;
+  readonly creation?: Creation | undefined;
 }
 
 export function settleRow(
@@ -62,18 +64,27 @@ export function settleRow(
   }
 }
 
-/** Makes the row a dead letter, and replies to everyone who waits for its event. */
+/**
+ * Makes the row a dead letter, and replies to everyone who waits for its event. The creation of a
+ * child entity goes back to its parent instead.
+ */
 export function refuseRow(settlement: Settlement, received: ReceivedRow, refusal: Refusal): void {
   const { dispatcher, parts, host, kind } = settlement;
   const { execution } = dispatcher;
-  const { row, event, back } = received;
-  parts.refuseRow(row.id, requestIdOf({ type: 'row', row }), host.clock.wallNow(), refusal);
-  parts.deadLetters.push({ event, refusal });
+  const { row, event, back, creation } = received;
+  const forParent = creation && refusalForParent(settlement, creation, refusal);
+  if (forParent) {
+    parts.ran.push(row.id);
+    parts.messages.push(forParent);
+  } else {
+    parts.refuseRow(row.id, requestIdOf({ type: 'row', row }), host.clock.wallNow(), refusal);
+    parts.deadLetters.push({ event, refusal });
+  }
   for (const nested of nestedInvocationsOf(settlement, received)) {
     execution?.nested.settle(forwardedId(nested));
     parts.messages.push(answerTo(nested, replyOfRefusal(settlement, refusal, true).bytes));
   }
-  if (back === null) return;
+  if (back === null || forParent) return;
   // With the policy `answers_with_output`, a finished entity replies with its output instead of a
   // refusal. Kinds that are declared in the deprecated way, without `defineKind`, have this policy.
   // The exception is a sender that invoked `askEntity` (`isInvocation`). It gets the refusal, or it

@@ -2,12 +2,17 @@
  * Cancels the child entities that this entity no longer waits for. It compares each record with the
  * previous one, which covers every way in which an invocation can end. XState's stop event would
  * not do: it also fires when the entity is unloaded, and not when a child machine fails.
+ *
+ * It also repeats the refused creations of a halted entity that an operator resumes.
  */
-import type { EventObject } from 'xstate';
+import type { AnyActorRef, EventObject } from 'xstate';
+import { isErrorHandled } from '../../xstate/machines.ts';
 import { forChild } from '../record/child-message.ts';
-import type { StoredActor } from '../record/entity-record.ts';
+import type { Answer, StoredActor } from '../record/entity-record.ts';
 import { forwardedId } from '../record/request-id.ts';
-import { requestIdOf } from './logic/ask-logic.ts';
+import { ActorTree } from './actor-tree.ts';
+import { askAgain, awaitsAnswer, requestIdOf, resultOf } from './logic/ask-logic.ts';
+import { hostOf } from './logic/hosts.ts';
 import type { OutgoingMessages } from './outgoing-messages.ts';
 import type { Tracing } from './tracing.ts';
 
@@ -17,19 +22,53 @@ type Invocation = Pick<StoredActor, 'key' | 'asked' | 'cancel' | 'trace'>;
 /** The members of `Execution` that child entities use. */
 interface Execution {
   readonly generation: string;
+  readonly root: AnyActorRef;
   readonly messages: Pick<OutgoingMessages, 'post'>;
   readonly tracing: Pick<Tracing, 'within'>;
+  withClock<T>(run: () => T): T;
 }
 
 export class ChildEntities {
   readonly #execution: Execution;
   /** The invocations whose children are owed a `cancel`, by request id. Null if there are none. */
   #open: Map<string, Invocation> | null;
+  /** The invocations that awaited a child in the restored record, and have had no reply since. */
+  readonly #restored: Map<string, Invocation> | null;
 
   /** `stored` is the root actor before any migration, since a migration may drop an invocation. */
   constructor(execution: Execution, stored: StoredActor | undefined) {
     this.#execution = execution;
-    this.#open = stored ? openChildrenOf(stored) : null;
+    this.#restored = stored ? childrenOf(stored, () => true) : null;
+    this.#open = stored && this.#restored ? openChildrenOf(stored) : null;
+  }
+
+  awaits(id: string): boolean {
+    return this.#invocation(id) !== undefined;
+  }
+
+  /** Whether the request `id` was open in the halted entity that this execution resumes. */
+  wasAwaitedAtHalt(id: string): boolean {
+    return this.#restored?.has(id) === true && hostOf(this.#execution.root).wasHalted;
+  }
+
+  /**
+   * Sends a creation again in place of delivering its refusal, and returns true, if that refusal is
+   * older than the `retry` and would halt the entity again. Its cause may have been fixed since.
+   */
+  createAgain(id: string, answer: Answer): boolean {
+    if (!('refused' in answer) || !this.wasAwaitedAtHalt(id)) return false;
+    const invocation = this.#invocation(id);
+    const state = invocation?.getSnapshot();
+    if (invocation === undefined || answer.by !== state.asked) return false;
+    const { error } = resultOf(state, answer);
+    if (this.#execution.withClock(() => isErrorHandled(invocation, error))) return false;
+    this.#restored?.delete(id);
+    this.#execution.tracing.within(state.trace, () => askAgain(invocation));
+    return true;
+  }
+
+  #invocation(id: string): AnyActorRef | undefined {
+    return new ActorTree(this.#execution.root).running((actor) => awaitsAnswer(actor, id))[0];
   }
 
   /** Whether a child must get its `cancel` if this entity stops waiting. */
@@ -87,10 +126,18 @@ function idOf({ key = '' }: Invocation): string {
 }
 
 function openChildrenOf(root: StoredActor): Map<string, Invocation> | null {
+  return childrenOf(root, ({ cancel }) => cancel !== null);
+}
+
+/** The matching `runEntity` invocations that have sent their request, by request id. */
+function childrenOf(
+  root: StoredActor,
+  isMeant: (invocation: Invocation) => boolean,
+): Map<string, Invocation> | null {
   let found: Map<string, Invocation> | null = null;
   const visit = (actor: StoredActor) => {
     if (actor.status !== 'active') return;
-    if (actor.cancel && actor.asked !== undefined) {
+    if (actor.cancel !== undefined && actor.asked !== undefined && isMeant(actor)) {
       found ??= new Map();
       found.set(idOf(actor), actor);
     }

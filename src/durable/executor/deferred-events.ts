@@ -19,6 +19,7 @@ import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Work } from '../../ports.ts';
 import { defers } from '../machine/defer.ts';
+import { withReceivedAt } from '../machine/now.ts';
 import { REFUSED_QUEUE } from '../record/deferred-queue.ts';
 import type {
   DeferredEvent,
@@ -41,7 +42,7 @@ import type { TransitionLog } from './transition-log.ts';
 /** A deferred event as it arrived, before the kind's schema validated it. */
 export type Arrival = Pick<
   DeferredEvent,
-  'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel' | 'row'
+  'id' | 'once' | 'hash' | 'message' | 'trace' | 'isCancel' | 'row' | 'storedAt'
 >;
 
 /** Where a deferred event may wait. */
@@ -246,7 +247,9 @@ export class DeferredEvents {
     if (this.#waiting.length === 0 || this.queueToRead !== null) return undefined;
     const snapshot: unknown = this.#execution.root.getSnapshot();
     if (snapshot === this.#deferringAll) return undefined;
-    const next = this.#waiting.find(({ event }) => !this.defers(event));
+    const next = this.#waiting.find(
+      ({ event, storedAt }) => !withReceivedAt(storedAt, () => this.defers(event)),
+    );
     if (next === undefined) this.#deferringAll = snapshot;
     return next;
   }
@@ -258,7 +261,8 @@ export class DeferredEvents {
     const { failedReleases, form } = this.#host;
     execution.markDirty();
     if (deferred.isCancel && execution.isFinished) return;
-    const refusal = failedReleases?.get(id) ?? this.#take(deferred);
+    const refusal =
+      failedReleases?.get(id) ?? withReceivedAt(deferred.storedAt, () => this.#take(deferred));
     if (execution.invalidation) {
       failedReleases?.set(id, execution.invalidation);
       this.hasFailed = true;

@@ -43,7 +43,12 @@ export class DeferredQueues {
   add(
     { kind, key }: Pick<Outgoing, 'kind' | 'key'>,
     type: string,
-    { once, message, trace }: Pick<DeferredEvent, 'once' | 'message' | 'trace'>,
+    {
+      once,
+      message,
+      trace,
+      storedAt,
+    }: Pick<DeferredEvent, 'once' | 'message' | 'trace' | 'storedAt'>,
     mark: string,
   ): Outgoing {
     if (type === REFUSED_QUEUE) this.#unstoredRefusals += 1;
@@ -53,6 +58,7 @@ export class DeferredQueues {
       type: 'event',
       trace: trace ?? null,
       deferredId: mark,
+      storedAt,
     });
     return { kind: deferredQueueOf(kind, type), key, once, body };
   }

@@ -75,9 +75,7 @@ export class Delays {
     return this.areDue && (this.#list[0]?.due ?? date) <= date;
   }
 
-  /**
-   * Schedules a delayed event. As with `setTimeout`, a negative or NaN delay is due immediately.
-   */
+  /** Schedules a delayed event. As with `setTimeout`, a negative delay is due immediately. */
   add({ id, from, to, event, trace }: Omit<Delay, 'due'>, delayMs: number): void {
     const ms = delayMs > 0 ? Math.min(delayMs, DURABLE.maxKeptMs) : 0;
     const at = this.#clock.now() + ms;

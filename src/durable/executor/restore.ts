@@ -18,6 +18,7 @@ import type { ActionNames } from './logic/action-names.ts';
 import type { Effect, EffectHost } from './logic/effects.ts';
 import { invoking, MIGRATE_EVENT } from './logic/new-invocations.ts';
 import { isMarked, repeatedWithout, unmarked } from './logic/trimmed.ts';
+import { invalidDelay, isValidDelay } from './logic/valid-delays.ts';
 import { own } from './migration/migrations.ts';
 import type { Start } from './migration/reconcile.ts';
 
@@ -93,7 +94,10 @@ export function startWork({ at, delays, invocations }: Start, tree: ActorTree, h
     }
   };
   for (const { name, type, node } of delays) {
-    const delay = Number(computed(name, own(node.machine.implementations.delays, name) ?? name));
+    const delay = computed(name, own(node.machine.implementations.delays, name) ?? Number(name));
+    if (!isValidDelay(delay)) {
+      throw new UnreadableRecordError(invalidDelay(`the delay '${name}'`, delay).reason);
+    }
     host.schedule(self, { id: type, event: { type }, delay });
   }
   const all = invocations.flatMap(({ definition, logic }) => {

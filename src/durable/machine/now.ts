@@ -13,6 +13,8 @@ const RUNNING = Symbol.for('chartmesh.runningClock');
 
 interface Running {
   clock: MachineTime | null;
+  /** When the inbox row that is being processed was stored. */
+  receivedAt?: number | undefined;
 }
 
 let shared: Running | undefined;
@@ -34,6 +36,18 @@ export function withClock<T>(clock: MachineTime, run: () => T): T {
     return run();
   } finally {
     holder.clock = outer;
+  }
+}
+
+/** Runs synchronous code that gives an entity an event. `at` is undefined for a direct call. */
+export function withReceivedAt<T>(at: number | undefined, run: () => T): T {
+  const holder = running();
+  const outer = holder.receivedAt;
+  holder.receivedAt = at;
+  try {
+    return run();
+  } finally {
+    holder.receivedAt = outer;
   }
 }
 
@@ -66,9 +80,45 @@ export function now(self?: ActorRefLike): number {
 }
 
 /**
+ * When the present event was stored, in milliseconds since 1970, if it is a post or a message from
+ * another entity. For any other event, such as an `ask` or a delay, it is `now()`. Use it in a guard
+ * that compares an event with a deadline: a timely post may run late, as after a deploy.
+ *
+ * It is the time that orders the event against delays, by the store's clock. Guards, `assign`,
+ * inputs and delays can read it, also in the transitions that follow by `always` or `raise`. Other
+ * actions run after the write and get `now()`, so pass the value as a parameter.
+ *
+ * A deferred event keeps its time, unless 0.3.0 has deferred it. A dead letter that is resent gets
+ * a new time.
+ *
+ * @example
+ * ```ts
+ * import { now, receivedAt } from 'chartmesh/machine';
+ * import { setup } from 'xstate';
+ *
+ * export const auction = setup({
+ *   types: { context: {} as { endsAt: number } },
+ *   guards: { isInTime: ({ context }) => receivedAt() < context.endsAt },
+ * }).createMachine({
+ *   context: () => ({ endsAt: now() + 600_000 }),
+ *   initial: 'open',
+ *   states: { open: { on: { buy: { guard: 'isInTime', target: 'sold' } } }, sold: {} },
+ * });
+ * ```
+ */
+export function receivedAt(self?: ActorRefLike): number {
+  // Read the clock in any case: that tells `explore` that the machine depends on the time.
+  const present = now(self);
+  return running().receivedAt ?? present;
+}
+
+/**
  * The deadline of the entity's delay that fired last, in milliseconds since 1970. Use it in place
  * of `now()` for the date of a scheduled run, which may start late after downtime. Before the first
  * delay, and outside an entity, it is the current time.
+ *
+ * Each later delay of the entity changes it, such as a pause between two steps. So copy it into the
+ * context in the transition of the schedule.
  */
 export function scheduledAt(self?: ActorRefLike): number {
   return timeOf(self)?.firedAt || now(self);

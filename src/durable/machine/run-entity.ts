@@ -77,9 +77,17 @@ const RUN = Symbol.for('chartmesh.runEntity');
  *   output must say whether the child has succeeded. A kind with several final states and no
  *   `output` is refused with the reason `no_output`.
  * - **Errors.** `onError` gets an `EntityError`: `exists` if the key is in use, even by a finished
- *   entity, or `forgotten` if the child is deleted first. A refused creation is also a dead letter
- *   of the child's kind. Discard it, since `resend` would create a child that nobody awaits. While
- *   the child is halted or no node serves its kind, the parent waits. For a timeout, use `after`.
+ *   entity, `threw` if the child's machine throws as it starts, or `forgotten` if the child is
+ *   deleted first. Without `onError` the parent halts, and `retry` sends a refused creation again.
+ *   While the child is halted or no node serves its kind, the parent waits. For a timeout, use
+ *   `after`.
+ * - **Refusals that nobody awaits.** They are logged. With `cancel: null`, the creation also becomes
+ *   a dead letter of the child's kind, unless an operator has ended the invocation of the halted
+ *   parent. While either kind runs on 0.3.0, every refused creation is a dead letter.
+ * - **Stopped at once.** With `cancel: null`, the child is created even if the transition that
+ *   spawns it also stops it, as on the way to a final state. With a `cancel` event it is not, and
+ *   the node warns. The same holds for the `invoke` of a state that a guarded `always` leaves at
+ *   once.
  * - **Cancellation.** The child gets `cancel` exactly once if the parent stops waiting: it leaves
  *   the state, finishes or is forgotten, `stopChild` or a migration removes the invocation, or a
  *   child machine around it ends. The event is stored in the same write, and the parent does not

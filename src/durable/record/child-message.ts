@@ -19,8 +19,15 @@ export interface ForChild {
 }
 
 /** The request that creates a child. Its reply is the child's output. */
-export function runRequest(input: unknown): EventObject {
-  return Object.assign({ type: RUN }, { input });
+export function runRequest(input: unknown, isDetached: boolean): EventObject {
+  return Object.assign({ type: RUN }, { input, isDetached });
+}
+
+/** Whether the requested child outlives its invocation. Null if 0.3.0 has sent the request. */
+export function runModeOf(request: unknown): 'detached' | 'attached' | null {
+  const { isDetached } = fieldsOf(request);
+  if (typeof isDetached !== 'boolean') return null;
+  return isDetached ? 'detached' : 'attached';
 }
 
 export function isRunRequest(event: unknown): boolean {

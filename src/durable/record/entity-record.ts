@@ -296,6 +296,8 @@ export interface DeferredEvent {
   readonly once: string | null;
   /** The hash of the event's payload; null without an idempotency key. */
   readonly hash: string | null;
+  /** When its inbox row was stored, for `receivedAt()`. Missing for a call, and from 0.3.0. */
+  readonly storedAt?: number;
   /** The trace in which the event arrived. Missing if none. */
   readonly trace?: string;
   /** True for a parent's `cancel`, which is dropped if the entity finishes first. */

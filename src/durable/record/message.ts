@@ -34,6 +34,16 @@ export interface EventMessage {
    * In an event that waits in a queue (`deferred-queue.ts`), it is the entity's generation id.
    */
   readonly deferredId?: string;
+  /** In an event that waits in a queue: when its first row was stored, for `receivedAt()`. */
+  readonly storedAt?: number | undefined;
+  /** Set in a creation that its parent has returned (see `refused-creations.ts`). */
+  readonly refusal?: readonly [reason: string, error: string];
+}
+
+/** Marks the reply to a refused creation for which no dead letter is stored. */
+export interface RefusedCreation {
+  /** The message to return if the parent no longer waits. Null if the refusal is only logged. */
+  readonly body: Uint8Array | null;
 }
 
 export type Message =
@@ -47,6 +57,7 @@ export type Message =
       readonly generation: string;
       readonly id: string;
       readonly answer: Uint8Array;
+      readonly creation?: RefusedCreation | undefined;
     };
 
 /**
@@ -64,19 +75,26 @@ const codec = new RecordCodec(NOTHING_FOREIGN);
 
 export function writeMessage(message: Message): Uint8Array {
   if (message.type === 'answer') {
-    return codec.write([message.type, message.generation, message.id, message.answer]);
+    const { type, generation, id, answer, creation } = message;
+    return codec.write([type, generation, id, answer, ...(creation ? [creation.body] : [])]);
   }
-  const { type, from, event, back, trace, deferredId } = message;
+  const { type, from, event, back, trace, deferredId, storedAt, refusal } = message;
   const parts = [type, from ?? '', event, back && addressParts(back), trace];
-  return codec.write(deferredId === undefined ? parts : [...parts, deferredId]);
+  const optional = [deferredId ?? null, storedAt ?? null, refusal ?? null];
+  const count = optional.findLastIndex((part) => part !== null) + 1;
+  return codec.write([...parts, ...optional.slice(0, count)]);
 }
 
-export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Array): Outgoing {
+export function answerTo(
+  { kind, key, life, id }: ReturnAddress,
+  answer: Uint8Array,
+  creation?: RefusedCreation,
+): Outgoing {
   return {
     kind,
     key,
     once: null,
-    body: writeMessage({ type: 'answer', generation: life, id, answer }),
+    body: writeMessage({ type: 'answer', generation: life, id, answer, creation }),
   };
 }
 
@@ -87,16 +105,26 @@ export function answerTo({ kind, key, life, id }: ReturnAddress, answer: Uint8Ar
  * @throws UnreadableRecordError
  */
 export function readMessage(body: Uint8Array): Message {
-  const [type, first, second, third, fourth, fifth] = partsIn(body);
+  const [type, first, second, third, fourth, fifth, storedAt, refusal] = partsIn(body);
   const isEvent = type === 'event' || type === 'create' || type === 'replace';
   if (isEvent && typeof first === 'string' && second instanceof Uint8Array) {
     const trace = typeof fourth === 'string' ? fourth : null;
     const message = { from: first || null, event: second, back: addressIn(third), trace };
-    return { type, ...message, ...(typeof fifth === 'string' && { deferredId: fifth }) };
+    const [reason, error]: readonly unknown[] = Array.isArray(refusal) ? refusal : [];
+    const isReturned = typeof reason === 'string' && typeof error === 'string';
+    return {
+      type,
+      ...message,
+      ...(typeof fifth === 'string' && { deferredId: fifth }),
+      ...(typeof storedAt === 'number' && { storedAt }),
+      ...(isReturned && { refusal: [reason, error] as const }),
+    };
   }
   const isAnswer = type === 'answer' && typeof first === 'string' && typeof second === 'string';
   if (isAnswer && third instanceof Uint8Array) {
-    return { type, generation: first, id: second, answer: third };
+    const isCreation = fourth === null || fourth instanceof Uint8Array;
+    const reply = { type, generation: first, id: second, answer: third } as const;
+    return isCreation ? { ...reply, creation: { body: fourth } } : reply;
   }
   throw new UnreadableRecordError(
     'the body of a row in its inbox is not a message of this release',

@@ -4,7 +4,7 @@
  *
  * - `once`: `=` followed by the caller's idempotency key, such as `=pay-17`.
  * - `format1`: contains `#`. It is the id of a message between entities that an old release left in
- *   the sender's record (storage format 1).
+ *   the sender's record (storage format 1). `returnedCreationId` has this form too.
  * - `call`: generated for one call, and repeated only by the caller's node. It has no `=` or `#`.
  */
 type RequestIdType = 'once' | 'format1' | 'call';
@@ -30,6 +30,11 @@ export function isPersistent(id: string): boolean {
 
 export function onceId(idempotencyKey: string): string {
   return `=${idempotencyKey}`;
+}
+
+/** The id of a refused creation that its parent returns. The `#` makes its receipt last. */
+export function returnedCreationId(life: string, id: string): string {
+  return `${forwardedId({ life, id })}#returned`;
 }
 
 /** Extracts the caller's idempotency key from a request id that `onceId` has built. */

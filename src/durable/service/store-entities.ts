@@ -26,6 +26,7 @@ import type { EventRequest, Request } from '../entity/queue.ts';
 import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { noState, type ShownState } from '../entity/shown-state.ts';
+import { mistakeWarningsOf } from '../executor/logic/definition-mistakes.ts';
 import { RecordForm } from '../executor/record-form.ts';
 import { type Feeds, StoreFeeds } from '../feed/feeds.ts';
 import { Relay } from '../inbox/relay.ts';
@@ -479,6 +480,8 @@ export class StoreEntities {
   serve(kind: EntityKind): void {
     this.table.serve(kind);
     this.#feeds.serve(kind);
+    for (const warning of mistakeWarningsOf(kind.machine.source, kind.name))
+      this.#nodeRun.reporter.entityTroubled(kind.name, warning);
     const { inventory } = this.#nodeRun.node;
     if (inventory === null) return;
     inventory.forget(`entity:${kind.name}`);

@@ -1,4 +1,6 @@
 /** Aggregates the incompatibilities of many entities in bounded memory. */
+
+import type { Mistake } from '../executor/logic/definition-mistakes.ts';
 import {
   type HaltingReason,
   halts,
@@ -28,16 +30,30 @@ interface Counted<TReason> {
  *
  * The other reasons are `no_migration`, `threw`, `unknown_state`, `unknown_actor`, `unknown_delay`
  * and `unknown_action`. An invocation that `stopChild` has ended counts as `not_started`.
+ *
+ * Two reasons are mistakes in the machine's definition. Only `check` reports them, with the `count`
+ * 0, whether or not an entity is affected yet:
+ *
+ * - `invalid_delay`: a named delay is not in `setup`, or is neither a number nor a function.
+ * - `duplicate_id`: two invokes that can be active together have the same `id`.
  */
-export type Finding = Counted<HaltingReason | 'not_started'>;
+export type Finding = Counted<HaltingReason | 'not_started' | 'invalid_delay' | 'duplicate_id'>;
 
 /**
  * A group of entities that will keep running under the new machine version, but perhaps not as
  * intended.
  *
  * The reasons are `missing_field`, `dropped`, `not_finished`, `ambiguous`, `no_index_value`,
- * `changed_schedule` and `not_kept_awake`.
+ * `changed_schedule`, `not_kept_awake`, `changed_shape` and `waiting_event`.
  *
+ * - `changed_shape` needs a migration that converts the context, and has no `inputs` for a running
+ *   step or promise. Its stored input lacks a field of the one that the new code computes, or has
+ *   another type there. Of a collection, only the first item is compared. If the input cannot be
+ *   computed, because it reads the event or the actor was spawned, the warning comes whenever a field
+ *   of the context is removed or changes its type. An `inputs` function removes it, even
+ *   `(old) => old`.
+ * - `waiting_event` counts the entities that have a deferred or delayed event with a payload, if a
+ *   migration converts the context.
  * - `missing_field` compares only the top-level fields of a context with those of a new entity,
  *   made from `input` or an empty object. If the machine throws for that input, there is no
  *   warning.
@@ -51,8 +67,8 @@ export type Warning = Counted<WarningReason>;
 
 export interface Report {
   /**
-   * True if the check has passed. It is false if any entity would halt (any finding except
-   * `not_started`), or if `otherClusters` is set.
+   * True if the check has passed. It is false if there is any finding except `not_started`, or if
+   * `otherClusters` is set.
    */
   readonly ok: boolean;
   readonly total: number;
@@ -158,10 +174,19 @@ export class Tally {
     const all = [...this.#groups.values()]
       .map(counted)
       .sort((a, b) => Number(halts(b)) - Number(halts(a)) || b.count - a.count);
-    const findings = all.filter((each): each is Finding => isFinding(each));
+    const findings = all.filter((each): each is Counted<HaltingReason | 'not_started'> =>
+      isFinding(each),
+    );
     const warnings = all.filter((each): each is Warning => !isFinding(each));
     return { ok: !all.some(halts), ...this.#progress, findings, warnings };
   }
+}
+
+/** Adds the mistakes in a machine's definition, which fail the check. */
+export function withMistakes(report: Report, mistakes: readonly Mistake[]): Report {
+  if (mistakes.length === 0) return report;
+  const findings = mistakes.map((mistake) => ({ ...mistake, count: 0, keys: [] }));
+  return { ...report, ok: false, findings: [...findings, ...report.findings] };
 }
 
 function isFinding(each: Pick<Placed, 'reason'>): boolean {

@@ -165,7 +165,7 @@ describe('onError', slow, () => {
     await site.create(orders, 'second');
     expect((await site.snapshot(orders, 'second')).context.ends).toEqual(['exists']);
     expect(await cancels()).toBe(0);
-    expect(await site.letters()).toEqual(['parcels/p exists']);
+    expect(await site.letters()).toEqual([]);
   });
 
   test('gets `forgotten` if the child is deleted', async () => {

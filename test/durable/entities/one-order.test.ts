@@ -204,7 +204,6 @@ test('an overdue delay answers a pending request with an object', async () => {
 });
 
 test.each([
-  [Number.NaN, 'rang'],
   [-5, 'rang'],
   [Number.POSITIVE_INFINITY, 'waiting'],
 ])('after a delay of %d ms the entity is %s, and its neighbour is served', async (ms, value) => {

@@ -33,6 +33,7 @@ import {
  * `timeoutMs`.
  */
 export const ANSWERED = 'xstate.ask.answered';
+const ASK_AGAIN = 'xstate.ask.again';
 const DEADLINE_ID = 'deadline';
 /** The prefix of the request ids of `askEntity`. No other request id starts with it. */
 const ID_PREFIX = '?';
@@ -62,13 +63,18 @@ export function wrapAsk({ kind, type, timeoutMs }: Asked): AnyActorLogic {
   });
 }
 
-/**
- * Creates the logic of an invocation that sends one request and ends with its reply. `ask` sends
- * the request, and `forward` handles the events that the machine sends to the invocation.
- */
+/** What only the invocation of a child entity does. */
+interface ChildHandlers {
+  /** Handles an event that the machine sends to the invocation. */
+  forward(state: CodeState, event: EventObject, scope: AnyActorScope): CodeState;
+  /** Handles `askAgain`. */
+  again(state: CodeState, scope: AnyActorScope): CodeState;
+}
+
+/** Creates the logic of an invocation that sends one request, by `ask`, and ends with its reply. */
 export function wrapRequest(
   ask: (state: CodeState, scope: AnyActorScope) => CodeState,
-  forward?: (state: CodeState, event: EventObject, scope: AnyActorScope) => CodeState,
+  child?: ChildHandlers,
 ): AnyActorLogic {
   const logic: AnyActorLogic = {
     getInitialSnapshot: firstState,
@@ -89,7 +95,8 @@ export function wrapRequest(
       if (event.type === STOP_EVENT) return { ...state, status: 'stopped', input: undefined };
       if (event.type === GO_ON) return ask(state, scope);
       if (event.type === RESOLVED) return ended(state, event.data);
-      if (forward && !isInternalEvent(event.type)) return forward(state, event, scope);
+      if (child && event.type === ASK_AGAIN) return child.again(state, scope);
+      if (child && !isInternalEvent(event.type)) return child.forward(state, event, scope);
       const isAnswer = event.type === ANSWERED && state.asked !== undefined;
       return isAnswer ? ended(state, resultOf(state, event.answer)) : state;
     },
@@ -105,7 +112,7 @@ function inputFault(key: unknown, payload: unknown): string | null {
   return isObject ? null : `the payload must be an object, got ${preview(payload)}`;
 }
 
-function resultOf({ asked = '' }: CodeState, answer: Answer) {
+export function resultOf({ asked = '', cancel }: CodeState, answer: Answer) {
   if ('value' in answer) return { output: answer.value };
   const reason = isEntityErrorReason(answer.reason) ? answer.reason : 'not_storable';
   // Compute the error's field `delivered`, which says whether the target entity (`asked`) accepted
@@ -116,7 +123,8 @@ function resultOf({ asked = '' }: CodeState, answer: Answer) {
   const known = answer.by === asked ? 'no' : 'yes';
   const delivered = reason === 'timeout' ? 'maybe' : known;
   const cause = new Error(answer.refused);
-  return { error: new EntityError(asked, reason, delivered, { cause }) };
+  const isCreation = cancel !== undefined && known === 'no';
+  return { error: new EntityError(asked, reason, delivered, { cause, isCreation }) };
 }
 
 /**
@@ -140,6 +148,10 @@ export function isAsking(actor: AnyActorRef): boolean {
 /** Whether the actor is the invocation that sent the request with this id. */
 export function awaitsAnswer(actor: AnyActorRef, id: string): boolean {
   return isAsking(actor) && requestIdOf(actor.getSnapshot()) === id;
+}
+
+export function askAgain(actor: AnyActorRef): void {
+  relay(actor.system, actor, actor, { type: ASK_AGAIN });
 }
 
 export function giveAnswer(actor: AnyActorRef, answer: Answer): void {

@@ -21,8 +21,8 @@ import {
   stoppedChild,
   unnamedChild,
 } from '../../../xstate/actions.ts';
-import { hasSystemId, keepListeners, parentOf } from '../../../xstate/actors.ts';
-import { ignoresEverywhere } from '../../../xstate/machines.ts';
+import { hasSystemId, keepListeners, parentOf, phaseOf } from '../../../xstate/actors.ts';
+import { coreOf, ignoresEverywhere } from '../../../xstate/machines.ts';
 import { sendTo } from '../../../xstate/systems.ts';
 import type { ActionNames } from './action-names.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
@@ -30,6 +30,8 @@ import { type HostedSystem, hostedOf } from './hosts.ts';
 import { notInSetup } from './machine-checks.ts';
 import { isOutside } from './outward.ts';
 import { keptStateOf } from './placeholders.ts';
+import { droppedChild, failedChild, fateOf, skippedChild } from './unstarted-children.ts';
+import { checkDelay } from './valid-delays.ts';
 
 type Exec = NonNullable<ExecutableActionObject['exec']>;
 
@@ -43,17 +45,18 @@ export class HoldingScope {
   /** The machine's name, for error messages. */
   readonly #name: string;
   readonly #names: ActionNames;
-  /**
-   * The actor's machine, which is used to warn about events that no state handles. Null if that
-   * cannot be known: the logic is not a machine, or the application has wrapped its `transition`.
-   */
+  /** The actor's machine. Null for other logic. */
   readonly #machine: AnyStateMachine | null;
+  /** True if the application has wrapped the machine's `transition`, which may take any event. */
+  readonly #isWrapped: boolean;
   readonly #inside: AnyActorScope;
   #transition = 0;
   /** The children that `spawnChild` has created without an id during this transition. */
   #unnamed: AnyActorRef[] = [];
   /** The children that this transition stops. */
   #stopped: AnyActorRef[] = [];
+  /** Those of `#stopped` whose work never starts. */
+  #dropped: AnyActorRef[] = [];
   /**
    * Buffers the calls that the current transition makes on its XState scope, such as actions to
    * execute. If the transition throws, the entity may refuse the event and keep its previous state,
@@ -66,12 +69,14 @@ export class HoldingScope {
     name: string,
     names: ActionNames,
     machine: AnyStateMachine | null,
+    isWrapped: boolean,
   ) {
     this.hosted = hostedOf(scope);
     this.#scope = scope;
     this.#name = name;
     this.#names = names;
     this.#machine = machine;
+    this.#isWrapped = isWrapped;
     keepListeners(scope);
     this.#inside = {
       ...scope,
@@ -112,12 +117,18 @@ export class HoldingScope {
    * Returns the snapshot with each unnamed child listed under its generated id. XState lists a
    * child that `spawnChild` creates without an id under the key `undefined`, where each such child
    * replaces the previous one.
+   *
+   * It also removes the children that never start. A finished machine would list them as active,
+   * and so its entity would seem to have work forever.
    */
   finish(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
-    if (this.#unnamed.length === 0) return snapshot;
-    const { undefined: _last, ...children }: Record<string, AnyActorRef> = snapshot.children;
+    if (this.#unnamed.length + this.#dropped.length === 0) return snapshot;
+    const children: Record<string, AnyActorRef> = { ...snapshot.children };
+    if (this.#unnamed.length > 0) delete children.undefined;
     for (const child of this.#unnamed) children[child.id] = child;
+    for (const child of this.#dropped) if (children[child.id] === child) delete children[child.id];
     this.#unnamed = [];
+    this.#dropped = [];
     return Object.assign({}, snapshot, { children });
   }
 
@@ -175,7 +186,12 @@ export class HoldingScope {
     // After a restore, a reference to an ended child may be a stand-in that only holds the child's
     // last snapshot (see `endedActor`). Do not stop it: it has no parent, so XState would throw.
     if (stopped && keptStateOf(stopped) !== undefined) return;
+    const isUnstarted = stopped !== null && phaseOf(stopped) === 'unstarted';
+    const fate = isUnstarted ? fateOf(stopped, this.#machine) : null;
     if (stopped) this.#stopped.push(stopped);
+    if (stopped && fate === 'starts') return this.#stopOnceStarted(stopped, held);
+    if (isUnstarted && stopped.getSnapshot().status === 'active') this.#dropped.push(stopped);
+    if (stopped && fate) this.#report(stopped, fate === 'skipped');
     if (stopped && hasSystemId(stopped)) {
       // Stop a child with a `systemId` at once, although other actions may wait for the end of the
       // transition. A later action of this transition may look up that `systemId` or reuse it.
@@ -183,6 +199,34 @@ export class HoldingScope {
       this.#scope.actionExecutor(held);
     } else this.#inOrder(() => this.#scope.actionExecutor(held));
   }
+
+  /** Postpones the stop of a detached `runEntity` until it has sent the request for its child. */
+  #stopOnceStarted(child: AnyActorRef, stop: ExecutableActionObject): void {
+    const run = () => {
+      if (phaseOf(child) === 'unstarted') child.start();
+      if (child.getSnapshot().status === 'error')
+        this.hosted.host.warn(failedChild(this.#name, child));
+      stop.exec?.(stop.info, stop.params);
+    };
+    // A later action of this transition may reuse the `systemId`, so that stop cannot wait,
+    // and `run` starts the child itself.
+    if (hasSystemId(child)) return this.#scope.actionExecutor({ ...stop, exec: run });
+    const exec = () => this.#scope.defer(() => this.hosted.follow(run));
+    this.#inOrder(() => this.#scope.actionExecutor({ ...stop, exec }));
+  }
+
+  #report(child: AnyActorRef, isSkipped: boolean): void {
+    const { host } = this.hosted;
+    const { what, remedy } = skippedChild(this.#name, child);
+    this.#defer(() =>
+      isSkipped
+        ? this.#names.warnOnce(host, what, remedy)
+        : host.warn(droppedChild(this.#name, child)),
+    );
+  }
+
+  readonly #delayNames = (): readonly string[] =>
+    this.#machine ? Object.keys(coreOf(this.#machine).implementations.delays) : [];
 
   #noteChild(params: unknown): void {
     const missing = missingLogic(params);
@@ -199,6 +243,7 @@ export class HoldingScope {
       return () => this.#defer(() => (id === null ? undefined : host.cancel(self, id)));
     }
     if (type === 'xstate.raise' || type === 'xstate.sendTo') {
+      checkDelay(params, this.#name, this.#delayNames);
       if (isSent(params) && params.to === self) this.#checkOwn(params.event);
       if (isDelayed(params)) return () => this.#defer(() => host.schedule(self, params));
       if (!isSent(params)) return exec;
@@ -228,7 +273,8 @@ export class HoldingScope {
    * machine itself when the target is undefined.
    */
   #checkOwn({ type }: EventObject): void {
-    if (this.#machine === null || !ignoresEverywhere(this.#machine, type)) return;
+    if (this.#machine === null || this.#isWrapped || !ignoresEverywhere(this.#machine, type))
+      return;
     const what = `sendTo in '${this.#name}' sends ${preview(type)} to the machine itself, as it does when its target is undefined, and no state takes that event`;
     this.#defer(() => {
       // Do not warn if the state has an `always` transition. Any event can trigger such a

@@ -32,6 +32,13 @@ export function isInvokedCode(actor: AnyActorRef): boolean {
 }
 
 const promises = new WeakSet<AnyActorRef>();
+/** The callbacks and observables. */
+const streams = new WeakSet<AnyActorRef>();
+
+/** Whether the actor is a promise, a step or a request to another entity, started or not. */
+export function awaitsResult(actor: AnyActorRef): boolean {
+  return 'key' in actor.getSnapshot() && !streams.has(actor);
+}
 
 /**
  * Whether the actor is a promise or a running step. These end by themselves, while callbacks and
@@ -100,6 +107,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
     ...logic,
     getInitialSnapshot: (scope, input) => {
       nameActor(scope);
+      if (!isPromise) streams.add(scope.self);
       const host = hostOf(scope);
       const kept = host.policies.keptReplyTo === 'dropped' ? withoutKeptReplyTo(input) : input;
       const state = { ...logic.getInitialSnapshot(scope, kept), key: host.nextKey() };
@@ -107,6 +115,7 @@ export function wrapInvoked(logic: AnyActorLogic, name: string): AnyActorLogic {
       return isPromise ? withTrace(state, host) : state;
     },
     restoreSnapshot: (stored, scope) => {
+      if (!isPromise) streams.add(scope.self);
       const own = persisted(without(stored, 'step', 'asked', 'cancel'));
       return logic.restoreSnapshot?.(own, scope) ?? own;
     },

@@ -11,6 +11,8 @@ import type {
   AnyStateMachine,
   EventObject,
 } from 'xstate';
+import { NotDurableError } from '../../../errors/machines.ts';
+import { lacksParent } from '../../../xstate/actions.ts';
 import { logicOf, parentOf, replaceLogic } from '../../../xstate/actors.ts';
 import { INIT_EVENT, STOP_EVENT } from '../../../xstate/logic.ts';
 import {
@@ -68,7 +70,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
   const holding = (scope: AnyActorScope): HoldingScope => {
     const known = scopes.get(scope);
     if (known) return known;
-    const created = new HoldingScope(scope, name, kind.actions, isWrapped ? null : machine);
+    const created = new HoldingScope(scope, name, kind.actions, machine, isWrapped);
     scopes.set(scope, created);
     return created;
   };
@@ -97,13 +99,17 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       const inside = held.begin(mayBeRefused);
       const made: AnyActorRef[] = [];
       snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside), made));
+      // XState returns the error of an initial transition, instead of throwing it.
+      if (isRoot && !before && lacksParent(snapshot.error))
+        Object.assign(snapshot, { error: noParent(name) });
       checkFields?.(snapshot);
       if (machine) held.warnOfLost(before, made, snapshot);
       if (host.policies.keptReplyTo === 'dropped') {
         const context = withoutKeptReplyTo(snapshot.context, before?.context);
         if (!Object.is(context, snapshot.context)) snapshot = { ...snapshot, context };
       }
-    } catch (error) {
+    } catch (thrown) {
+      const error = isRoot && lacksParent(thrown) ? noParent(name) : thrown;
       if (before && mayBeRefused && hosted.hasHadNoEffect(event) && host.refuses(error)) {
         held.discard();
         return before;
@@ -160,6 +166,13 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
     },
   };
+}
+
+function noParent(name: string): NotDurableError {
+  return new NotDurableError(
+    `'${name}' uses sendParent, but an entity has no parent actor, even if runEntity has created it`,
+    "Pass the parent's key in the input, and use sendTo(entity(kind, key), event).",
+  );
 }
 
 /**

@@ -3,13 +3,14 @@
  * until the child finishes. `child-entities.ts` sends the `cancel` if the invocation ends first.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { AnyActorLogic, AnyActorScope, EventObject } from 'xstate';
+import type { AnyActorLogic, AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import { InvalidArgumentError } from '../../../errors/actors.ts';
 import { unknownName } from '../../../errors/unknown-name.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { DURABLE } from '../../../limits/durable.ts';
+import { logicOf } from '../../../xstate/actors.ts';
 import type { Run } from '../../machine/run-entity.ts';
 import { runRequest } from '../../record/child-message.ts';
 import { keyFault } from '../../store/storable.ts';
@@ -17,7 +18,16 @@ import { requestIdOf, wrapRequest } from './ask-logic.ts';
 import { hostOf } from './hosts.ts';
 import { type CodeState, ended } from './invoked-state.ts';
 
-export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
+const runs = new WeakMap<AnyActorLogic, Run>();
+
+/** The arguments of `runEntity`, if the actor is such an invocation. */
+export function runOf(actor: AnyActorRef): Run | undefined {
+  const logic = logicOf(actor);
+  return logic && runs.get(logic);
+}
+
+export function wrapRun(run: Run): AnyActorLogic {
+  const { kind, cancel } = run;
   const create = (state: CodeState, scope: AnyActorScope): CodeState => {
     if (state.asked !== undefined) return state;
     const { key = defaultKeyOf(state), input } = fieldsOf(state.input);
@@ -29,7 +39,7 @@ export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
     const child = new EntityRef({ entities: null }, kind, String(key));
     const next = { ...state, asked: child.id, cancel };
     const host = hostOf(scope);
-    host.ask(child, runRequest(input), requestIdOf(state));
+    host.ask(child, runRequest(input, cancel === null), requestIdOf(state));
     host.children.started(next);
     return next;
   };
@@ -44,7 +54,16 @@ export function wrapRun({ kind, cancel }: Run): AnyActorLogic {
     return isCancel ? { ...state, cancel: null } : state;
   };
 
-  return wrapRequest(create, forward);
+  /** Sends a refused creation again, and the `cancel` too if the machine had forwarded that. */
+  const again = (state: CodeState, scope: AnyActorScope): CodeState => {
+    const { asked: _, ...unasked } = state;
+    const next = create(unasked, scope);
+    return cancel !== null && state.cancel === null ? forward(next, cancel, scope) : next;
+  };
+
+  const logic = wrapRequest(create, { forward, again });
+  runs.set(logic, run);
+  return logic;
 }
 
 /** Derives a child's key from the invocation's: `orders/o-1/Ab3dEf9x#2` gives `o-1.Ab3dEf9x.2`. */

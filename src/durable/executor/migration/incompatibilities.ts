@@ -21,7 +21,9 @@ export type WarningReason =
   | 'ambiguous'
   | 'no_index_value'
   | 'changed_schedule'
-  | 'not_kept_awake';
+  | 'not_kept_awake'
+  | 'changed_shape'
+  | 'waiting_event';
 
 export interface Incompatibility {
   readonly reason: HaltingReason | WarningReason | 'not_started';
@@ -73,6 +75,8 @@ const GOING_ON: readonly string[] = [
   'no_index_value',
   'changed_schedule',
   'not_kept_awake',
+  'changed_shape',
+  'waiting_event',
 ];
 
 export function halts({ reason }: Pick<Incompatibility, 'reason'>): boolean {

@@ -83,7 +83,10 @@ export interface Migration<TMachine = AnyStateMachine> {
    * Run `migrateAll` afterwards, or a sleeping entity is migrated only at its old deadline.
    */
   readonly reschedule?: readonly DelayName<TMachine>[];
-  /** Converts the context. Annotate `old` with the type of the old context. */
+  /**
+   * Converts the context. Annotate `old` with the type of the old context. It converts neither the
+   * inputs of running steps, for which there is `inputs`, nor waiting events.
+   */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */
   readonly inputs?: {

@@ -25,6 +25,7 @@ import {
   started,
 } from './migrations.ts';
 import { chartOf, pathString, type Traced } from './reconcile-states.ts';
+import { changedInput } from './shapes.ts';
 
 /**
  * Everything that is needed to match one actor's stored delays and children to its current machine.
@@ -48,6 +49,7 @@ export interface MigratedActor {
   readonly hidden: readonly StateNode[];
   /** The actor's context after the migrations. */
   readonly context: unknown;
+  readonly storedContext: unknown;
   readonly stages: readonly Stage[];
   /** False for a finished actor, which waits for nothing and gets no new work. */
   readonly isActive: boolean;
@@ -58,7 +60,8 @@ export interface MigratedActor {
    * Whether to check every running child for a match with the wrong `invoke`, by calling the
    * `input` functions and comparing their results with the child's stored input. The command
    * `check` sets this. A normal load skips those calls for a child whose id or state is unchanged,
-   * because a mismatch there could only cause a warning.
+   * because a mismatch there could only cause a warning. It also enables the warnings of
+   * `shapes.ts`.
    */
   readonly reportsAmbiguities: boolean;
   report(incompatibility: incompatibilities.Incompatibility): void;
@@ -272,6 +275,8 @@ export function reconcileChildren(
   for (const each of all) {
     const reconciled = reconcileChild(actor, each, pairs.slotOf.get(each));
     if (reconciled === null) continue;
+    if (actor.reportsAmbiguities && actor.isActive)
+      reportInput(actor, each, pairs.slotOf.get(each));
     if (children.has(reconciled.id))
       actor.report(incompatibilities.unknownInvocation(each.src, each.id, null));
     children.set(reconciled.id, reconciled);
@@ -284,6 +289,13 @@ export function reconcileChildren(
     else actor.report(incompatibilities.notStarted('actors', src, pathString(slot.node)));
   }
   return { children: [...children.values()], starts };
+}
+
+function reportInput(actor: MigratedActor, child: Child, slot: Invocation | undefined): void {
+  const running = { ...child, storedSrc: child.stored.src, definition: slot?.definition };
+  const contexts = { stored: actor.storedContext, migrated: actor.context };
+  const changed = changedInput(running, contexts, actor.stages);
+  if (changed) actor.report({ ...changed, state: slot ? pathString(slot.node) : null });
 }
 
 type Child = NonNullable<ReturnType<typeof readChild>>;

@@ -54,6 +54,7 @@ import {
   reconcileDelays,
 } from './reconcile-work.ts';
 import { changedSchedule } from './schedules.ts';
+import { waitingEvents } from './shapes.ts';
 
 export interface ReconciledKind {
   readonly name: string;
@@ -85,7 +86,7 @@ export interface Reconciliation {
  * that wrote the record.
  *
  * With `reportsAmbiguities`, it also warns of running children that may have been matched to the
- * wrong `invoke`. With `now`, in milliseconds since 1970, it also warns of pending deadlines that
+ * wrong `invoke`, and of old shapes in inputs and events. With `now`, in milliseconds since 1970, it also warns of pending deadlines that
  * no longer fit their `cron` patterns.
  */
 export function reconcileRecord(
@@ -198,6 +199,8 @@ class Reconciler {
     for (const { event } of this.#record.deferred?.waiting ?? []) {
       if (chart?.takes(event.type) === false) this.#report([], untakenDeferredEvent(event.type));
     }
+    if (this.#reportsAmbiguities && root.status === 'active')
+      for (const waiting of waitingEvents(this.#record, stages)) this.#report([], waiting);
     const parts = { root, delays, effects };
     const moved = (placeholder: ActorPlaceholder) => {
       const { path, id, state } = placeholder;
@@ -255,6 +258,7 @@ class Reconciler {
       leaves,
       hidden,
       context,
+      storedContext: stored.context,
       stages,
       isActive,
       removedWork: policies.removedWork,

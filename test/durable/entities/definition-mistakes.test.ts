@@ -1,0 +1,80 @@
+/** Delays that are no number, and invokes that share an id. XState accepts both. */
+import { describe, expect, test } from 'vitest';
+import { createMachine, raise } from 'xstate';
+import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
+import { step } from '../../../src/machine.ts';
+import { KindSite } from './kind-site.ts';
+
+const actors = { notify: step(async () => {}) };
+const kindOf = (config: object, delays: object = {}) =>
+  defineKind({ name: 'posts', machine: createMachine(config, { actors, delays } as never) });
+const waiting = (state: object) => ({
+  initial: 'draft',
+  states: { draft: { on: { plan: 'planned' } }, planned: state, sent: {} },
+});
+const after = waiting({ after: { due: 'sent' } });
+const raised = waiting({ entry: raise({ type: 'send' }, { delay: 'due' }), on: { send: 'sent' } });
+const invoke = { id: 'n', src: 'notify' };
+
+describe('a transition fails, and names the delay', { tags: 'slow' }, () => {
+  test.each([
+    [after, () => Number.NaN, "'due' of 'posts' must be a number of milliseconds, got NaN"],
+    [after, () => undefined, "'due' of 'posts' must be a number of milliseconds, got undefined"],
+    [after, () => '5', "'due' of 'posts' must be a number of milliseconds"],
+    [after, undefined, "'due' of 'posts' is not in setup({ delays })"],
+    [raised, () => Number.NaN, `the delay of "send" in 'posts' must be a number`],
+    [raised, () => new Date(0), `the delay of "send" in 'posts' must be a number`],
+  ])('case %#', async (config, due, text) => {
+    const kind = kindOf(config, due && { due });
+    const site = await KindSite.start([kind]);
+    await site.create(kind, 'p');
+    expect(await site.ask(kind, 'p', 'plan')).toMatchObject({
+      reason: 'threw',
+      cause: { message: expect.stringContaining(text) },
+    });
+    expect((await site.snapshot(kind, 'p')).value).toBe('draft');
+  });
+});
+
+test('a migration does not start a delay that is no number', { tags: 'slow' }, async () => {
+  const old = kindOf(waiting({}));
+  const site = await KindSite.start([old]);
+  await site.create(old, 'p');
+  await site.ask(old, 'p', 'plan');
+  const { machine } = kindOf(after, { due: () => null });
+  const migrate = { 1: { start: { delays: ['due'] } } } as never;
+  const next = defineKind({ name: 'posts', machine, version: 2, migrate });
+  expect(await site.run(check(next, { store: site.sim.store }))).toMatchObject({
+    ok: false,
+    findings: [{ remedy: expect.stringContaining("the delay 'due' must be a number") }],
+  });
+});
+
+test.each([
+  ['a misspelt `after`', after, {}, ['invalid_delay due']],
+  ['a misspelt delay of `raise`', raised, {}, ['invalid_delay due']],
+  ['a constant NaN', after, { due: Number.NaN }, ['invalid_delay due']],
+  ['a child machine', { invoke: { src: createMachine(after) } }, {}, ['invalid_delay due']],
+  ['a negative delay', after, { due: -1 }, []],
+  [
+    'two regions',
+    { type: 'parallel', states: { a: { invoke }, b: { invoke } } },
+    {},
+    ['duplicate_id n'],
+  ],
+  [
+    'a state and its child',
+    { invoke, initial: 'a', states: { a: { invoke } } },
+    {},
+    ['duplicate_id n'],
+  ],
+  ['one state', { invoke: [invoke, invoke] }, {}, ['duplicate_id n']],
+  ['two states in turn', { initial: 'a', states: { a: { invoke }, b: { invoke } } }, {}, []],
+])('`check` and the node agree on %s', async (_, config, delays, expected) => {
+  const kind = kindOf(config, delays);
+  const { ok, findings } = await check(kind, { store: memoryStore() });
+  expect(findings.map(({ reason, name }) => `${reason} ${name}`)).toEqual(expected);
+  expect(ok).toBe(expected.length === 0);
+  const { troubles } = await KindSite.start([kind]);
+  expect(troubles).toEqual(findings.map(({ text }) => expect.stringContaining(text)));
+});

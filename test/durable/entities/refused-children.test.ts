@@ -1,0 +1,145 @@
+/** A child entity whose creation is refused: its parent gets the error, or it is a dead letter. */
+import { describe, expect, test } from 'vitest';
+import { assign, createMachine, sendParent, sendTo } from 'xstate';
+import { defineKind, memoryStore } from '../../../src/durable/index.ts';
+import { runEntity } from '../../../src/machine.ts';
+import { KindSite, machineWith } from './kind-site.ts';
+import { fail } from './site.ts';
+
+const CANCEL = { type: 'cancel' };
+
+/** An order whose parcel throws as it starts, until `fix` is called. */
+async function shop({ cancel = null as typeof CANCEL | null, shipping = {}, stores = {} } = {}) {
+  let isFixed = false;
+  const parcels = defineKind({
+    name: 'parcels',
+    machine: createMachine({
+      context: () => (isFixed ? { cancels: 0 } : fail()),
+      on: { cancel: { actions: assign({ cancels: ({ context }) => context.cancels + 1 }) } },
+    }),
+  });
+  const orderOf = (onError?: string) => {
+    const invoke = { id: 'ship', src: 'ship', input: { key: 'p' }, ...(onError && { onError }) };
+    const states = { shipping: { invoke, on: { leave: 'idle' }, ...shipping }, idle: {} };
+    const ship = runEntity('parcels', { cancel });
+    const machine = machineWith({ ship }, { initial: 'shipping', states });
+    return defineKind({ name: 'orders', machine });
+  };
+  const orders = orderOf();
+  const site = await KindSite.start([orders, parcels], stores);
+  return {
+    site,
+    orders,
+    parcels,
+    orderOf,
+    fix: () => {
+      isFixed = true;
+    },
+    retry: () => site.run(site.of(orders).retry('o')),
+    halted: async () => (await site.snapshot(orders, 'o')).halted,
+    parcel: () => site.snapshot(parcels, 'p'),
+  };
+}
+
+describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
+  test('halts again after each retry, until the cause is fixed', async () => {
+    const { site, orders, fix, retry, halted, parcel } = await shop();
+    await site.create(orders, 'o');
+    await retry();
+    expect(await halted()).toContain('The creation of the child parcels/p failed');
+    expect(await site.letters()).toEqual([]);
+    fix();
+    await site.crash();
+    await retry();
+    expect([await halted(), (await parcel()).parent]).toEqual([undefined, 'orders/o']);
+  });
+
+  test('names a taken key and the remedy, which works', async () => {
+    const { site, orders, parcels, fix, retry, halted, parcel } = await shop();
+    fix();
+    await site.create(parcels, 'p');
+    await site.create(orders, 'o');
+    expect(await halted()).toMatch(/parcels\/p failed: its key is in use.*forget that entity/);
+    await site.run(site.of(parcels).forget('p'));
+    await retry();
+    expect([await halted(), (await parcel()).parent]).toEqual([undefined, 'orders/o']);
+  });
+
+  test('repeats a forwarded cancel with the creation', async () => {
+    const shipping = { entry: sendTo('ship', CANCEL) };
+    const { site, orders, fix, retry, parcel } = await shop({ cancel: CANCEL, shipping });
+    await site.create(orders, 'o');
+    fix();
+    await retry();
+    expect((await parcel()).context).toEqual({ cancels: 1 });
+  });
+
+  test('gives the refusal to an `onError` that was deployed since', async () => {
+    const { site, orders, parcels, orderOf, fix, retry, parcel } = await shop();
+    await site.create(orders, 'o');
+    fix();
+    site.kinds = [orderOf('idle'), parcels];
+    await site.crash();
+    await retry();
+    expect([(await site.snapshot(orders, 'o')).value, await parcel()]).toEqual(['idle', undefined]);
+  });
+
+  test('leaves neither a child nor a dead letter after `resolve`', async () => {
+    const { site, orders, fix, halted, parcel } = await shop();
+    await site.create(orders, 'o');
+    fix();
+    await site.run(site.of(orders).resolve('o', 'ship', { output: null }));
+    expect([await halted(), await parcel(), await site.letters()]).toEqual([
+      undefined,
+      undefined,
+      [],
+    ]);
+  });
+
+  test('creates no child when it is forgotten', async () => {
+    const { site, orders, fix, parcel } = await shop();
+    await site.create(orders, 'o');
+    fix();
+    await site.run(site.of(orders).forget('o'));
+    await site.sim.advance(20_000);
+    expect(await parcel()).toBe(undefined);
+  });
+});
+
+describe('a refusal that nobody awaits', { tags: 'slow' }, () => {
+  const shipping = { after: { 0: 'idle' } };
+
+  test.each([
+    ['one store', () => ({})],
+    ['two stores', () => ({ parcels: memoryStore() })],
+  ])('is a dead letter that can be resent, with %s', async (_, stores) => {
+    const { site, orders, parcels, fix, parcel } = await shop({ shipping, stores: stores() });
+    await site.create(orders, 'o');
+    expect(await site.letters()).toEqual(['parcels/p threw']);
+    await site.run(site.of(parcels).resend({ key: 'p' }));
+    expect(await site.letters()).toEqual(['parcels/p threw']);
+    fix();
+    await site.crash();
+    await site.run(site.of(parcels).resend({ key: 'p' }));
+    expect([(await parcel()).parent, await site.letters()]).toEqual(['orders/o', []]);
+  });
+
+  test('is only logged if the parent has cancelled the child', async () => {
+    const { site, orders } = await shop({ shipping, cancel: CANCEL });
+    await site.create(orders, 'o');
+    expect(await site.letters()).toEqual([]);
+    expect(site.troubles).toEqual([expect.stringMatching(/was not created: parcels\/p refuses/)]);
+  });
+});
+
+test.each([
+  ['an event', { on: { go: { actions: sendParent(CANCEL) } } }],
+  ['the start', { entry: sendParent(CANCEL) }],
+])('sendParent at %s of an entity names the remedy', async (_, config) => {
+  const kind = defineKind({ name: 'parcels', machine: createMachine(config), input: () => {} });
+  const site = await KindSite.start([kind]);
+  expect(await site.ask(kind, 'p', 'go')).toMatchObject({
+    reason: 'threw',
+    cause: { message: expect.stringContaining('use sendTo(entity(kind, key), event)') },
+  });
+});

@@ -13,7 +13,7 @@ import { durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 import { kindOfMachine } from './kind-names.ts';
 
-/** A store that does not answer is no property of a kind: each command reports it in its own way. */
+/** Each command reports a store that does not answer in its own way. */
 type Worded = Exclude<MachineFinding, { type: 'uncounted' }>;
 
 export interface KindTrouble {
@@ -123,12 +123,17 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       return one(count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
     }
     case 'feed': {
-      const { name: feed, waiting, heldUp, since } = finding;
+      const { name: feed, waiting, heldUp, since, keys = [], failure } = finding;
       const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - (since ?? now))}`;
+      const ids = keys.map((key) => `${kind}/${key}`).join(', ');
+      const examples = ids && ` for ${ids}${heldUp > keys.length ? ' and others' : ''}`;
+      const latest = failure
+        ? `The latest error, ${durationText(now - failure.at)} ago: ${failure.error} (${kind}/${failure.key})`
+        : 'The nodes that consume the feed log the error.';
       const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
       const remedy =
         heldUp > 0
-          ? 'Its handler fails. The nodes that consume the feed log the error.'
+          ? `Its handler fails${examples}. ${latest}`
           : `Check its consumer. If the feed is no longer used, run: ${drop}`;
       return one(waiting, what, remedy);
     }

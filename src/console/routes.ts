@@ -9,8 +9,8 @@ import { instance, reveal } from './views/instance.ts';
 import { deadLetters } from './views/letters.ts';
 import { machine } from './views/machine.ts';
 import { cluster, feeds, limits, overview } from './views/overview.ts';
+import { unquotedHistory } from './views/quoted.ts';
 import { search } from './views/search.ts';
-import { history } from './views/timeline.ts';
 
 export interface RouteCall extends Call {
   readonly drawings: Drawings;
@@ -42,7 +42,7 @@ export const ROUTES = {
   limits: view(limits),
   cluster: { ...view(cluster), isClusterWide: true },
   chart: read(drawnChart),
-  history: read(history),
+  history: read(unquotedHistory),
   keys: read(keys),
   'letter-ids': read(letterIds),
   reveal: { ...read(reveal), right: 'reveal' },

@@ -10,17 +10,17 @@ import {
 } from 'xstate';
 import { explainedText } from '../errors/short-text.ts';
 import type { Clock } from '../ports.ts';
-import { isPlanning } from '../xstate/systems.ts';
 import { type Chart, chartOf } from './chart.ts';
 import type { FailingStep } from './failing-steps.ts';
+import { isDone } from './finished-states.ts';
 import { findInstance, Instance, instanceOf, searchInstance } from './instance.ts';
 import { type InstanceFilter, type InstanceRows, listInstances } from './instances.ts';
 import { isStored } from './machine-id.ts';
 import { MachineRecord, type RecordHost } from './machine-record.ts';
+import { unquotedText } from './quoted-secrets.ts';
 import { redactedText } from './redacted-text.ts';
 import { isSecretName } from './redaction.ts';
 import { PLAIN_CHART, type StoredInstances } from './stored.ts';
-import { stuckAfterMs } from './stuck-rule.ts';
 import { tap } from './tap.ts';
 import { type InstanceView, viewOf } from './view.ts';
 import type { StateRecord } from './visits.ts';
@@ -33,10 +33,7 @@ export interface StateCounts {
   readonly usualMs: number | null;
   /** `meta.stuckAfterMs` of the state, if it has that. */
   readonly declaredMs?: number | undefined;
-  /**
-   * Instances that have been in the state for longer than `declaredMs` or, without that, much
-   * longer than usual with no timer pending.
-   */
+  /** Those here for longer than `declaredMs`. Nodes up to 0.3.0 also count without it. */
   readonly stuck: number;
 }
 
@@ -57,6 +54,8 @@ export interface MachineCounts {
   readonly edges: Readonly<Record<number, number>>;
   /** Steps that are being retried. Absent if there are none, and from releases up to 1e0283a1. */
   readonly failing?: readonly FailingStep[] | undefined;
+  /** The same for the handlers of feeds, with the feed's name in `step`. Absent up to 0.3.0. */
+  readonly failingFeeds?: readonly FailingStep[] | undefined;
 }
 
 /** Bounds memory, since an application may create a new machine for each actor. */
@@ -110,9 +109,22 @@ export class Inventory implements RecordHost {
   ): void {
     const { step, retryAt } = failure;
     if (retryAt === null) return;
-    const error = redactedText(explainedText(failure.error), this.isSecret);
-    const at = this.#clock.wallNow();
-    this.#machines.get(machine)?.failing.add({ step, key, error, at }, retryAt);
+    const failed = { step, key, error: this.#textOf(failure.error), at: this.#clock.wallNow() };
+    this.#machines.get(machine)?.failing.add(failed, retryAt);
+  }
+
+  /** Records that the handler of a feed has failed for an entity. */
+  feedFailed(
+    machine: string,
+    key: string,
+    { feed, error, retryAt }: { feed: string; error: unknown; retryAt: number },
+  ): void {
+    const failed = { step: feed, key, error: this.#textOf(error), at: this.#clock.wallNow() };
+    this.#machines.get(machine)?.failingFeeds.add(failed, retryAt);
+  }
+
+  #textOf(error: unknown): string {
+    return redactedText(unquotedText(explainedText(error), error), this.isSecret);
   }
 
   now(): number {
@@ -204,6 +216,7 @@ export class Inventory implements RecordHost {
   counts(): readonly MachineCounts[] {
     return [...this.#machines.values()].map((record) => {
       const failing = record.failing.list(this.#clock.wallNow());
+      const failingFeeds = record.failingFeeds.list(this.#clock.wallNow());
       const version = this.stored.get(record.id)?.version;
       return {
         machine: record.id,
@@ -214,36 +227,36 @@ export class Inventory implements RecordHost {
         states: this.#statesOf(record),
         edges: Object.fromEntries([...record.taken.entries()].filter(([, count]) => count > 0)),
         ...(failing.length > 0 && { failing }),
+        ...(failingFeeds.length > 0 && { failingFeeds }),
       };
     });
   }
 
-  #statesOf({ id, states }: MachineRecord): MachineCounts['states'] {
+  #statesOf(record: MachineRecord): MachineCounts['states'] {
     const counts: Record<string, StateCounts> = {};
-    for (const state of states.values()) {
-      if (state.count > 0) counts[state.id] = this.#countsOf(state, isStored(id));
+    for (const state of record.states.values()) {
+      if (state.count > 0) counts[state.id] = this.#countsOf(state, record);
     }
     return counts;
   }
 
-  #countsOf(state: StateRecord, isEntity: boolean): StateCounts {
-    const { count, oldest, usualMs, stuckRule } = state;
-    const { declaredMs } = stuckRule;
+  #countsOf(state: StateRecord, { id, chart }: MachineRecord): StateCounts {
+    const { count, oldest, usualMs } = state;
+    const { declaredMs } = state.stuckRule;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
-    // The store judges entities, since only it knows all their timers, queues and progress.
-    const isJudged = !isEntity && (declaredMs !== null || !stuckRule.isTimed);
-    const stuck = isJudged ? stuckIn(state, now - stuckAfterMs(usualMs, declaredMs)) : 0;
-    return { ...counts, stuck, ...(declaredMs !== null && { declaredMs }) };
+    if (declaredMs === null) return { ...counts, stuck: 0 };
+    // The store judges entities, since only it knows their queues and their progress.
+    const stuck = isStored(id) ? 0 : stuckIn(state, chart, now - declaredMs);
+    return { ...counts, stuck, declaredMs };
   }
 }
 
-function stuckIn({ oldest, stuckRule }: StateRecord, before: number): number {
-  const mayWait = stuckRule.declaredMs === null && !stuckRule.isWorking;
+function stuckIn({ id, oldest }: StateRecord, chart: Chart, before: number): number {
   let stuck = 0;
   for (let visit = oldest; visit && visit.since < before; visit = visit.newer) {
-    const actor = mayWait ? instanceOf(visit)?.actor : undefined;
-    if (!(actor && isPlanning(actor))) stuck += 1;
+    const active = instanceOf(visit)?.position?.states.map((state) => state.id) ?? [];
+    if (!isDone(chart, id, active)) stuck += 1;
   }
   return stuck;
 }

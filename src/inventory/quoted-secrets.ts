@@ -8,7 +8,7 @@ import { type IsSecret, secretsIn, withoutQuoted } from './redaction.ts';
 /** The secrets that an error may quote. Listeners of `events$` get the error itself unchanged. */
 const QUOTABLE = new WeakMap<object, readonly string[]>();
 
-/** Notes the secrets for logs and views. A thrown string has no identity, and is redacted at once. */
+/** Notes the secrets for logs and views. A thrown string has no identity, so it is redacted. */
 export function withQuotable(error: unknown, secrets: readonly string[]): unknown {
   if (typeof error === 'string') return withoutQuoted(error, secrets);
   if (typeof error === 'object' && error !== null) QUOTABLE.set(error, secrets);

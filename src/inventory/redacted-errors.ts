@@ -1,6 +1,6 @@
 /** Rows, views and causes as they leave a node: without secrets in errors and reports. */
 import type { InstanceRow } from './instances.ts';
-import { redactedText } from './redacted-text.ts';
+import { redactedSender, redactedText } from './redacted-text.ts';
 import { shown, withoutQuoted } from './redaction.ts';
 import type { StoredTrouble } from './stored.ts';
 import type { InstanceView } from './view.ts';
@@ -32,7 +32,6 @@ export function unquotedView<TView extends InstanceView>(view: TView, secrets: r
   return { ...view, halted: hide(view.halted), invocations, ...(notes && { notes }) };
 }
 
-/** `by` is not redacted: it says who acted, and staff often sign in with an email address. */
 export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceView {
   const invocations = view.invocations.map((invocation) => {
     const work = invocation.work?.map((each) => {
@@ -42,8 +41,24 @@ export function redactedView(view: InstanceView, isSecret: IsSecret): InstanceVi
     });
     return work ? { ...invocation, work } : invocation;
   });
+  const history = view.history && {
+    ...view.history,
+    steps: view.history.steps.map((step) => ({
+      ...step,
+      by: step.by && redactedSender(step.by, isSecret),
+    })),
+  };
+  const notes = view.notes?.map((note) =>
+    note.by ? { ...note, by: redactedSender(note.by, isSecret) } : note,
+  );
   const { holder } = view;
   const backoff = holder?.type === 'backoff' &&
     holder.error && { holder: { ...holder, error: redactedText(holder.error, isSecret) } };
-  return { ...redactedRow(view, isSecret), invocations, ...backoff };
+  return {
+    ...redactedRow(view, isSecret),
+    invocations,
+    ...(history && { history }),
+    ...(notes && { notes }),
+    ...backoff,
+  };
 }

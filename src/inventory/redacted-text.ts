@@ -18,17 +18,30 @@ const FORMS = [
   // JSON Web Tokens, and keys such as `sk_live_...`.
   /()\beyJ[\w-]+\.[\w-]+\.[\w-]*/g,
   /()\b[a-z]{2}_(?:live|test)_\w+/g,
-  // The id of a node has a port where an address of email ends.
-  /()(?<![\w.+-])[\w.+-]+@(?:[a-z\d-]+\.)+[a-z]{2,}(?![\w-]|\.\w|:\d)/gi,
 ];
+
+/** The id of a node has a port where an email address ends. */
+const EMAIL = /(?<![\w.+-])[\w.+-]+@(?:[a-z\d-]+\.)+[a-z]{2,}(?![\w-]|\.\w|:\d)/gi;
 
 /** A time in milliseconds has 13 digits, and begins with 1. */
 const CARD = /(?<![\w-])[2-6](?:[ -]?\d){12,18}(?![\w-])/g;
 
 /** Hides the values of secret names, and what looks like a secret, a card or an email address. */
 export function redactedText(text: string, isSecret: (name: string) => boolean): string {
-  const masked = FORMS.reduce((all, form) => all.replace(form, `$1${HIDDEN}`), text);
-  const withoutCards = masked.replace(CARD, (digits) => (passesLuhn(digits) ? HIDDEN : digits));
+  return withoutCardsAndNames(withoutForms(text).replace(EMAIL, HIDDEN), isSecret);
+}
+
+/** Redacts a `by`. An email address stays, since it is often the id of the user who has acted. */
+export function redactedSender(by: string, isSecret: (name: string) => boolean): string {
+  return withoutCardsAndNames(withoutForms(by), isSecret);
+}
+
+function withoutForms(text: string): string {
+  return FORMS.reduce((all, form) => all.replace(form, `$1${HIDDEN}`), text);
+}
+
+function withoutCardsAndNames(text: string, isSecret: (name: string) => boolean): string {
+  const withoutCards = text.replace(CARD, (digits) => (passesLuhn(digits) ? HIDDEN : digits));
   return withoutNamedValues(withoutCards, isSecret);
 }
 

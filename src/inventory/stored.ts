@@ -81,6 +81,8 @@ export interface FeedLag {
   readonly waiting: number;
   /** Entities with a step that has failed, and waits for its next attempt. */
   readonly heldUp: number;
+  /** The keys of some of these entities. Missing if there are none, and from nodes up to 0.3.0. */
+  readonly keys?: readonly string[] | undefined;
   /** When the oldest of them was stored, in milliseconds since 1970; null without any. */
   readonly since: number | null;
 }
@@ -91,7 +93,7 @@ export interface StoredState {
   readonly isCapped?: boolean | undefined;
   /** Milliseconds since 1970. */
   readonly oldest: number;
-  /** In the state for longer than it declares, or much longer than usual without a plan. */
+  /** In the state for longer than `declaredMs`. Nodes up to 0.3.0 also count without that. */
   readonly stuck: number;
   /** The count of `stuck` has ended at a limit. Released nodes omit this, and end at 200. */
   readonly isStuckCut?: boolean | undefined;

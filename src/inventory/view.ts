@@ -22,7 +22,7 @@ export interface Invocation {
   readonly key: string | null;
   /** The state of an entity's child machine. Missing from nodes up to 0.2.0. */
   readonly state?: string | undefined;
-  /** The id of the entity's state that invokes it. Missing if spawned, and from nodes up to 0.3.0. */
+  /** The id of the entity's state that invokes it. Missing if spawned, and up to 0.3.0. */
   readonly invokedBy?: string | undefined;
   /** The steps and questions of an entity in this invocation: itself, or those of its machine. */
   readonly work?: readonly InvocationView[] | undefined;

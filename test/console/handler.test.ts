@@ -59,7 +59,9 @@ describe('reading', () => {
       'payment.charging blocked',
     ]);
     const user = { ...ADMIN, kinds: ['orders'] };
-    expect(marksOf(await view<MachineView>('machine', orders, user))).toEqual([]);
+    expect(marksOf(await view<MachineView>('machine', orders, user))).toEqual([
+      'payment.charging blocked',
+    ]);
   });
 
   test('an order names the halted child that blocks it, and the child names its parent', async () => {
@@ -84,7 +86,7 @@ describe('reading', () => {
     expect(
       await consoleOf(shop.cluster).view('instance', { ...orders, key: 'a' }, user),
     ).toMatchObject({
-      blocker: null,
+      blocker: { kind: null },
       work: [{ awaited: { link: { kind: null }, state: null, halted: null } }],
     });
   });
@@ -123,7 +125,8 @@ describe('reading', () => {
     ['nobody', []],
   ])('the search for %j finds %j', async (q, expected) => {
     const { groups, failures } = await consoleOf(shop.cluster).view<SearchView>('search', { q });
-    const found = groups.flatMap(({ machine, field, rows }) =>
+    const whole = groups.filter(({ prefix }) => prefix === undefined);
+    const found = whole.flatMap(({ machine, field, rows }) =>
       rows.map(
         ({ key, blocker }) => `${machine} ${field ?? 'key'} ${key}${blocker ? ', blocked' : ''}`,
       ),

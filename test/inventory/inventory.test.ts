@@ -241,10 +241,10 @@ function lit(inventory: Inventory, key: number, since?: number) {
   return actor.start();
 }
 
-test('an instance is stuck when it stays much longer than nine of ten others', () => {
+test('the usual time is that of nine of ten visits, and makes no instance stuck', () => {
   const { clock, inventory } = world();
   const busy = lit(inventory, 1);
-  const slow = lit(inventory, 2);
+  lit(inventory, 2);
   for (let round = 0; round < 40; round += 1) {
     clock.advance(1_000);
     busy.send({ type: 'flip' });
@@ -252,9 +252,7 @@ test('an instance is stuck when it stays much longer than nine of ten others', (
   const { usualMs = 0, ...off } = states(inventory, 'actor:light')['light.off'] ?? {};
   expect(usualMs).toBeGreaterThanOrEqual(1_000);
   expect(usualMs).toBeLessThan(1_250);
-  expect(off).toMatchObject({ count: 2, stuck: 1 });
-  slow.send({ type: 'flip' });
-  expect(states(inventory, 'actor:light')['light.on']).toMatchObject({ count: 1, stuck: 0 });
+  expect(off).toMatchObject({ count: 2, stuck: 0 });
 });
 
 test('a restored instance counts its time from when it entered the state', () => {
@@ -268,9 +266,9 @@ test('a restored instance counts its time from when it entered the state', () =>
     lit(inventory, key + 2, began - hours * 3_600_000);
   }
   const off = () => states(inventory, 'actor:light')['light.off'];
-  expect(off()).toMatchObject({ count: 4, oldest: began - 3 * 3_600_000, stuck: 3 });
+  expect(off()).toMatchObject({ count: 4, oldest: began - 3 * 3_600_000 });
   busy.send({ type: 'flip' });
-  expect(off()).toMatchObject({ count: 3, oldest: began - 3 * 3_600_000, stuck: 3 });
+  expect(off()).toMatchObject({ count: 3, oldest: began - 3 * 3_600_000 });
 });
 
 test('an instance that moves elsewhere counts neither as ended nor for the usual duration', () => {

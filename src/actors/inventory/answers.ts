@@ -40,6 +40,7 @@ const machineCounts = v.object({
   states: v.record(v.string(), stateCounts),
   edges: numbers,
   failing: v.optional(v.array(failingStep)),
+  failingFeeds: v.optional(v.array(failingStep)),
 });
 
 const chart = v.object({
@@ -83,6 +84,7 @@ const trouble = v.object({
       name: v.string(),
       waiting: v.number(),
       heldUp: v.number(),
+      keys: v.optional(texts),
       since: v.nullable(v.number()),
     }),
   ),
@@ -158,8 +160,21 @@ const note = v.object({
   error: v.exactOptional(v.string()),
 });
 
+const holder = v.variant('type', [
+  v.object({
+    type: v.picklist(['ownership', 'wake_queue', 'load_window', 'max_awake', 'isolation']),
+  }),
+  v.object({ type: v.literal('backoff'), error: textOrNull }),
+  v.object({
+    type: v.literal('permit'),
+    steps: v.array(v.object({ step: v.string(), limit: textOrNull })),
+  }),
+]);
+
 const view = v.object({
   ...row,
+  // A later release may know further holders.
+  holder: v.optional(v.fallback(v.optional(holder), undefined)),
   parent: v.optional(v.string()),
   notes: v.optional(v.array(note)),
   status: v.string(),
@@ -174,6 +189,7 @@ const view = v.object({
       machine: textOrNull,
       key: textOrNull,
       state: v.optional(v.string()),
+      invokedBy: v.optional(v.string()),
       work: v.optional(v.array(work)),
     }),
   ),

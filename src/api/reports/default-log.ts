@@ -3,10 +3,12 @@
  * the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
+import { fieldsOf } from '../../fields.ts';
 import { type DeadLetter, LETTER_EVENTS } from '../../inspect/dead-letter.ts';
 import type { ClusterEvent } from '../../inspect/events.ts';
 import { ReportLimiter } from '../../inspect/reporter.ts';
 import { troubleCodeOf } from '../../inspect/trouble-code.ts';
+import { unquotedText } from '../../inventory/quoted-secrets.ts';
 import { type IsSecret, redactedError } from '../../inventory/redaction.ts';
 import type { Clock, Timer } from '../../ports.ts';
 import { describe, singleLine } from './log.ts';
@@ -75,7 +77,8 @@ export class DefaultLog {
       return;
     }
     if (suppressed > 0) this.#printSuppressed(key, suppressed);
-    const redact = (text: string): string => {
+    const redact = (whole: string): string => {
+      const text = unquotedText(whole, fieldsOf(event).error);
       try {
         return redactedError(text, refused, isSecret);
       } catch {

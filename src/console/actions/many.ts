@@ -32,7 +32,8 @@ export async function keys(call: Call): Promise<Batch> {
   const after = call.place.after ?? null;
   const { rows, next } = await pageAt(call, after);
   const queued = rows.filter(({ isQueued }) => isQueued).map(({ key }) => key);
-  return { after, keys: rows.map(({ key }) => key), queued, next };
+  const unfinished = rows.filter(({ isFinished }) => !isFinished).length;
+  return { after, keys: rows.map(({ key }) => key), queued, unfinished, next };
 }
 
 async function actOnBatch(

@@ -55,7 +55,7 @@ function MissingPage({ place }: { place: Place }) {
   const { machine = '', key, node } = place;
   const isOne = isInstance(place);
   const why = kindOf(machine)
-    ? 'It was never created, it was forgotten, or no node serves its kind.'
+    ? 'It was never created, it was deleted, or no node serves its kind.'
     : 'It has ended, or it never ran.';
   return (
     <>

@@ -84,7 +84,7 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
             place={{ view: 'limits' }}
             icon="limit"
             title="Limits"
-            count={limits ?? undefined}
+            count={limits}
           />
           {nodes !== null && (
             <Item
@@ -118,7 +118,8 @@ interface ItemProps {
   current: string | undefined;
   icon: IconName;
   title: string;
-  count: number | undefined;
+  /** Null if it is not known. */
+  count: number | null | undefined;
   isCapped?: boolean | undefined;
   hasProblems?: boolean;
 }
@@ -130,7 +131,8 @@ function Item({ place, current, icon, title, count, isCapped, hasProblems = fals
         <Icon name={icon} />
         <span>{title}</span>
         {hasProblems && <i class="dot" role="img" aria-label="has problems" />}
-        {count !== undefined && <small>{shortNumber(count) + capSign(isCapped)}</small>}
+        {count === null && <small title="Not known">?</small>}
+        {typeof count === 'number' && <small>{shortNumber(count) + capSign(isCapped)}</small>}
       </a>
     </li>
   );
@@ -162,7 +164,7 @@ function Search() {
         <input
           ref={input}
           type="search"
-          placeholder="Key or field value"
+          placeholder="Key, prefix or value"
           aria-label="Search by key or indexed field"
           autocomplete="off"
           spellcheck={false}

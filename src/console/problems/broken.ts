@@ -20,7 +20,7 @@ const PREFACE = /^The stored entity cannot be restored: (?:.*? does not fit the 
 type Stopped = Extract<MachineFinding, { readonly causes: unknown }>;
 type Counted = readonly [count: number, problem: Problem];
 
-/** First the unserved kinds, then the halted entities: the largest cause first, whatever its kind. */
+/** First unserved kinds, then halted entities: the largest cause first, whatever its kind. */
 export function brokenIn(
   findings: readonly MachineFinding[],
   maxCauses = MAX_CAUSES,
@@ -62,8 +62,9 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       return withoutNode(finding);
     case 'uncounted': {
       const title = `The store of ${name} does not answer in time`;
-      const detail = 'Its counts are unknown or old, so problems may be hidden';
-      return { kind: 'mute', title, detail, since: null, place };
+      const since = finding.countedAt;
+      const detail = `${since === null ? 'Its counts are unknown' : 'Its last counts are shown'}, so problems may be hidden`;
+      return { kind: 'mute', title, detail, since, place };
     }
     case 'retention': {
       const { option, problem, remedy } = describeShortening(finding);
@@ -102,11 +103,12 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       return { kind: 'pile', title, detail, since, place: { machine, state } };
     }
     case 'feed': {
-      const { waiting, heldUp, since } = finding;
+      const { waiting, heldUp, since, failure } = finding;
+      const error = failure ? `: ${shortened(failure.error, MAX_CAUSE_LENGTH)}` : '';
       const title = `The feed ${finding.name} of ${name} is ${several(waiting, 'transition')} behind`;
       const detail =
         heldUp > 0
-          ? `Its handler fails for ${instances(heldUp, machine)}; its nodes log the error`
+          ? `Its handler fails for ${instances(heldUp, machine)}${error}`
           : 'Check that a node consumes it, and how long its handler takes';
       return { kind: 'feed', title, detail, since, place: { view: 'feeds' } };
     }
@@ -118,7 +120,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     case 'old_versions': {
       const title = `${instances(finding.count, machine)} of an older version`;
       const detail = 'Run chartmesh migrate before you remove their migration';
-      return { kind: 'note', title, detail, since: null, place };
+      return { kind: 'note', title, detail, since: null, place: { machine, outdated: '1' } };
     }
   }
 }

@@ -86,6 +86,8 @@ function troublesOf({ counts, mesh, names }: Around): Problem[] {
   const machine = 'node:peer';
   const found: Problem[] = [];
   const ill = new Set<number>();
+  const isReachedByOthers = (a: number, b: number) =>
+    rows.some((links) => links[a] === '.' && links[b] === '.');
   for (const [column, node] of nodes.entries()) {
     const seen = rows.map((row) => row[column]);
     const silent = seen.filter((letter) => letter === 's').length;
@@ -121,7 +123,9 @@ function troublesOf({ counts, mesh, names }: Around): Problem[] {
         title: isMutual
           ? `${nameOf(from)} and ${nameOf(to)} do not reach each other`
           : `${nameOf(from)} receives nothing from ${nameOf(to)}`,
-        detail: 'Others reach both of them',
+        detail: isReachedByOthers(row, column)
+          ? 'Another node reaches both of them'
+          : 'Check both processes, and the network between them',
         since: since.get(pair(from, to)) ?? null,
         place: { machine, key: to, node: from },
       });

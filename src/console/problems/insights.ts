@@ -1,5 +1,4 @@
 /** Computes insights in the background, since sampling instances costs more than counting them. */
-import { stuckAfterMs } from '../../inventory/stuck-rule.ts';
 import type { Clock } from '../../ports.ts';
 import type { Insight } from '../protocol/views.ts';
 import { insightOf } from './insight.ts';
@@ -28,7 +27,7 @@ export class Insights {
     if (!known && !this.#hasRoom(now)) return undefined;
     this.#known.set(key, { ...known, at: now });
     const { states = {} } = counts.machines.find((each) => each.machine === machine) ?? {};
-    const stuckMs = stuckAfterMs(states[state]?.usualMs ?? null, states[state]?.declaredMs);
+    const stuckMs = states[state]?.declaredMs ?? Number.POSITIVE_INFINITY;
     insightOf(this.#source, { machine, state, stuckMs, states }, now).then(
       (found) => this.#known.set(key, { at: now, found }),
       // The view's own list reports a node or a store that does not answer.

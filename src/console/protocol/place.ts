@@ -5,6 +5,8 @@ const VIEWS = ['dead-letters', 'feeds', 'limits', 'cluster', 'search'] as const;
 /** The parts of a place that filter or order a list. */
 const LIST_PARTS = [
   ...(['state', 'status', 'cause', 'older', 'field', 'value'] as const),
+  // The beginning of a key, the earliest change of state, and whether the version is older.
+  ...(['prefix', 'since', 'outdated'] as const),
   ...(['sort', 'descending', 'after'] as const),
 ];
 const PARTS = ['machine', 'key', 'node', 'q', ...LIST_PARTS] as const;
@@ -25,6 +27,11 @@ export function isInstance({ view, key, node }: Place): boolean {
 /** Undefined for an actor, a node's own chart, and a child machine inside an entity. */
 export function kindOf(machine = ''): string | undefined {
   return /^entity:([^/]+)$/.exec(machine)?.[1];
+}
+
+/** Whether a kind's table can be ordered by age. That list knows no further filters. */
+export function allowsAge({ field, prefix, outdated, status = 'halted' }: Place): boolean {
+  return !(field || prefix || outdated) && status === 'halted';
 }
 
 export function queryOf(place: Place): URLSearchParams {

@@ -39,15 +39,17 @@ export interface Frame {
   /** True under `chartmesh page`, whose user has a shell. */
   readonly showsCommands: boolean;
   readonly problems: number;
-  readonly deadLetters: number;
-  readonly feeds: number;
+  /** Null while the store of a kind has not answered. */
+  readonly deadLetters: number | null;
+  readonly feeds: number | null;
   /** Null while the limits cannot be read. */
   readonly limits: number | null;
   /** Null for a user with `kinds`, who may not see the cluster. */
   readonly nodes: number | null;
   readonly machines: readonly {
     readonly machine: string;
-    readonly count: number;
+    /** Null while its store has not answered. */
+    readonly count: number | null;
     /** As in `StateTotal`. */
     readonly isCapped?: boolean;
     readonly hasProblems: boolean;
@@ -108,8 +110,11 @@ export interface StateTotal {
 
 export interface MachineSummary {
   readonly machine: string;
-  /** A lower bound if one of the states has `isCapped`. */
-  readonly total: number;
+  /**
+   * A lower bound if one of the states has `isCapped`. Null while the store has not answered: the
+   * counts of the states are then 0.
+   */
+  readonly total: number | null;
   readonly halted: number;
   readonly states: readonly StateTotal[];
 }
@@ -125,11 +130,10 @@ export type Link = { readonly kind: string; readonly key: string } | { readonly 
 export type Status = 'active' | 'done' | 'halted' | 'unreadable' | 'error' | 'stopped';
 
 /** The halted entity that another one waits for, directly or through further entities. */
-export interface Blocker {
-  readonly kind: string;
-  readonly key: string;
-  readonly error: string;
-}
+export type Blocker =
+  | { readonly kind: string; readonly key: string; readonly error: string }
+  /** It is of a kind that the user may not see, or is reached through one. */
+  | { readonly kind: null };
 
 export interface Row {
   /** Set for an entity whose steps wait for a permit. */
@@ -140,6 +144,8 @@ export interface Row {
   readonly node: string | null;
   readonly nodeName: string | null;
   readonly state: string;
+  /** `state` in one line: of parallel regions, only the first that have not finished. */
+  readonly shortState: string;
   readonly since: number;
   readonly isFinished: boolean;
   readonly halted: string | null;
@@ -151,6 +157,18 @@ export interface RowPage {
   readonly next: string | null;
   /** `@age`, `@key`, or one of the kind's sorts. */
   readonly sort: string;
+}
+
+/** The number of instances that the filters of a table select. */
+export interface Matches {
+  readonly count: number;
+  readonly isAtLeast: boolean;
+}
+
+/** A view whose lists may lack something. */
+export interface WithGaps {
+  /** Why: each names a node, a store or a search without an answer. */
+  readonly failures: readonly string[];
 }
 
 /** A value that the stuck instances of a state have, and most others do not. */
@@ -174,10 +192,15 @@ export interface Missing {
   readonly isMissing: true;
 }
 
-export interface MachineView extends MachineSummary {
+export interface MachineView extends MachineSummary, WithGaps {
   readonly chart: string;
   readonly nodes: number;
-  readonly oldVersions: number;
+  /** Null while they are being counted. */
+  readonly oldVersions: number | null;
+  /** The names of the kind's nodes by their `version`, the highest first. */
+  readonly versions: readonly { readonly version: number; readonly nodes: readonly string[] }[];
+  /** Null if the number is not known. */
+  readonly matches: Matches | null;
   /** How often each edge of the chart was taken since the nodes started. */
   readonly edges: Readonly<Record<number, number>>;
   readonly fields: readonly string[];
@@ -259,9 +282,11 @@ export interface InstanceView extends Omit<Row, 'isFinished'> {
   readonly status: Status;
   readonly chart: string;
   readonly oldVersion: number | null;
+  /** What keeps the entity from running although it has work, as a clause. */
+  readonly holder: string | null;
   /** When each active state was entered, by its id. */
   readonly states: Readonly<Record<string, number>>;
-  /** How long its state should take, if it has taken longer. */
+  /** The `stuckAfterMs` of its state, if it has taken longer. */
   readonly expectedMs: number | null;
   readonly context: unknown;
   readonly output?: unknown;
@@ -295,19 +320,19 @@ export interface Revealed {
   readonly output?: unknown;
 }
 
-export interface SearchView {
+export interface SearchView extends WithGaps {
   readonly groups: readonly {
     readonly machine: string;
     /** The indexed field that matched; null for the key. */
     readonly field: string | null;
+    /** Set for the entities whose keys begin with this, and are longer. */
+    readonly prefix?: string;
     readonly rows: readonly Row[];
     readonly hasMore: boolean;
   }[];
-  /** Why parts of the search have failed. */
-  readonly failures: readonly string[];
 }
 
-export interface LettersView {
+export interface LettersView extends WithGaps {
   readonly kinds: readonly { readonly machine: string; readonly count: number }[];
   /** The kind whose dead letters are listed. Null if no kind has any. */
   readonly machine: string | null;
@@ -315,12 +340,16 @@ export interface LettersView {
   readonly next: string | null;
 }
 
-export interface FeedsView {
+export interface FeedsView extends WithGaps {
   readonly feeds: readonly {
     readonly machine: string;
     readonly name: string;
     readonly waiting: number;
     readonly heldUp: number;
+    /** Some of the entities that are held up. */
+    readonly keys?: readonly string[] | undefined;
+    /** The handler's latest error, if a running node has seen one. */
+    readonly failure: { readonly at: number; readonly key: string; readonly error: string } | null;
     readonly since: number | null;
     readonly isLagging: boolean;
   }[];
@@ -346,7 +375,7 @@ export interface LimitRow {
   readonly paused: { readonly until: number | null; readonly by: string | null } | null;
 }
 
-export interface LimitsView {
+export interface LimitsView extends WithGaps {
   readonly limits: readonly LimitRow[];
 }
 
@@ -366,6 +395,14 @@ export interface ClusterView {
     /** Absent for a node without a link to the console's process. */
     readonly metadata?: Readonly<Record<string, string>> | undefined;
     readonly upSince: number | null;
+    /** Of chartmesh. Null if the node does not answer. */
+    readonly release: string | null;
+    /** The kinds that it serves. `isOlder`: another node has a higher version. */
+    readonly kinds: readonly {
+      readonly kind: string;
+      readonly version: number | null;
+      readonly isOlder: boolean;
+    }[];
     /** The entities and actors in its memory. Null if the node does not answer. */
     readonly instances: number | null;
     /** One letter for its link to each node, as in `Mesh.rows`. */

@@ -7,16 +7,18 @@ import {
   type FollowedWork,
   followAwaited,
 } from '../../inventory/awaited.ts';
-import { type ConsoleUser, linkTo, seesMachine } from '../access/user.ts';
-import { type InstanceRow, PAGE } from '../problems/source.ts';
+import { type ConsoleUser, linkTo } from '../access/user.ts';
+import { type FoundObstacle, findObstacles } from '../problems/obstacles.ts';
 import type { Blocker } from '../protocol/views.ts';
-import type { World } from './world.ts';
+import type { Scene, World } from './world.ts';
 
 /** The entities that one search reads. Each poll repeats it, and a table does so for each row. */
 const MAX_READS = 20;
 /** Two polls, and all tabs, share what they have read. */
 const CACHE = { leastMs: 1_900, mostMs: 1_900 };
 const MAX_CACHED = 2_000;
+/** Finding the obstacles reads a page of each kind's halted entities, and dozens of records. */
+const OBSTACLES_MS = 15_000;
 
 type ReadView = AwaitedView & { readonly parent?: string | undefined };
 
@@ -25,17 +27,17 @@ export class Blockers {
   readonly #views = new LRUCache<string, CachedResult<ReadView | 'missing'>>({
     max: MAX_CACHED,
   });
-  readonly #halted = new Map<string, CachedResult<readonly InstanceRow[]>>();
+  #obstacles: { counts: string; found: CachedResult<readonly FoundObstacle[]> } | undefined;
 
   constructor(world: World) {
     this.#world = world;
   }
 
-  /** The work of the entity `id`, with what it waits for. A hidden kind ends a path. */
-  follow(user: ConsoleUser, id: string, view: AwaitedView): Promise<readonly FollowedWork[]> {
+  /** The work of the entity `id`, with what it waits for, also in kinds that a user may not see. */
+  follow(id: string, view: AwaitedView): Promise<readonly FollowedWork[]> {
     let reads = 0;
     return followAwaited(id, view, async (kind, key) => {
-      if (!seesMachine(user, `entity:${kind}`) || reads === MAX_READS) return 'unserved';
+      if (reads === MAX_READS) return 'unserved';
       reads += 1;
       return this.#read(kind, key);
     });
@@ -44,7 +46,7 @@ export class Blockers {
   /** For a row of a table. A node that does not answer is a problem of its own on the overview. */
   async of(user: ConsoleUser, kind: string, key: string): Promise<Blocker | null> {
     const view = await this.viewOf(kind, key);
-    return view && firstBlocker(user, await this.follow(user, `${kind}/${key}`, view));
+    return view && firstBlocker(user, await this.follow(`${kind}/${key}`, view));
   }
 
   /** Null if the entity is missing, or cannot be read now. */
@@ -53,14 +55,15 @@ export class Blockers {
     return view === 'missing' ? null : view;
   }
 
-  /** The first page of the halted entities of a kind. A slow list is cached for longer. */
-  haltedOf(machine: string): Promise<readonly InstanceRow[]> {
-    const { source, clock } = this.#world;
-    const list = async () => (await source.list({ machine, isHalted: true, limit: PAGE })).rows;
-    const cached =
-      this.#halted.get(machine) ?? new CachedResult(clock, list, { leastMs: CACHE.leastMs });
-    this.#halted.set(machine, cached);
-    return cached.get();
+  /** The obstacles are shared by all users, and kept while the numbers of halted entities stay. */
+  obstacles(halted: Scene['halted']): Promise<readonly FoundObstacle[]> {
+    const counts = halted.map((each) => `${each.machine} ${each.halted}`).join();
+    if (this.#obstacles?.counts !== counts) {
+      const find = () => findObstacles(this.#world.source, this, halted);
+      const found = new CachedResult(this.#world.clock, find, { leastMs: OBSTACLES_MS });
+      this.#obstacles = { counts, found };
+    }
+    return this.#obstacles.found.get();
   }
 
   #read(kind: string, key: string): Promise<ReadView | 'missing'> {
@@ -78,8 +81,19 @@ export class Blockers {
   }
 }
 
+/** A visible blocker comes before a hidden one, of which the user learns only that it exists. */
 export function firstBlocker(user: ConsoleUser, work: readonly FollowedWork[]): Blocker | null {
-  const [first] = blockersIn(work);
+  const [first] = blockersIn(visibleWork(user, work));
   const link = first && linkTo(user, first.entity);
-  return first && link?.kind ? { ...link, error: first.error } : null;
+  if (first && link?.kind) return { ...link, error: first.error };
+  return blockersIn(work).length > 0 ? { kind: null } : null;
+}
+
+/** A hidden kind ends a path. */
+function visibleWork(user: ConsoleUser, work: readonly FollowedWork[]): readonly FollowedWork[] {
+  return work.map(({ awaited, ...own }) => {
+    if (own.entity === null || !awaited || linkTo(user, own.entity).kind === null) return own;
+    const inner = 'work' in awaited && { work: visibleWork(user, awaited.work) };
+    return { ...own, awaited: { ...awaited, ...inner } };
+  });
 }

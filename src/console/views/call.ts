@@ -1,5 +1,6 @@
 /** What a view or an action gets of its request. */
 import type { Chart } from '../../inventory/chart.ts';
+import { redactedSender } from '../../inventory/redacted-text.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
 import { Refusal } from '../../web/refusal.ts';
@@ -58,5 +59,5 @@ export function missingMachine({ scene, place }: Call): Missing {
 
 export function senderIn(call: Call, by: string | null | undefined): Sender {
   const sender = senderOf(call.user, by, (kind) => totalOf(call, `entity:${kind}`) !== undefined);
-  return typeof sender === 'string' ? call.world.hide(sender) : sender;
+  return typeof sender === 'string' ? redactedSender(sender, call.world.isSecret) : sender;
 }

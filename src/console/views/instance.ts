@@ -3,8 +3,9 @@ import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { FollowedWork } from '../../inventory/awaited.ts';
 import type { Chart } from '../../inventory/chart.ts';
+import { isDone } from '../../inventory/finished-states.ts';
+import { holderText } from '../../inventory/holder.ts';
 import { shown } from '../../inventory/redaction.ts';
-import { stuckAfterMs } from '../../inventory/stuck-rule.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
 import type { FoundView, MachineTotal } from '../problems/source.ts';
@@ -13,9 +14,10 @@ import type { InstanceView, Missing, Revealed, Status, Work } from '../protocol/
 import { firstBlocker } from './blockers.ts';
 import { type Call, chartOf, entityIn, missingMachine, totalOf } from './call.ts';
 import { lettersOf } from './letters.ts';
+import { unquotedHistory } from './quoted.ts';
 import { rowOf } from './rows.ts';
 import { pathOf, pathsById } from './states.ts';
-import { history, labelOf, noteOf, recentTimeline } from './timeline.ts';
+import { labelOf, noteOf, recentTimeline } from './timeline.ts';
 import { QUICKLY } from './world.ts';
 
 const MAX_LETTERS = 10;
@@ -35,8 +37,8 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
   const chart = await chartOf(call, total);
   const [stored, timeline, followed] = await Promise.all([
     isEntity ? storedPartsOf(call, view, total) : null,
-    view.history ? history({ ...call, place: asked }) : recentTimeline(chart, view),
-    blockers.follow(user, `${kind}/${view.key}`, view),
+    view.history ? unquotedHistory({ ...call, place: asked }) : recentTimeline(chart, view),
+    blockers.follow(`${kind}/${view.key}`, view),
   ]);
   const { isFinished: _, ...row } = rowOf(call, chart, view);
   return {
@@ -46,8 +48,9 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     status: statusOf(view),
     chart: total.chart,
     oldVersion: view.oldVersion ?? null,
+    holder: view.holder ? holderText(view.holder, pausedIn(call)) : null,
     states: view.states,
-    expectedMs: exceededMs(call, total, view),
+    expectedMs: exceededMs(call, total, chart, view),
     context: view.context,
     output: stored?.output,
     parent: view.parent ? linkTo(user, view.parent) : null,
@@ -59,17 +62,23 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
   };
 }
 
+function pausedIn({ scene }: Call): readonly string[] {
+  return (scene.limits ?? []).flatMap(({ name, paused }) => (paused ? name : []));
+}
+
 function statusOf({ status, halted, isUnreadable }: FoundView): Status {
   if (halted !== null) return isUnreadable ? 'unreadable' : 'halted';
   return status === 'done' || status === 'error' || status === 'stopped' ? status : 'active';
 }
 
 /** What the inventory's view of an entity lacks: its output and its dead letters. */
-async function storedPartsOf(call: Call, view: FoundView, { trouble }: MachineTotal) {
+async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
+  // The counts may be unknown or old. Releases without `trouble` have no dead letters.
+  const mayHaveLetters = total.trouble !== undefined || total.total === null;
   const { handle, key } = await entityIn(call);
   const [state, letters] = await Promise.all([
     statusOf(view) === 'done' ? handle.get(key).snapshot(QUICKLY) : undefined,
-    trouble?.deadLetters ? lettersOf(call, handle, { key, limit: MAX_LETTERS }) : [],
+    mayHaveLetters ? lettersOf(call, handle, { key, limit: MAX_LETTERS }) : [],
   ]);
   return { letters, output: shown(fieldsOf(state).output, call.world.isSecret) };
 }
@@ -78,10 +87,13 @@ function workOf(user: ConsoleUser, work: FollowedWork): Work {
   const { name, id = name, key = null, entity, status, attempt, lastError, retryAt } = work;
   const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };
   if (entity === null) return { ...own, progress: work.progress };
+  const link = linkTo(user, entity);
   const found = work.awaited && 'work' in work.awaited ? work.awaited : undefined;
+  if (link.kind === null) {
+    return { ...own, awaited: { link, state: null, halted: null, blocker: null } };
+  }
   const { state = null, error: halted = null, work: further = [] } = found ?? {};
-  const blocker = firstBlocker(user, further);
-  return { ...own, awaited: { link: linkTo(user, entity), state, halted, blocker } };
+  return { ...own, awaited: { link, state, halted, blocker: firstBlocker(user, further) } };
 }
 
 /** Promises, callbacks and observables, of which only the name is known. */
@@ -114,15 +126,17 @@ function waitsOf(chart: Chart, view: FoundView) {
 }
 
 /** The time that an active state should take, if the instance is stuck in it. */
-function exceededMs({ scene }: Call, total: MachineTotal, view: FoundView): number | null {
+function exceededMs(
+  { scene }: Call,
+  total: MachineTotal,
+  chart: Chart,
+  view: FoundView,
+): number | null {
   if (view.status !== 'active' || view.halted !== null) return null;
   for (const [id, since] of Object.entries(view.states)) {
-    const { usualMs = null, declaredMs, stuck = 0 } = total.states[id] ?? {};
-    // A state with a pending delay waits by design, unless it declares a time.
-    const isPlanned = declaredMs === undefined && view.delays.length > 0;
-    if (stuck > 0 && !isPlanned && scene.now - since > stuckAfterMs(usualMs, declaredMs)) {
-      return declaredMs ?? usualMs;
-    }
+    const { declaredMs = Number.POSITIVE_INFINITY, stuck = 0 } = total.states[id] ?? {};
+    const isLate = stuck > 0 && scene.now - since > declaredMs;
+    if (isLate && !isDone(chart, id, Object.keys(view.states))) return declaredMs;
   }
   return null;
 }

@@ -4,6 +4,7 @@ import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
 import type { Handle } from '../../operations/handles.ts';
 import type { Letter, LettersView } from '../protocol/views.ts';
 import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
+import { gapsIn } from './gaps.ts';
 
 const LISTED = 25;
 
@@ -12,10 +13,11 @@ export async function deadLetters(call: Call): Promise<LettersView> {
     .map(({ machine, trouble }) => ({ machine, count: trouble?.deadLetters ?? 0 }))
     .filter(({ machine, count }) => count > 0 || machine === call.place.machine);
   const { machine = kinds[0]?.machine, after } = call.place;
-  if (machine === undefined) return { kinds, machine: null, letters: [], next: null };
+  const failures = gapsIn(call.scene);
+  if (machine === undefined) return { kinds, machine: null, letters: [], next: null, failures };
   const { handle } = await kindIn({ ...call, place: { machine } });
   const letters = await lettersOf(call, handle, { after, limit: LISTED });
-  return { kinds, machine, letters, next: letters[LISTED - 1]?.id ?? null };
+  return { kinds, machine, letters, next: letters[LISTED - 1]?.id ?? null, failures };
 }
 
 /** The nodes have redacted the events and the errors. */

@@ -3,8 +3,11 @@ import type { Chart } from '../../inventory/chart.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { failureOf } from '../access/failure.ts';
 import { machineFindingsOf } from '../problems/findings.ts';
+import { kindOf, queryOf } from '../protocol/place.ts';
 import type { MachineView, Missing, RowPage } from '../protocol/views.ts';
 import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
+import { silentNodes } from './gaps.ts';
+import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { listRows, withBlockers } from './rows.ts';
 import { summaryOf } from './states.ts';
@@ -17,6 +20,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   const { world, scene, place } = call;
   const total = totalOf(call, place.machine);
   if (!total) return missingMachine(call);
+  world.stored.noteOpen(total.machine);
   const chart = await chartOf(call, total);
   const obstacles = obstaclesIn(call);
   const page = await pageOf(call, chart).then(
@@ -29,7 +33,11 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     ...summary,
     chart: total.chart,
     nodes: total.nodes.length,
-    oldVersions: total.trouble?.oldVersions ?? 0,
+    oldVersions: total.trouble?.oldVersions ?? null,
+    versions: versionsOf(call),
+    matches: 'rows' in page ? await matchesOf(call, total, chart, page) : null,
+    // Any node of a kind lists its whole store, but each node lists only its own actors.
+    failures: kindOf(total.machine) === undefined ? silentNodes(scene) : [],
     edges: total.edges,
     fields: total.fields ?? [],
     sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),
@@ -39,10 +47,22 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
   };
 }
 
+function versionsOf({ scene: { counts, names }, place }: Call): MachineView['versions'] {
+  const nodes = new Map<number, readonly string[]>();
+  for (const { node, machines } of counts.nodes) {
+    const version = machines?.find(({ machine }) => machine === place.machine)?.version;
+    if (version === undefined) continue;
+    nodes.set(version, [...(nodes.get(version) ?? []), names.get(node) ?? node]);
+  }
+  return [...nodes].sort(([a], [b]) => b - a).map(([version, own]) => ({ version, nodes: own }));
+}
+
 /** The store cannot filter by cause, so a page may have no match although later ones do. */
 async function pageOf(call: Call, chart: Chart): Promise<RowPage> {
   const { place } = call;
-  let page = await listRows(call, chart, place, LISTED);
+  const first = () => listRows(call, chart, place, LISTED);
+  const filter = `${totalOf(call, place.machine)?.version} ${queryOf(place)}`;
+  let page = await (place.outdated ? call.world.scanned(filter, first) : first());
   for (let read = 0; place.cause && read < MAX_SEARCHED; read += 1) {
     if (page.next === null || page.rows.length >= LISTED) break;
     const more = await listRows(call, chart, { ...place, after: page.next }, MAX_ROWS);

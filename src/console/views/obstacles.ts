@@ -1,56 +1,28 @@
-/** Finds the states that have halted or blocked entities, so that they do not look healthy. */
+/** Marks the states that have halted or blocked entities, so that they do not look healthy. */
 import { silentIn } from '../../operations/inventory/totals.ts';
-import { linkTo } from '../access/user.ts';
-import type { MachineSummary, Obstacle } from '../protocol/views.ts';
+import type { FoundObstacle } from '../problems/obstacles.ts';
+import type { MachineSummary, StateTotal } from '../protocol/views.ts';
 import type { Call } from './call.ts';
 
-/** No store counts blocked entities, so the parents of so many halted ones of a kind are read. */
-const MAX_FOLLOWED = 10;
-const MAX_ANCESTORS = 4;
-
-interface Found {
-  readonly machine: string;
-  /** The paths of the active leaf states, joined by commas. */
-  readonly state: string;
-  readonly obstacle: Obstacle;
-}
-
-/** Never rejects: a read that fails leaves its states unmarked. */
-export async function obstaclesIn(call: Call): Promise<readonly Found[]> {
-  const { scene, blockers } = call;
+export async function obstaclesIn({ scene, blockers }: Call): Promise<readonly FoundObstacle[]> {
   // A node that does not answer would delay each poll by one timeout for each level.
-  if (silentIn(scene.counts.nodes).length > 0) return [];
-  const kinds = scene.counts.machines.filter(({ halted }) => halted > 0);
-  const found = kinds.map(async ({ machine }): Promise<readonly Found[]> => {
-    const rows = await blockers.haltedOf(machine).catch(() => []);
-    const kind = machine.slice('entity:'.length);
-    const above = rows.slice(0, MAX_FOLLOWED).map(({ key }) => blockedAbove(call, kind, key));
-    return [
-      ...rows.map(({ state }): Found => ({ machine, state, obstacle: 'halted' })),
-      ...(await Promise.all(above)).flat(),
-    ];
-  });
-  return (await Promise.all(found)).flat();
+  return silentIn(scene.counts.nodes).length > 0 ? [] : blockers.obstacles(scene.halted);
 }
 
-/** The ancestors that still wait for a halted entity. A hidden kind ends the search. */
-async function blockedAbove({ blockers, user }: Call, kind: string, key: string) {
-  const found: Found[] = [];
-  let view = await blockers.viewOf(kind, key);
-  while (view?.parent && found.length < MAX_ANCESTORS) {
-    const link = linkTo(user, view.parent);
-    if (link.kind === null || !(await blockers.of(user, link.kind, link.key))) break;
-    view = await blockers.viewOf(link.kind, link.key);
-    if (view)
-      found.push({ machine: `entity:${link.kind}`, state: view.state, obstacle: 'blocked' });
-  }
-  return found;
-}
-
-export function withObstacles(summary: MachineSummary, found: readonly Found[]): MachineSummary {
+/** A parallel region is not marked if it has finished, or waits for something else. */
+export function withObstacles(
+  summary: MachineSummary,
+  found: readonly FoundObstacle[],
+): MachineSummary {
   const own = found.filter(({ machine }) => machine === summary.machine);
+  const isIn = ({ path }: StateTotal, { state, within }: FoundObstacle) => {
+    const outer = summary.states.find(({ id }) => id === within);
+    return state.split(', ').includes(path) && (!outer || `${path}.`.startsWith(`${outer.path}.`));
+  };
   const states = summary.states.map((each) => {
-    const here = own.filter(({ state }) => state.split(', ').includes(each.path));
+    // A halt may also come after the last transition, and then nothing else would be marked.
+    const mayWait = ({ state }: FoundObstacle) => !each.isFinal || state === each.path;
+    const here = own.filter((one) => isIn(each, one) && mayWait(one));
     const worst = here.find(({ obstacle }) => obstacle === 'halted') ?? here[0];
     return worst && each.count > 0 ? { ...each, obstacle: worst.obstacle } : each;
   });

@@ -1,12 +1,14 @@
 /** The views that need nothing but the scene: navigation, overview, feeds, limits and cluster. */
 
-import { isLagging } from '../../operations/diagnosis/machine-findings.ts';
+import { feedsOf, isLagging } from '../../operations/diagnosis/machine-findings.ts';
 import { hasCap } from '../../operations/inventory/totals.ts';
 import { findingsOf, hasTrouble, isOwn, nodeFindingsOf } from '../problems/findings.ts';
 import { headlinesOf } from '../problems/headlines.ts';
 import type { MachineTotal } from '../problems/source.ts';
+import { kindOf } from '../protocol/place.ts';
 import type { ClusterView, FeedsView, Frame, LimitsView, Overview } from '../protocol/views.ts';
 import type { Call } from './call.ts';
+import { gapsIn, silentNodes, uncountedKinds } from './gaps.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { summaryOf } from './states.ts';
 
@@ -16,17 +18,18 @@ const isListed = ({ machine }: MachineTotal) => !isOwn(machine) && !/^entity:.*\
 export function frameOf({ scene, user }: Call): Omit<Frame, 'title' | 'showsCommands'> {
   const { counts, mesh, now } = scene;
   const troubles = counts.machines.flatMap(({ trouble }) => trouble ?? []);
+  const isWhole = uncountedKinds(scene).length === 0;
   return {
     user: user.id,
     may: user.may,
     problems: findingsOf(scene).length,
-    deadLetters: troubles.reduce((sum, { deadLetters }) => sum + deadLetters, 0),
-    feeds: troubles.flatMap(({ feeds }) => feeds).length,
+    deadLetters: isWhole ? troubles.reduce((sum, { deadLetters }) => sum + deadLetters, 0) : null,
+    feeds: isWhole ? troubles.flatMap(({ feeds }) => feeds).length : null,
     limits: scene.limits?.length ?? null,
     nodes: user.kinds === undefined ? mesh.nodes.length : null,
     machines: counts.machines.filter(isListed).map((total) => ({
       machine: total.machine,
-      count: total.total ?? total.running,
+      count: total.total,
       ...(hasCap(total) && { isCapped: true }),
       hasProblems: hasTrouble(total, now),
     })),
@@ -43,27 +46,36 @@ export async function overview(call: Call): Promise<Overview> {
   return { problems: findingsOf(scene), machines: await Promise.all(machines) };
 }
 
-export async function feeds({ scene: { counts, now } }: Call): Promise<FeedsView> {
-  const all = counts.machines.flatMap(({ machine, trouble }) =>
-    (trouble?.feeds ?? []).map((feed) => ({ machine, ...feed, isLagging: isLagging(feed, now) })),
+export async function feeds({ scene }: Call): Promise<FeedsView> {
+  const all = scene.counts.machines.flatMap((total) =>
+    feedsOf(total).map((feed) => {
+      return { machine: total.machine, ...feed, isLagging: isLagging(feed, scene.now) };
+    }),
   );
-  return { feeds: all };
+  return { feeds: all, failures: gapsIn(scene) };
 }
 
 export async function limits({ scene }: Call): Promise<LimitsView> {
   if (!scene.limits) throw scene.limitsError;
-  return { limits: scene.limits };
+  return { limits: scene.limits, failures: silentNodes(scene) };
 }
 
 export async function cluster({ scene, world }: Call): Promise<ClusterView> {
-  const { counts, mesh, names, news } = scene;
+  const { counts, mesh, names, news, examined = [] } = scene;
   const linked = world.linkedNodes();
   const nodes = mesh.nodes.map((id, row) => {
     const machines = counts.nodes.find(({ node }) => node === id)?.machines;
     const lifecycle = machines?.find(({ machine }) => machine === 'node:cluster');
     const others = machines?.filter(({ machine }) => !isOwn(machine));
+    const kinds = (machines ?? []).flatMap(({ machine, version = null }) => {
+      const kind = kindOf(machine);
+      const highest = counts.machines.find((each) => each.machine === machine)?.version ?? 0;
+      return kind === undefined ? [] : { kind, version, isOlder: (version ?? highest) < highest };
+    });
     return {
       id,
+      release: examined.find((node) => node.id === id)?.release ?? null,
+      kinds,
       name: names.get(id) ?? id,
       metadata: linked.find((node) => node.id === id)?.metadata,
       upSince: lifecycle?.states['cluster.running']?.oldest ?? null,

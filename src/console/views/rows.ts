@@ -1,5 +1,8 @@
 /** Lists the instances that the filters of a place select. */
+
+import type { InternalFilter } from '../../durable/query/filter.ts';
 import type { Chart } from '../../inventory/chart.ts';
+import { hasFinished } from '../../inventory/finished-states.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { hasCause, listIndexed, meaningsOf } from '../../operations/selection.ts';
 import { Refusal } from '../../web/refusal.ts';
@@ -7,10 +10,10 @@ import { Forbidden } from '../access/user.ts';
 import { isOwn } from '../problems/findings.ts';
 import { titleOf } from '../problems/sentences.ts';
 import type { InstanceRow } from '../problems/source.ts';
-import { kindOf, type Place } from '../protocol/place.ts';
+import { allowsAge, kindOf, type Place } from '../protocol/place.ts';
 import type { Row, RowPage } from '../protocol/views.ts';
-import { type Call, PATIENTLY } from './call.ts';
-import { pathOf, pathsById } from './states.ts';
+import { type Call, PATIENTLY, totalOf } from './call.ts';
+import { pathOf, pathsById, shortState } from './states.ts';
 
 const BY_AGE = '@age';
 const BY_KEY = '@key';
@@ -30,13 +33,18 @@ export async function listRows(
   const { machine = '', state, cause, after } = place;
   const status = cause === undefined ? place.status : 'halted';
   const olderThanMs = Number(place.older ?? 0);
-  if (!(olderThanMs >= 0)) throw new Refusal('bad_request');
+  const notBefore = place.since === undefined ? undefined : Number(place.since);
+  const isForEntities = place.prefix ?? place.since ?? place.outdated;
+  if (!(olderThanMs >= 0) || !Number.isSafeInteger(notBefore ?? 0))
+    throw new Refusal('bad_request');
+  if (isForEntities && kindOf(machine) === undefined) throw new Refusal('bad_request');
   const sort = sortOf({ ...place, status });
   // A cursor contains the sort value of its entity.
   if (sort !== BY_AGE && sort !== BY_KEY && call.world.isSecret(sort)) {
     throw new Forbidden(`the values of the sort ${sort} are hidden`);
   }
-  const query = { machine, state, olderThanMs, isHalted: status === 'halted', after, limit };
+  const isHalted = status === 'halted';
+  const query = { machine, state, olderThanMs, notBefore, isHalted, after, limit };
   const { rows, next } =
     sort === BY_AGE
       ? await call.world.source.list(query, PATIENTLY)
@@ -45,25 +53,41 @@ export async function listRows(
   return { rows: matching.map((row) => rowOf(call, chart, row)), next, sort };
 }
 
-/** Only the inventory orders by age, and it filters by neither an index nor another status. */
-function sortOf({ machine, state, status, older, field, sort }: Place): string {
+function sortOf(place: Place): string {
+  const { machine, state, status, older, since, sort } = place;
   if (kindOf(machine) === undefined) return BY_AGE;
-  const allowsAge = field === undefined && (status ?? 'halted') === 'halted';
   // Unfiltered, the oldest entities are those that finished long ago.
-  const wanted = sort ?? (state || status || older ? BY_AGE : BY_KEY);
-  return wanted === BY_AGE && !allowsAge ? BY_KEY : wanted;
+  const wanted = sort ?? (state || status || older || since ? BY_AGE : BY_KEY);
+  return wanted === BY_AGE && !allowsAge(place) ? BY_KEY : wanted;
 }
 
-async function listByIndex({ world }: Call, chart: Chart, place: Place, limit: number) {
-  const { machine = '', state, status, older, field, value = '', sort, descending, after } = place;
-  const filter = {
+/** The filters of a place, as `list` and `count` take them. No entity matches two of `searches`. */
+export function indexFilterOf(call: Call, chart: Chart, place: Place) {
+  const { state, status, older, prefix, since, outdated, field, value = '' } = place;
+  const internal: InternalFilter = {
+    ...(since && { notBefore: Number(since) }),
+    ...(outdated && { versionBelow: totalOf(call, place.machine)?.version ?? 1 }),
+  };
+  const filter: { readonly internal?: InternalFilter } = {
     ...(state && { in: pathOf(pathsById(chart), state) }),
     ...(status && { status }),
     ...(older && { olderThanMs: Number(older) }),
+    ...(prefix && { keyPrefix: prefix }),
+    ...((since || outdated) && { internal }),
+  };
+  const searches = field ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
+  return { searches, filter };
+}
+
+async function listByIndex(call: Call, chart: Chart, place: Place, limit: number) {
+  const { world } = call;
+  const { machine = '', sort, descending, after } = place;
+  const { searches, filter: conditions } = indexFilterOf(call, chart, place);
+  const filter = {
+    ...conditions,
     ...(sort !== BY_KEY && { sort }),
     ...(descending && { descending: true }),
   };
-  const searches = field ? meaningsOf(value).map((each) => ({ [field]: each })) : [{}];
   const handle = await world.handleOf(kindOf(machine) ?? '');
   const page = await listIndexed(handle, { searches, filter, after, limit }, PATIENTLY);
   const rows = page.entities.map(({ value: stored, halted, ...row }): Found => {
@@ -76,13 +100,15 @@ async function listByIndex({ world }: Call, chart: Chart, place: Place, limit: n
 export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): Row {
   const { machine, key, node, state, since, halted } = found;
   const nodeName = node === null ? null : (names.get(node) ?? node);
-  const [root] = chart.states;
-  const isFinished = chart.states.some(
-    ({ type, parent, name }) => type === 'final' && parent === root?.id && name === state,
-  );
+  const isFinished = hasFinished(chart, state);
   const title = titleFor(machine, key, names.get(key) ?? key, nodeName);
   const row = { machine, key, title, node, nodeName, state, since, isFinished, halted };
-  return { ...row, blocker: null, ...(found.isQueued && { isQueued: true }) };
+  return {
+    ...row,
+    shortState: shortState(chart, state),
+    blocker: null,
+    ...(found.isQueued && { isQueued: true }),
+  };
 }
 
 /** A peer is named by both ends of its link. An actor of `spawn` has only a number. */
@@ -96,7 +122,7 @@ function titleFor(machine: string, key: string, name: string, nodeName: string |
 /** Marks the rows that wait for a halted entity. While none is halted, this reads nothing. */
 export function withBlockers(call: Call, rows: readonly Row[]): Promise<readonly Row[]> {
   const { scene, blockers, user } = call;
-  const isAnyHalted = scene.counts.machines.some(({ halted }) => halted > 0);
+  const isAnyHalted = scene.halted.length > 0;
   const marked = rows.map(async (row) => {
     const kind = kindOf(row.machine);
     if (!isAnyHalted || kind === undefined || row.isFinished || row.halted !== null) return row;

@@ -1,10 +1,14 @@
-/** Finds instances by a key, by an id such as `orders/o-17`, or by the value of an index. */
+/** Finds instances by a key or its beginning, by an id such as `orders/o-17`, or by an index. */
+
+import { keyFault } from '../../durable/store/storable.ts';
 import { isCalled, readNumbered } from '../../operations/inventory/ids.ts';
 import { failureOf } from '../access/failure.ts';
 import type { FoundView, MachineTotal } from '../problems/source.ts';
+import { kindOf } from '../protocol/place.ts';
 import type { SearchView } from '../protocol/views.ts';
 import { type Call, chartOf, PATIENTLY, totalOf } from './call.ts';
-import { rowOf, withBlockers } from './rows.ts';
+import { silentNodes, uncountedKinds } from './gaps.ts';
+import { listRows, rowOf, withBlockers } from './rows.ts';
 
 type Groups = SearchView['groups'];
 
@@ -16,13 +20,16 @@ export async function search(call: Call): Promise<SearchView> {
   const searches = call.scene.counts.machines.flatMap((total) =>
     (total.fields ?? []).map((field) => byField(call, total, field, text)),
   );
-  const results = await Promise.allSettled([byKey(call, text), ...searches]);
+  const prefixed = call.scene.counts.machines.map((total) => byPrefix(call, total, text));
+  const results = await Promise.allSettled([byKey(call, text), ...searches, ...prefixed]);
   const failures = results.flatMap((each) =>
     each.status === 'rejected' ? failureOf(each.reason, call.world.hide).error.message : [],
   );
   return {
     groups: results.flatMap((each) => (each.status === 'fulfilled' ? each.value : [])),
-    failures: [...new Set(failures)],
+    failures: [
+      ...new Set([...failures, ...silentNodes(call.scene), ...uncountedKinds(call.scene)]),
+    ],
   };
 }
 
@@ -36,6 +43,29 @@ async function byField(call: Call, total: MachineTotal, field: string, value: st
   const hasMore = page.rows.length > LISTED || page.next !== null;
   const rows = await withBlockers(call, listed);
   return rows.length > 0 ? [{ machine, field, rows, hasMore }] : [];
+}
+
+async function byPrefix(call: Call, total: MachineTotal, text: string): Promise<Groups> {
+  const { machine } = total;
+  const kind = kindOf(machine);
+  if (kind === undefined) return [];
+  // `orders/o-1` may be the beginning of an id, or of a key that has a slash.
+  const prefixes = text.startsWith(`${kind}/`) ? [text.slice(kind.length + 1), text] : [text];
+  const groups = prefixes
+    .filter((prefix) => keyFault(prefix) === null)
+    .map(async (prefix) => {
+      const page = await listRows(
+        call,
+        await chartOf(call, total),
+        { machine, prefix },
+        LISTED + 2,
+      );
+      const longer = page.rows.filter(({ key }) => key !== prefix);
+      const rows = await withBlockers(call, longer.slice(0, LISTED));
+      const hasMore = longer.length > LISTED;
+      return rows.length > 0 ? [{ machine, field: null, prefix, rows, hasMore }] : [];
+    });
+  return (await Promise.all(groups)).flat();
 }
 
 async function byKey(call: Call, text: string): Promise<Groups> {

@@ -1,5 +1,6 @@
 /** The states of a machine, with their names and counts. */
 import type { Chart } from '../../inventory/chart.ts';
+import { leavesIn } from '../../inventory/finished-states.ts';
 import { idsByPath } from '../../inventory/state-values.ts';
 import { isAtLeast } from '../../operations/inventory/totals.ts';
 import { troubleIn } from '../problems/findings.ts';
@@ -17,7 +18,9 @@ export function pathOf(paths: ReadonlyMap<string, string>, id: string): string {
 }
 
 /** Without a chart, whose nodes may not answer, only the states with instances are known. */
-export function summaryOf(total: MachineTotal, chart: Chart | undefined): MachineSummary {
+export function summaryOf(counted: MachineTotal, chart: Chart | undefined): MachineSummary {
+  // Without the store, the nodes count only the entities in memory, which would look like all.
+  const total: MachineTotal = counted.total === null ? { ...counted, states: {} } : counted;
   const paths = pathsById(chart);
   const known = chart?.states.filter(({ type }) => type !== 'history') ?? [];
   const ids = new Set([...known.map(({ id }) => id), ...Object.keys(total.states)]);
@@ -40,6 +43,23 @@ export function summaryOf(total: MachineTotal, chart: Chart | undefined): Machin
       declaredMs,
     };
   });
-  const { machine, halted, running } = total;
-  return { machine, total: total.total ?? running, halted, states };
+  return { machine: total.machine, total: total.total, halted: total.halted, states };
+}
+
+const MAX_REGIONS = 2;
+
+/** Shortens `a.x.open, a.y.done, a.z.open` to `a: x.open, z.open`. */
+export function shortState(chart: Chart, position: string): string {
+  const leaves = leavesIn(chart, position);
+  if (leaves.length === 1) return position;
+  const [first = [], ...others] = leaves.map(({ path }) => path.split('.'));
+  const depth = first.findIndex((name, at) => others.some((names) => names[at] !== name));
+  if (depth < 0) return position;
+  const open = leaves.filter(({ state }) => state?.type !== 'final');
+  const names = (open.length > 0 ? open : leaves).map(({ path }) =>
+    path.split('.').slice(depth).join('.'),
+  );
+  const more = names.length > MAX_REGIONS ? ` +${names.length - MAX_REGIONS}` : '';
+  const outer = depth > 0 ? `${first.slice(0, depth).join('.')}: ` : '';
+  return outer + names.slice(0, MAX_REGIONS).join(', ') + more;
 }

@@ -1,4 +1,6 @@
 /** Reads the state of the whole cluster. Concurrent requests share one reading. */
+
+import { LRUCache } from 'lru-cache';
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { EntityCluster } from '../../durable/entity-types.ts';
 import { type Limits, limits } from '../../durable/limits.ts';
@@ -16,20 +18,29 @@ import type { Around } from '../problems/findings.ts';
 import { Insights } from '../problems/insights.ts';
 import { readMesh, shortNames, withLosses } from '../problems/mesh.ts';
 import type { ClusterCounts, MachineTotal, Source } from '../problems/source.ts';
+import type { RowPage } from '../protocol/views.ts';
+import { LastKnown, WAIT_MS } from './last-known.ts';
 import { visibleError, visibleLimits } from './limits.ts';
+import { StoredCounts } from './stored-counts.ts';
 
 /** `Cluster`, a cluster returned by `createCluster()`, or a guest. */
 export type ConsoleCluster = EntityCluster & ReadCluster;
 
 /** A frozen node must not hold up what the others report. */
-export const QUICKLY = { timeoutMs: 1_500 };
+export const QUICKLY = { timeoutMs: WAIT_MS };
 /** Half of the browser's polling interval. */
 const CACHE = { leastMs: 500, mostMs: 500 };
 /** Listing the limits asks every kind, so a slow listing is kept longer. */
 const LIMITS_CACHE = { leastMs: 500, mostMs: 5_000 };
 
+/** The filters, of all open tabs together, whose results are kept. */
+const MAX_FILTERS = 200;
+
 /** The cluster as one user may see it. */
-export type Scene = Around;
+export interface Scene extends Around {
+  /** All kinds with halted entities. A hidden one may block the user's, and is never named. */
+  readonly halted: readonly Pick<MachineTotal, 'machine' | 'halted'>[];
+}
 
 interface Reading extends Omit<Around, 'limits'> {
   readonly listing: { readonly all?: readonly LimitStatus[]; readonly error?: unknown };
@@ -38,6 +49,7 @@ interface Reading extends Omit<Around, 'limits'> {
 export class World {
   readonly source: Source;
   readonly insights: Insights;
+  readonly stored: StoredCounts;
   readonly clock: Clock;
   readonly #cluster: ConsoleCluster;
   readonly #reader: InventoryReader;
@@ -46,14 +58,20 @@ export class World {
   /** Only grows, so that a node that has left or is frozen still has its secrets hidden. */
   readonly #secretNames = new Set<unknown>();
   #knowsSecrets = false;
+  readonly #matches = new LRUCache<string, LastKnown<number>>({ max: MAX_FILTERS });
+  readonly #scans = new LRUCache<string, CachedResult<RowPage>>({ max: MAX_FILTERS });
 
   constructor(cluster: ConsoleCluster, clock: Clock) {
     const reader = new InventoryReader(cluster);
     this.#cluster = cluster;
     this.#reader = reader;
     this.clock = clock;
+    this.stored = new StoredCounts(reader, clock);
     this.source = {
-      counts: () => reader.counts(QUICKLY),
+      counts: async () => {
+        const { nodes, machines } = await reader.running(QUICKLY);
+        return { nodes, machines: await this.stored.addTo(machines) };
+      },
       chart: (total) => reader.chart(total, QUICKLY),
       list: (query, options) => reader.list(query, options ?? QUICKLY),
       show: (instance) => reader.show(instance, QUICKLY),
@@ -75,12 +93,34 @@ export class World {
     const { listing, ...reading } = await this.#reading.get();
     const all = {
       ...reading,
+      halted: reading.counts.machines.filter(({ halted }) => halted > 0),
       limits: listing.all && visibleLimits(listing.all, user),
       limitsError: listing.error && visibleError(listing.error, user),
     };
     if (user.kinds === undefined) return all;
     const mesh = { nodes: [], rows: [], since: new Map() };
     return { ...all, mesh, news: [], examined: [], counts: restricted(all.counts, user) };
+  }
+
+  /** The last number of matches of a filter. */
+  matches(filter: string): LastKnown<number> {
+    const known = this.#matches.get(filter) ?? new LastKnown<number>(this.clock);
+    this.#matches.set(filter, known);
+    return known;
+  }
+
+  /** A page that no index finds. The longer it takes, the longer it is kept. */
+  scanned(filter: string, read: () => Promise<RowPage>): Promise<RowPage> {
+    const cached = this.#scans.get(filter) ?? new CachedResult(this.clock, read);
+    this.#scans.set(filter, cached);
+    return cached.get();
+  }
+
+  /** After an action, its user expects to see the result. */
+  expire(): void {
+    this.stored.expire();
+    this.#matches.clear();
+    this.#scans.clear();
   }
 
   async handleOf(kind: string): Promise<Handle> {

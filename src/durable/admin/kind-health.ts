@@ -6,9 +6,11 @@ import {
   MAX_MESSAGES,
   type StoredTrouble,
 } from '../../inventory/stored.ts';
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import type { Judge, Signatures } from '../query/signatures.ts';
+import { feedKindOf } from '../record/transition-entry.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { atMost, pause } from '../support/timers.ts';
@@ -30,6 +32,8 @@ const LATE_MESSAGE_MS = 60_000;
 const MAX_ERROR_MESSAGES = 2_000;
 /** Maximum number of causes of halted entities that the health summary lists. */
 const MAX_CAUSES = 20;
+/** Maximum number of keys that are named for a feed whose handler fails. */
+const MAX_HELD_UP_KEYS = 5;
 /**
  * Entities with an old machine version are counted in pages of this many rows. One page blocks
  * SQLite for about 10 ms.
@@ -52,7 +56,7 @@ const VERSION_WAIT_MS = 500;
  */
 const NONE_OLD_MS = 3_600_000;
 
-export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag'>;
+export type KindHealthStore = Pick<StoreSession, 'trouble' | 'versions' | 'feedLag' | 'waiting'>;
 type CountedKind = Pick<EntityKind, 'name' | 'version' | 'feeds'>;
 
 export class KindHealth {
@@ -107,15 +111,28 @@ export class KindHealth {
     const { name: own, feeds } = this.#kind;
     const lags = (await this.#store.feedLag()).filter(({ kind }) => kind === own);
     const names = new Set([...feeds, ...lags.map(({ feed }) => feed)]);
-    return [...names].map((name) => {
+    const all = [...names].map(async (name) => {
       const {
         waiting = 0,
         heldUp = 0,
         oldestMs = 0,
       } = lags.find(({ feed }) => feed === name) ?? {};
       const since = waiting > 0 ? this.#clock.wallNow() - oldestMs : null;
-      return { name, waiting, heldUp, since };
+      const keys = heldUp > 0 && { keys: await this.#heldUpKeys(name) };
+      return { name, waiting, heldUp, since, ...keys };
     });
+    return Promise.all(all);
+  }
+
+  async #heldUpKeys(feed: string): Promise<readonly string[]> {
+    const { keys } = await this.#store.waiting({
+      kind: feedKindOf(this.#kind.name, feed),
+      isParked: true,
+      shards: Array.from({ length: DURABLE.shards }, (_, shard) => shard),
+      after: null,
+      limit: MAX_HELD_UP_KEYS,
+    });
+    return [...new Set(keys.map(({ key }) => key))];
   }
 
   /** The number of records with an earlier machine version; null while it is unknown. */

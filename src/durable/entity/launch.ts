@@ -84,7 +84,11 @@ export function launch(
     observer: host.observer,
     policies: kind.policies,
     wasHalted,
-    resumption: { calls: envelope?.haltedCalls ?? [], repeats: given.repeats },
+    resumption: {
+      calls: envelope?.haltedCalls ?? [],
+      repeats: given.repeats,
+      error: row?.columns.halted,
+    },
     wake,
     delegated,
     answered,

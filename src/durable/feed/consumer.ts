@@ -35,7 +35,8 @@ const RETRY_POLL_MS = 5_000;
 const REPORT_AFTER_MS = 3_000;
 
 export interface ConsumerHost
-  extends Pick<DeliveryHost, 'queue' | 'clock' | 'limitMs' | 'handle' | 'batch' | 'isLocking'> {
+  extends Pick<DeliveryHost, 'queue' | 'clock' | 'limitMs' | 'handle' | 'batch' | 'isLocking'>,
+    Pick<DeliveryHost, 'isSecret' | 'failed'> {
   readonly store: Pick<StoreSession, 'waiting' | 'park' | 'firstSteps' | 'beginFeed'>;
   /** Reports a problem. `key` is null if it concerns the whole feed and not one entity. */
   troubled(key: string | null, error: FeedError): void;

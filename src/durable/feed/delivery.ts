@@ -9,6 +9,8 @@
 import { FeedError } from '../../errors/feeds.ts';
 import { StoreError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
+import { withQuotable } from '../../inventory/quoted-secrets.ts';
+import { type IsSecret, secretsIn } from '../../inventory/redaction.ts';
 import { FEEDS } from '../../limits/transitions.ts';
 import { readEntry } from '../record/transition-entry.ts';
 import type { FeedSession, FeedTransaction, WaitingEntry } from '../store/feed-session.ts';
@@ -43,6 +45,9 @@ export interface DeliveryHost extends Omit<CallHost, 'tooLate'> {
   conflicted(): void;
   /** Called after transitions were rolled back and marked for a retry. */
   parked(): void;
+  readonly isSecret: IsSecret;
+  /** Called for each failure of one transition, unlike `report`, which is rate-limited. */
+  failed(key: string, error: unknown): void;
   /** `key` is null if the error concerns a whole batch. */
   report(key: string | null, error: FeedError): void;
 }
@@ -57,6 +62,8 @@ export class Delivery {
   readonly #host: DeliveryHost;
   #remaining: WaitingEntry[];
   #taken = 0;
+  /** The entries of the latest transaction, whose secrets an error may quote. */
+  readonly #bodies = new Map<WaitingEntry, Uint8Array>();
   /**
    * True if the delivery has ended early, because this consumer needed the lock on the whole feed
    * (see `isExclusive`) and another consumer held it.
@@ -87,6 +94,7 @@ export class Delivery {
     const { store, queue, limitMs } = this.#host;
     const transaction = await store.beginFeed(queue, limitMs);
     const taken: Taken = new Map();
+    this.#bodies.clear();
     try {
       const batch = this.#nextBatch();
       if (batch.length > 1) await this.#fillAtOnce(transaction, taken, batch);
@@ -121,6 +129,7 @@ export class Delivery {
       // earlier and `take` threw, the delivery could continue with the entity's next transition,
       // which would then overtake this one.
       this.#remaining.shift();
+      if (body) this.#bodies.set(step, body);
       const failure = body && (await this.#handle(step, body, transaction));
       if (transaction.hasConflict) return this.#giveWay(step, transaction, taken);
       if (body) taken.set(step, failure);
@@ -159,7 +168,12 @@ export class Delivery {
       // Report the batch too, since a handler may fail only when it gets several entries.
       const { reason, ...rest } = failure;
       const detail = `a batch of ${taken.size} entries, which are now retried one by one`;
-      report(null, new FeedError(queue, reason, { ...rest, detail }));
+      const error = new FeedError(queue, reason, { ...rest, detail });
+      withQuotable(
+        error,
+        [...taken.keys()].flatMap((step) => this.#secretsOf(step)),
+      );
+      report(null, error);
     }
     throw failure?.cause;
   }
@@ -180,6 +194,7 @@ export class Delivery {
       if (body === null) skipped.add(step.key);
       else {
         taken.set(step, null);
+        this.#bodies.set(step, body);
         bodies.push({ key: step.key, body });
         bytes += body.length;
       }
@@ -267,12 +282,29 @@ export class Delivery {
   }
 
   #failed(step: WaitingEntry, { reason, ...rest }: Failure): void {
-    const { queue, limitMs, parked, report } = this.#host;
+    const { queue, limitMs, parked, failed, report } = this.#host;
     parked();
     const attempt = failuresOf(step) + 1;
     if (attempt === 1 && isTransient(rest.cause)) return;
     const detail = `attempt ${attempt}${reason === 'timeout' ? `, ${limitMs} ms` : ''}`;
-    report(step.key, new FeedError(queue, reason, { ...rest, detail }));
+    const error = new FeedError(queue, reason, { ...rest, detail });
+    const secrets = this.#secretsOf(step);
+    withQuotable(error, secrets);
+    // The views name the feed, so what the handler threw says all.
+    failed(step.key, reason === 'threw' ? withQuotable(rest.cause, secrets) : error);
+    report(step.key, error);
+  }
+
+  #secretsOf(step: WaitingEntry): readonly string[] {
+    const body = this.#bodies.get(step);
+    try {
+      // The names of states are no field names.
+      const { from: _from, to: _to, ...data } = fieldsOf(body && readEntry(step.key, body));
+      return secretsIn(data, this.#host.isSecret);
+    } catch {
+      // The handler has not seen an entry that cannot be decoded.
+      return [];
+    }
   }
 
   #skip(key: string): void {

@@ -6,6 +6,8 @@ import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { FeedError } from '../../errors/feeds.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
+import type { Inventory } from '../../inventory/inventory.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
 import { FEEDS } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
@@ -138,6 +140,7 @@ export interface FeedsHost {
   readonly clock: Clock;
   /** True if an open transaction blocks all other writes to the store, as in SQLite. */
   readonly isLocking: boolean;
+  readonly inventory?: Pick<Inventory, 'feedFailed' | 'isSecret'> | null | undefined;
   troubled(entity: string, error: unknown): void;
 }
 
@@ -187,9 +190,10 @@ export class StoreFeeds {
    * handler's kind.
    */
   adjust(): void {
-    const { troubled, ...host } = this.#host;
+    const { troubled, inventory, ...host } = this.#host;
     for (const { name, feeds } of this.#kinds.values()) {
-      for (const queue of feeds.map((feed) => feedKindOf(name, feed))) {
+      for (const feed of feeds) {
+        const queue = feedKindOf(name, feed);
         const wanted = this.#feeds.wanted.get(queue);
         if (wanted === undefined || this.#consumers.has(queue)) continue;
         const { handle, batch, timeoutMs } = wanted;
@@ -199,6 +203,11 @@ export class StoreFeeds {
           handle,
           batch,
           limitMs: host.isLocking ? Math.min(timeoutMs, FEEDS.lockingHandlerMs) : timeoutMs,
+          isSecret: inventory?.isSecret ?? isSecretName,
+          failed: (key, error) => {
+            const retryAt = host.clock.wallNow() + FEEDS.lastRetryMs;
+            inventory?.feedFailed(`entity:${name}`, key, { feed, error, retryAt });
+          },
           troubled: (key, error) => troubled(key === null ? name : `${name}/${key}`, error),
         });
         this.#consumers.set(queue, consumer);

@@ -17,8 +17,8 @@ import { isAtLeast, type MachineTotal, unservedOf } from '../inventory/totals.ts
 /** `machine` is the name in the inventory, such as `entity:orders`. */
 export type MachineFinding = { readonly machine: string } & (
   | ({ readonly type: 'unserved' } & Unserved)
-  /** The store has not answered, so the kind's other findings are unknown. */
-  | { readonly type: 'uncounted' }
+  /** The store does not answer, so the other findings are unknown, or those of `countedAt`. */
+  | { readonly type: 'uncounted'; readonly countedAt: number | null }
   | {
       readonly type: 'halted' | 'unreadable';
       readonly count: number;
@@ -44,11 +44,11 @@ export type MachineFinding = { readonly machine: string } & (
       /** When the oldest instance entered the state. */
       readonly since: number;
     }
-  | ({ readonly type: 'feed' } & FeedLag)
+  | ({ readonly type: 'feed' } & FeedStatus)
   | { readonly type: 'long_states' | 'old_versions'; readonly count: number }
 );
 
-/** Machine by machine, and of each the worst first. `unserved`: what the caller has read in a store. */
+/** By machine, and of each the worst first. `unserved`: what the caller has read in a store. */
 export function machineFindingsIn(
   machines: readonly MachineTotal[],
   now: number,
@@ -64,14 +64,16 @@ export function machineFindingsIn(
 
 /** The findings of one machine, without the unserved kinds that its store also has. */
 export function ownFindingsOf(total: MachineTotal, now: number): readonly MachineFinding[] {
-  const { machine, trouble, failing = [] } = total;
+  const { machine, trouble, failing = [], countedAt = null } = total;
   // Nodes of earlier releases report only how many are halted.
   const { halted = total.halted, unreadable = 0, causes = [], deadLetters = 0 } = trouble ?? {};
-  const { late = 0, lateSince = null, oldVersions = null, feeds = [] } = trouble ?? {};
+  const { late = 0, lateSince = null, oldVersions = null } = trouble ?? {};
   const causesOf = (isUnreadable: boolean) =>
     causes.filter((cause) => cause.isUnreadable === isUnreadable);
   const all: readonly MachineFinding[] = [
-    ...(total.total === null ? [{ type: 'uncounted', machine } as const] : []),
+    ...(total.total === null || countedAt !== null
+      ? [{ type: 'uncounted', machine, countedAt } as const]
+      : []),
     ...(trouble?.shortenings ?? []).map(
       (each) => ({ type: 'retention', machine, ...each }) as const,
     ),
@@ -81,7 +83,7 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
     ...failing.map((step) => ({ type: 'failed_attempts', machine, ...step }) as const),
     { type: 'late', machine, count: late, isAtLeast: late >= MAX_MESSAGES, since: lateSince },
     ...stuckIn(total),
-    ...feeds
+    ...feedsOf(total)
       .filter((feed) => isLagging(feed, now))
       .map((feed) => ({ type: 'feed', machine, ...feed }) as const),
     { type: 'long_states', machine, count: total.states[LONG_STATE]?.count ?? 0 },
@@ -93,6 +95,19 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
 /** Entities with an old version or a long state work as they should. */
 export function isFault(type: MachineFinding['type']): boolean {
   return type !== 'old_versions' && type !== 'long_states';
+}
+
+export interface FeedStatus extends FeedLag {
+  /** While the handler fails: its latest error, if a running node has seen one. */
+  readonly failure: Pick<FailingStep, 'at' | 'key' | 'error'> | null;
+}
+
+export function feedsOf({ trouble, failingFeeds = [] }: MachineTotal): readonly FeedStatus[] {
+  return (trouble?.feeds ?? []).map((feed) => {
+    const latest = feed.heldUp > 0 && failingFeeds.find(({ step }) => step === feed.name);
+    const failure = latest ? { at: latest.at, key: latest.key, error: latest.error } : null;
+    return { ...feed, failure };
+  });
 }
 
 /** A feed is a finding as soon as its handler fails, as a step is. */

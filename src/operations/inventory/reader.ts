@@ -41,7 +41,11 @@ export interface ClusterNews extends NewsItem {
 const UNREACHED = 'there is no connection to the node';
 
 /** A missing field does not limit the list. */
-export type InstanceQuery = { readonly machine: string } & {
+export type InstanceQuery = {
+  readonly machine: string;
+  /** Only entities that have entered their state at this time or later. Not for actors. */
+  readonly notBefore?: number | undefined;
+} & {
   readonly [Field in keyof InstanceFilter]?: NonNullable<InstanceFilter[Field]> | undefined;
 };
 
@@ -78,7 +82,9 @@ export class InventoryReader {
   async counts(options?: AskOptions): Promise<ClusterCounts> {
     const { nodes, machines } = await this.running(options);
     const all = machines.map(async (total) =>
-      isStored(total.machine) ? withStored(total, await this.#stored(total, options)) : total,
+      isStored(total.machine)
+        ? withStored(total, await this.stored(total, options).catch(() => null))
+        : total,
     );
     return { nodes, machines: await Promise.all(all) };
   }
@@ -107,10 +113,9 @@ export class InventoryReader {
     }
   }
 
-  async #stored(total: MachineTotal, options?: AskOptions): Promise<StoredTotals | null> {
-    const request: ServiceAsk = ['inventory.totals', total.machine];
-    const answered = await this.#first(request, total.nodes, options).catch(() => null);
-    if (answered === null) return null;
+  /** What the store of a kind has. Rejects when none of the kind's nodes gets its answer. */
+  async stored(total: MachineTotal, options?: AskOptions): Promise<StoredTotals> {
+    const answered = await this.#first(['inventory.totals', total.machine], total.nodes, options);
     const [now, totals] = readTotals(answered.answer);
     return totalsLater(totals, this.#times.offsetOf(answered.nodeId, now));
   }
@@ -135,7 +140,7 @@ export class InventoryReader {
    * `counts` before, so that a state is looked up in the highest version of its kind.
    */
   async list(
-    { machine, state, olderThanMs, text, isHalted, after, limit }: InstanceQuery,
+    { machine, state, olderThanMs, text, isHalted, notBefore, after, limit }: InstanceQuery,
     options?: AskOptions,
   ): Promise<InstancePage> {
     const cursors = readCursors(after);
@@ -160,7 +165,9 @@ export class InventoryReader {
       const able = (await this.#reach.nodes()).flatMap(({ nodeId }) =>
         outdated.includes(nodeId) ? [] : [nodeId],
       );
-      const request = requestFrom(cursors?.get('') ?? null);
+      // A cursor is a time and a key in every release, so older nodes apply `notBefore`, too.
+      const start = notBefore === undefined ? null : JSON.stringify([notBefore, '']);
+      const request = requestFrom(cursors?.get('') ?? start);
       const { nodeId, answer } = await this.#first(request, able, options);
       return onePage([read('', nodeId, answer)], cursors, most);
     }

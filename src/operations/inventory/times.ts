@@ -1,4 +1,5 @@
 /** Times of other nodes, by the clock of this process. */
+import type { FailingStep } from '../../inventory/failing-steps.ts';
 import type { InstanceRow } from '../../inventory/instances.ts';
 import type { MachineCounts } from '../../inventory/inventory.ts';
 import type { StoredTotals, StoredTrouble } from '../../inventory/stored.ts';
@@ -40,10 +41,14 @@ function statesLater<T extends { readonly oldest: number }>(
 }
 
 export function countsLater(counts: MachineCounts, offset: number): MachineCounts {
-  const failing = counts.failing?.map((each) => {
-    return { ...each, since: each.since + offset, at: each.at + offset };
+  const later = (each: FailingStep) => ({
+    ...each,
+    since: each.since + offset,
+    at: each.at + offset,
   });
-  return { ...counts, states: statesLater(counts.states, offset), ...(failing && { failing }) };
+  const [failing, failingFeeds] = [counts.failing?.map(later), counts.failingFeeds?.map(later)];
+  const states = statesLater(counts.states, offset);
+  return { ...counts, states, ...(failing && { failing }), ...(failingFeeds && { failingFeeds }) };
 }
 
 export function totalsLater(totals: StoredTotals, offset: number): StoredTotals {

@@ -35,6 +35,8 @@ export interface MachineTotal extends MachineCounts {
   readonly states: Readonly<
     Record<string, StateCounts & Pick<StoredState, 'isStuckCut' | 'isCapped'>>
   >;
+  /** Set if the store has not answered for a while: its counts are those of this time. */
+  readonly countedAt?: number | undefined;
   /** Entities that stand still: halted or unreadable. */
   readonly halted: number;
   /** Only of entities, and only with an answer of their store through a node of this release. */
@@ -76,7 +78,11 @@ export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] 
   const totals = new Map<string, MachineTotal>();
   for (const { node, counts } of newestFirst(nodes)) {
     const present = totals.get(counts.machine);
-    const sum = present ? sumOf(present, counts) : counts;
+    const states = Object.entries(counts.states).map(([id, state]) => {
+      return [id, { ...state, stuck: declaredStuck(state) }];
+    });
+    const own = { ...counts, states: Object.fromEntries(states) };
+    const sum = present ? sumOf(present, own) : own;
     const all = [...(present?.nodes ?? []), node];
     totals.set(counts.machine, { ...sum, ...NOT_STORED, total: sum.running, nodes: all });
   }
@@ -102,7 +108,7 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
   if (stored === null) return { ...machine, total: null };
   const states = Object.entries(stored.states).map(([id, state]) => {
     const awake = machine.states[id];
-    const stuck = Math.max(state.stuck, awake?.stuck ?? 0);
+    const stuck = declaredStuck(state);
     return [id, { ...state, stuck, usualMs: awake?.usualMs ?? state.usualMs ?? null }];
   });
   const { total, halted, shards, trouble, fields, sorts } = stored;
@@ -117,11 +123,18 @@ export function withStored(machine: MachineTotal, stored: StoredTotals | null): 
   };
 }
 
+/** Nodes up to 0.3.0 also count the instances that stay longer than usual, which is a guess. */
+function declaredStuck({ stuck, declaredMs }: Pick<StateCounts, 'stuck' | 'declaredMs'>): number {
+  return declaredMs === undefined ? 0 : stuck;
+}
+
 function sumOf(total: MachineCounts, counts: MachineCounts): MachineCounts {
   const failing = mergedFailing([...(total.failing ?? []), ...(counts.failing ?? [])]);
+  const ofFeeds = mergedFailing([...(total.failingFeeds ?? []), ...(counts.failingFeeds ?? [])]);
   return {
     ...total,
     ...(failing.length > 0 && { failing }),
+    ...(ofFeeds.length > 0 && { failingFeeds: ofFeeds }),
     running: total.running + counts.running,
     ended: total.ended + counts.ended,
     states: joined(total.states, counts.states, statesTogether),

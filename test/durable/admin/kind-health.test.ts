@@ -220,7 +220,7 @@ test('a long wait for a slot is reported, though an earlier one ends and later o
   expect(clock.pending).toBe(0);
 });
 
-test('a scheduled wait is not stuck, but an unscheduled wait and hanging work are', {
+test('without a declared time nothing is stuck, however unusual its stay', {
   tags: 'slow',
 }, async () => {
   const site = await shop();
@@ -232,8 +232,8 @@ test('a scheduled wait is not stuck, but an unscheduled wait and hanging work ar
   await site.sim.advance(20_000);
   expect((await readerOf(site).total())?.states).toMatchObject({
     'order.waiting': { count: 1, stuck: 0 },
-    'order.idle': { count: 2, stuck: 1 },
-    'order.calling': { count: 1, stuck: 1 },
+    'order.idle': { count: 2, stuck: 0 },
+    'order.calling': { count: 1, stuck: 0 },
   });
 });
 

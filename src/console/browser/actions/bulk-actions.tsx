@@ -3,7 +3,7 @@ import { useState } from 'preact/hooks';
 import type { Place } from '../../protocol/place.ts';
 import type { Letter } from '../../protocol/views.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
-import { span, titleOf } from '../parts/words.ts';
+import { day, span, timeOfDay, titleOf } from '../parts/words.ts';
 import { BulkDialog } from './bulk-dialog.tsx';
 import {
   EventFields,
@@ -17,11 +17,25 @@ import {
 const ENTITIES = ['entity', 'entities'] as const;
 
 function Selection({ place }: { place: Place }) {
-  const { machine = '', state, status, cause, older, field, value } = place;
+  const {
+    machine = '',
+    state,
+    status,
+    cause,
+    older,
+    field,
+    value,
+    prefix,
+    since,
+    outdated,
+  } = place;
   const conditions = [
     status && `with the status ${status}`,
     state && `in ${state}`,
     older && `in their state for ${span(Number(older))} or more`,
+    prefix && `whose key begins with “${prefix}”`,
+    since && `whose state has changed since ${day(Number(since))}, ${timeOfDay(Number(since))}`,
+    outdated && 'of an older version',
     field && value && `whose ${field} is ${value}`,
     cause && `whose error contains “${cause}”`,
   ].filter(Boolean);
@@ -68,11 +82,12 @@ export function SendAllDialog({ place }: { place: Place }) {
 export function ForgetAllDialog({ place }: { place: Place }) {
   return (
     <BulkDialog
-      verb="Forget"
+      verb="Delete"
       nouns={ENTITIES}
       place={place}
       routes={['keys', 'forget-many']}
       options={forgetOptions}
+      warnsOfUnfinished
       isDestructive
     >
       <Selection place={place} />

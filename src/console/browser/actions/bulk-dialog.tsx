@@ -27,6 +27,8 @@ interface Props {
   /** Starts with the last batch: dead letters are listed newest first, and resent oldest first. */
   isReversed?: boolean;
   isDestructive?: boolean;
+  /** Says how many of the entities have not finished. */
+  warnsOfUnfinished?: boolean;
   /** Shown with the result, if an action that is done can still fail later. */
   afterwards?: string | false;
   options?(fields: (name: string) => string): object;
@@ -62,6 +64,7 @@ export function BulkDialog(props: Props) {
   }
 
   const all = counted(total, ...nouns);
+  const unfinished = batches.reduce((sum, batch) => sum + (batch.unfinished ?? 0), 0);
   const isFinished = run.current?.left.length === 0;
   const action = result ? 'Continue' : isCounted ? `${verb} ${all}` : verb;
   return (
@@ -74,6 +77,13 @@ export function BulkDialog(props: Props) {
       submit={submit}
     >
       {result ? <Progress result={result} total={total} /> : props.children}
+      {props.warnsOfUnfinished && isCounted && !result && total > 0 && (
+        <p class={unfinished > 0 ? 'callout alarm' : 'soft'}>
+          {unfinished > 0
+            ? `${number(unfinished)} of them ${unfinished === 1 ? 'is' : 'are'} unfinished, and will never finish.`
+            : 'All of them have finished.'}
+        </p>
+      )}
       {isFinished && props.afterwards && <p class="soft">{props.afterwards}</p>}
       <p role="status" class={failure ? 'callout alarm' : 'soft'}>
         {failure ?? (isCounted ? total === 0 && 'Nothing matches.' : `Counting: ${all} so far …`)}
@@ -91,6 +101,12 @@ function useBatches({ place, routes, batches: given }: Props, isOpen: { current:
       const found: Batch[] = [];
       for (let after: string | undefined; isOpen.current; ) {
         const batch = await get<Batch>(routes[0], { ...place, after });
+        // During a deploy, a process of an older release may answer, and ignore the newer filters.
+        if (routes[0] === 'keys' && batch.unfinished === undefined) {
+          throw new Error(
+            'A process of an older release has answered. Try again after the deploy.',
+          );
+        }
         found.push(batch);
         if (totalOf(found) > MAX_SELECTED) {
           throw new Error(`More than ${number(MAX_SELECTED)} match. Narrow the filter.`);

@@ -140,8 +140,8 @@ export function ForgetDialog({ entity }: { entity: Entity }) {
   const report = `${idOf(entity)} is deleted.`;
   return (
     <Dialog
-      title={`Forget ${idOf(entity)}`}
-      action="Forget"
+      title={`Delete ${idOf(entity)}`}
+      action="Delete"
       isDestructive
       submit={(fields) => act('forget', entity, forgetOptions(fields), report)}
     >

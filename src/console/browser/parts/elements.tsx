@@ -1,6 +1,6 @@
 /** The small elements from which all views are built. */
 import type { ComponentChildren } from 'preact';
-import type { Link, Sender } from '../../protocol/views.ts';
+import type { Link, Sender, WithGaps } from '../../protocol/views.ts';
 import { entityAt, href } from './navigation.ts';
 import { now } from './platform.ts';
 import { day, span, timeOfDay } from './words.ts';
@@ -96,6 +96,28 @@ export function Empty({ icon, title, children }: EmptyProps) {
       <strong>{title}</strong>
       {children && <p>{children}</p>}
     </div>
+  );
+}
+
+/** Says why the lists of a view may lack something. */
+export function Gaps({ failures }: WithGaps) {
+  return (
+    <>
+      {failures.map((failure) => (
+        <p key={failure} class="callout warn">
+          This view may be incomplete: {failure}
+        </p>
+      ))}
+    </>
+  );
+}
+
+/** In place of "there is nothing", while that is not known. */
+export function Unknown({ what }: { what: string }) {
+  return (
+    <Empty icon="alert" title={`The ${what} are not known`}>
+      The console asks again every second.
+    </Empty>
   );
 }
 

@@ -69,12 +69,13 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
       <thead>
         <tr>
           <th>Node</th>
+          <th>Release</th>
           <th class="numeric">In memory</th>
           <th class="numeric">Up for</th>
         </tr>
       </thead>
       <tbody>
-        {nodes.map(({ id, metadata = {}, upSince, instances }) => (
+        {nodes.map(({ id, metadata = {}, upSince, instances, release, kinds }) => (
           <tr key={id}>
             <td>
               <a class="link" href={href({ machine: 'node:cluster', node: id })}>
@@ -84,7 +85,18 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
               {Object.entries(metadata).map(([name, value]) => (
                 <small key={name} class="metadata soft">{`${name}: ${value}`}</small>
               ))}
+              <ul class="served" aria-label={`Kinds of ${id}`}>
+                {kinds.map(({ kind, version, isOlder }) => {
+                  const text = version === null ? kind : `${kind} v${version}`;
+                  return (
+                    <li key={kind}>
+                      {isOlder ? <Badge tone="warn">{`${text}, older`}</Badge> : text}
+                    </li>
+                  );
+                })}
+              </ul>
             </td>
+            <td>{release ?? '–'}</td>
             <td class="numeric">{instances === null ? '–' : number(instances)}</td>
             <td class="numeric">{upSince === null ? '–' : <Age since={upSince} />}</td>
           </tr>

@@ -1,15 +1,28 @@
 /** The feeds of all kinds, with their lag. */
 import type { FeedsView } from '../../protocol/views.ts';
-import { Age, Badge, Empty, Heading, Scroller } from '../parts/elements.tsx';
+import {
+  Age,
+  Badge,
+  Card,
+  Empty,
+  EntityLink,
+  Gaps,
+  Heading,
+  Scroller,
+  Unknown,
+} from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { counted, number, titleOf } from '../parts/words.ts';
 
-export function FeedsPage({ view: { feeds } }: { view: FeedsView }) {
+export function FeedsPage({ view: { feeds, failures } }: { view: FeedsView }) {
   return (
     <>
       <Heading title="Feeds">Transitions that wait for the handlers of feeds.</Heading>
+      <Gaps failures={failures} />
       <div class="card">
-        {feeds.length === 0 ? (
+        {feeds.length === 0 && failures.length > 0 ? (
+          <Unknown what="feeds" />
+        ) : feeds.length === 0 ? (
           <Empty icon="feed" title="No feeds">
             A kind declares them with <code>feeds</code> in <code>defineKind</code>.
           </Empty>
@@ -34,7 +47,42 @@ export function FeedsPage({ view: { feeds } }: { view: FeedsView }) {
           </Scroller>
         )}
       </div>
+      {feeds
+        .filter(({ heldUp }) => heldUp > 0)
+        .map((feed) => (
+          <FailingFeed key={`${feed.machine} ${feed.name}`} {...feed} />
+        ))}
     </>
+  );
+}
+
+function FailingFeed({ machine, name, heldUp, keys = [], failure }: FeedsView['feeds'][number]) {
+  const kind = titleOf(machine);
+  return (
+    <Card title={`The feed ${name} of ${kind} fails`} class="failing-feed">
+      {failure ? (
+        <p>
+          <bdi class="error">{failure.error}</bdi>
+          <small>
+            The latest error, <Age since={failure.at} /> ago, for{' '}
+            <EntityLink link={{ kind, key: failure.key }} />
+          </small>
+        </p>
+      ) : (
+        <p class="soft">No node has reported its error. The nodes that consume the feed log it.</p>
+      )}
+      {keys.length > 0 && (
+        <ul aria-label="Entities that are held up">
+          <li class="soft">Held up:</li>
+          {keys.map((key) => (
+            <li key={key}>
+              <EntityLink link={{ kind, key }} />
+            </li>
+          ))}
+          {heldUp > keys.length && <li class="soft">and {number(heldUp - keys.length)} more</li>}
+        </ul>
+      )}
+    </Card>
   );
 }
 

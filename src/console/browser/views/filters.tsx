@@ -1,6 +1,6 @@
 /** The filters and the order of a machine's table. They are part of the address. */
 import { useState } from 'preact/hooks';
-import { kindOf, type Place } from '../../protocol/place.ts';
+import { allowsAge, kindOf, type Place } from '../../protocol/place.ts';
 import type { MachineView } from '../../protocol/views.ts';
 import { go, href } from '../parts/navigation.ts';
 import { span } from '../parts/words.ts';
@@ -59,6 +59,7 @@ export function Filters({ view, place }: { view: MachineView; place: Place }) {
           }
         />
       )}
+      {isStored && <KeyAndTime place={place} choose={(changes) => go(changed(changes))} />}
       {view.fields.length > 0 && (
         <form
           key={`${place.field} ${place.value}`}
@@ -93,6 +94,17 @@ export function Filters({ view, place }: { view: MachineView; place: Place }) {
           </button>
         </form>
       )}
+      {place.outdated && (
+        <p class="chip plain">
+          <span>Stored with an older version</span>
+          <a
+            href={href(changed({ outdated: undefined }))}
+            aria-label="Remove the filter by version"
+          >
+            ×
+          </a>
+        </p>
+      )}
       {place.cause && (
         <p class="chip">
           <span title={place.cause}>Error: {place.cause}</span>
@@ -105,10 +117,51 @@ export function Filters({ view, place }: { view: MachineView; place: Place }) {
   );
 }
 
-function ordersOf({ sorts }: MachineView, { field, status = 'halted' }: Place): readonly Choice[] {
-  const usable = sorts.filter(({ within }) => within === null || within === field);
-  // The store orders by age only without an index and for these statuses.
-  const byAge: readonly Choice[] = !field && status === 'halted' ? [['+@age', 'Oldest first']] : [];
+/** The value of a `datetime-local` input, which has no time zone. */
+function localTime(since: string | undefined): string {
+  const date = new Date(Number(since));
+  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  return Number.isNaN(local.getTime()) ? '' : local.toISOString().slice(0, 16);
+}
+
+function KeyAndTime({ place, choose }: { place: Place; choose(changes: Place): void }) {
+  return (
+    <form
+      key={`${place.prefix} ${place.since}`}
+      class="where labelled"
+      onSubmit={(event) => {
+        event.preventDefault();
+        const data = new FormData(event.currentTarget);
+        const since = new Date(String(data.get('since'))).getTime();
+        choose({
+          prefix: String(data.get('prefix')),
+          since: Number.isNaN(since) ? '' : `${since}`,
+        });
+      }}
+    >
+      <label>
+        Key begins with
+        <input
+          name="prefix"
+          defaultValue={place.prefix ?? ''}
+          autocomplete="off"
+          spellcheck={false}
+        />
+      </label>
+      <label>
+        State changed since
+        <input name="since" type="datetime-local" defaultValue={localTime(place.since)} />
+      </label>
+      <button type="submit" class="button">
+        Apply
+      </button>
+    </form>
+  );
+}
+
+function ordersOf({ sorts }: MachineView, place: Place): readonly Choice[] {
+  const usable = sorts.filter(({ within }) => within === null || within === place.field);
+  const byAge: readonly Choice[] = allowsAge(place) ? [['+@age', 'Oldest first']] : [];
   return [
     ...byAge,
     ...['@key', ...usable.map(({ name }) => name)].flatMap((name): Choice[] => [

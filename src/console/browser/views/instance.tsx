@@ -1,4 +1,5 @@
 /** One entity or actor: why it waits, its path on the chart, its timeline and its context. */
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { kindOf } from '../../protocol/place.ts';
 import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
@@ -43,7 +44,8 @@ export function InstancePage({ view }: { view: InstanceView }) {
         actions={entity && <Actions view={view} entity={entity} />}
       >
         <span>
-          <b>{view.state}</b> {status === 'done' ? 'reached' : 'for'} <Age since={view.since} />
+          <b title={view.state}>{view.shortState}</b> {status === 'done' ? 'reached' : 'for'}{' '}
+          <Age since={view.since} />
           {status === 'done' && ' ago'}
           {view.expectedMs !== null && `, expected within ${duration(view.expectedMs)}`}
         </span>
@@ -56,6 +58,7 @@ export function InstancePage({ view }: { view: InstanceView }) {
         {view.node && <span>on {view.node}</span>}
       </Heading>
       <Verdict view={view} entity={entity} />
+      {view.holder !== null && <Remark>Held: {view.holder}.</Remark>}
       <div class="columns instance">
         <Card title="Path" class="chart" aside={<Legend isOpen={status === 'active'} />}>
           <PathChart
@@ -104,7 +107,7 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
         </ActionButton>
       )}
       <ActionButton right="forget" look="danger" dialog={<ForgetDialog entity={entity} />}>
-        Forget
+        Delete
       </ActionButton>
     </>
   );
@@ -115,6 +118,9 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
   const { halted, blocker, status } = view;
   const cause = halted === null ? blocker : entity && { ...entity, error: halted };
   if (!cause) return null;
+  if (cause.kind === null) {
+    return <Remark>Waiting for a halted entity that you may not see.</Remark>;
+  }
   return (
     <div class={`verdict ${halted === null ? 'warn' : 'alarm'}`}>
       <Icon name="alert" />
@@ -139,6 +145,15 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
           Retry
         </ActionButton>
       )}
+    </div>
+  );
+}
+
+function Remark({ children }: { children: ComponentChildren }) {
+  return (
+    <div class="verdict warn">
+      <Icon name="alert" />
+      <p>{children}</p>
     </div>
   );
 }

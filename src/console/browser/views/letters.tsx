@@ -3,20 +3,31 @@ import type { Place } from '../../protocol/place.ts';
 import type { Letter, LettersView } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { LettersDialog } from '../actions/bulk-actions.tsx';
-import { Age, Badge, By, Card, Empty, EntityLink, Heading } from '../parts/elements.tsx';
+import {
+  Age,
+  Badge,
+  By,
+  Card,
+  Empty,
+  EntityLink,
+  Gaps,
+  Heading,
+  Unknown,
+} from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { Tree } from '../parts/tree.tsx';
 import { number, titleOf } from '../parts/words.ts';
 import { Pager } from './pager.tsx';
 
 export function LettersPage({ view, place }: { view: LettersView; place: Place }) {
-  const { kinds, machine, letters, next } = view;
+  const { kinds, machine, letters, next, failures } = view;
   return (
     <>
       <Heading title="Dead letters">
         Messages that an entity has refused. Resend those that should still run, and discard the
         others.
       </Heading>
+      <Gaps failures={failures} />
       {kinds.length > 1 && (
         <div class="segments">
           {kinds.map((kind) => (
@@ -32,7 +43,11 @@ export function LettersPage({ view, place }: { view: LettersView; place: Place }
       )}
       {machine === null || (letters.length === 0 && !place.after) ? (
         <div class="card">
-          <Empty icon="check" title="No dead letters" />
+          {machine === null && failures.length > 0 ? (
+            <Unknown what="dead letters" />
+          ) : (
+            <Empty icon="check" title="No dead letters" />
+          )}
         </div>
       ) : (
         <Card title={titleOf(machine)} aside={<Buttons machine={machine} />}>

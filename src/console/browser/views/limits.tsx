@@ -2,17 +2,20 @@
 import type { LimitRow, LimitsView } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { PauseDialog, ResumeDialog } from '../actions/limit-dialogs.tsx';
-import { Badge, By, Empty, Heading, Scroller } from '../parts/elements.tsx';
+import { Badge, By, Empty, Gaps, Heading, Scroller, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { now } from '../parts/platform.ts';
 import { duration, number, span } from '../parts/words.ts';
 
-export function LimitsPage({ view: { limits } }: { view: LimitsView }) {
+export function LimitsPage({ view: { limits, failures } }: { view: LimitsView }) {
   return (
     <>
       <Heading title="Limits">Steps that run under a limit, or wait for its permits.</Heading>
+      <Gaps failures={failures} />
       <div class="card">
-        {limits.length === 0 ? (
+        {limits.length === 0 && failures.length > 0 ? (
+          <Unknown what="limits" />
+        ) : limits.length === 0 ? (
           <Empty icon="limit" title="No limits">
             A step declares one with its option <code>limit</code>.
           </Empty>

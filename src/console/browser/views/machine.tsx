@@ -4,7 +4,7 @@ import type { Insight, MachineView, StateTotal } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import { ForgetAllDialog, RetryAllDialog, SendAllDialog } from '../actions/bulk-actions.tsx';
 import { CountsChart } from '../chart/counts-chart.tsx';
-import { Age, Card, Empty, Heading } from '../parts/elements.tsx';
+import { Age, Card, Empty, Gaps, Heading, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { counted, duration, number, titleOf } from '../parts/words.ts';
 import { Filters } from './filters.tsx';
@@ -13,12 +13,17 @@ import { Problems } from './problems.tsx';
 import { Rows } from './rows.tsx';
 
 export function MachinePage({ view, place }: { view: MachineView; place: Place }) {
-  const { machine, total, nodes, halted, oldVersions, page } = view;
+  const { machine, total, nodes, halted, oldVersions, versions, page } = view;
   const isStored = kindOf(machine) !== undefined;
   const [, owner] = /^(entity:[^/]+)\//.exec(machine) ?? [];
   const state = view.states.find(({ id }) => id === place.state);
   const above = view.states.some(({ isCapped }) => isCapped) ? 'More than ' : '';
-  const size = isStored ? above + counted(total, 'entity', 'entities') : `${number(total)} running`;
+  const size =
+    total === null
+      ? 'An unknown number of entities'
+      : isStored
+        ? above + counted(total, 'entity', 'entities')
+        : `${number(total)} running`;
   return (
     <>
       <Heading
@@ -26,8 +31,23 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
         above={machine.startsWith('node:') && <a href={href({ view: 'cluster' })}>Cluster</a>}
       >
         <span>{`${size} on ${counted(nodes, 'node')}`}</span>
-        {halted > 0 && <span>{`${number(halted)} halted`}</span>}
-        {oldVersions > 0 && <span>{`${number(oldVersions)} of an older version`}</span>}
+        {halted > 0 && (
+          <a
+            class="link"
+            href={href({ machine, status: 'halted' })}
+          >{`${number(halted)} halted`}</a>
+        )}
+        {versions.map(({ version, nodes: names }) => (
+          <span key={version}>
+            {`version ${version}${versions.length > 1 ? ` on ${names.join(', ')}` : ''}`}
+          </span>
+        ))}
+        {oldVersions !== null && oldVersions > 0 && (
+          <a
+            class="link"
+            href={href({ machine, outdated: '1' })}
+          >{`${number(oldVersions)} of an older version`}</a>
+        )}
       </Heading>
       {owner && (
         <p class="callout">
@@ -40,7 +60,8 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
         </p>
       )}
       <Problems problems={view.problems} />
-      <div class="columns">
+      <Gaps failures={view.failures} />
+      <div class="columns listing">
         <Card
           title="Chart"
           class="chart"
@@ -67,9 +88,9 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
 
 function BulkButtons({ view, place }: { view: MachineView; place: Place }) {
   const filter = { ...place, after: undefined, sort: undefined, descending: undefined };
-  const { state, status, older, value } = place;
+  const { state, status, older, value, prefix, since, outdated } = place;
   // As with the commands, only a filter selects many: one click must not reach a whole kind.
-  if (!(state || status || older || value)) return null;
+  if (!(state || status || older || value || prefix || since || outdated)) return null;
   return (
     <div class="buttons">
       {view.halted > 0 && (status ?? 'halted') === 'halted' && (
@@ -83,13 +104,13 @@ function BulkButtons({ view, place }: { view: MachineView; place: Place }) {
         </ActionButton>
       )}
       <ActionButton right="forget" look="small danger" dialog={<ForgetAllDialog place={filter} />}>
-        Forget all
+        Delete all
       </ActionButton>
     </div>
   );
 }
 
-function Table({ view: { page }, place }: { view: MachineView; place: Place }) {
+function Table({ view: { page, matches, failures }, place }: { view: MachineView; place: Place }) {
   if ('failure' in page) {
     return (
       <Empty icon="alert" title="The list cannot be read">
@@ -97,10 +118,21 @@ function Table({ view: { page }, place }: { view: MachineView; place: Place }) {
       </Empty>
     );
   }
-  const none = page.next === null ? 'Nothing matches' : 'No match on this page';
+  const none = page.next === null && !place.after ? 'Nothing matches' : 'No match on this page';
+  const { count = 0, isAtLeast = false } = matches ?? {};
+  const sum = `${isAtLeast || failures.length > 0 ? 'At least ' : ''}${counted(count, 'match', 'matches')}`;
   return (
     <>
-      {page.rows.length > 0 ? <Rows rows={page.rows} /> : <Empty icon="search" title={none} />}
+      {page.rows.length > 0 ? (
+        <>
+          <p class="matches soft">{matches ? sum : 'The number of matches is not known'}</p>
+          <Rows rows={page.rows} />
+        </>
+      ) : failures.length > 0 ? (
+        <Unknown what="instances" />
+      ) : (
+        <Empty icon="search" title={none} />
+      )}
       <Pager place={place} next={page.next} />
     </>
   );
@@ -122,8 +154,8 @@ function StateFacts({ state, insight }: { state: StateTotal; insight: Insight | 
         </div>
         {expectedMs !== null && (
           <div>
-            <dt>{declaredMs === null ? '90% leave within' : 'Should take'}</dt>
-            <dd>{duration(expectedMs)}</dd>
+            <dt>{declaredMs === null ? '90% of recent visits took' : 'Should take at most'}</dt>
+            <dd>{`${declaredMs === null ? 'up to ' : ''}${duration(expectedMs)}`}</dd>
           </div>
         )}
         {stuck > 0 && (

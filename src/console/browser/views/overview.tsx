@@ -1,6 +1,6 @@
 /** The first view: what is broken, and what each kind is doing. */
 import type { MachineSummary, Overview } from '../../protocol/views.ts';
-import { Badge, Empty, Heading } from '../parts/elements.tsx';
+import { Badge, Empty, Heading, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { capSign, counted, number, titleOf } from '../parts/words.ts';
 import { Problems } from './problems.tsx';
@@ -20,7 +20,7 @@ export function OverviewPage({ view: { problems, machines } }: { view: Overview 
         }
       />
       <Problems problems={problems} />
-      {machines.length === 0 && (
+      {machines.length === 0 && problems.length === 0 && (
         <div class="card">
           <Empty icon="chart" title="No entities or actors yet">
             A kind appears here as soon as a node serves it.
@@ -37,6 +37,18 @@ export function OverviewPage({ view: { problems, machines } }: { view: Overview 
 }
 
 function Tile({ machine, total, halted, states }: MachineSummary) {
+  if (total === null) {
+    return (
+      <section class="card tile" aria-label={titleOf(machine)}>
+        <div class="card-head">
+          <h2>
+            <a href={href({ machine })}>{titleOf(machine)}</a>
+          </h2>
+        </div>
+        <Unknown what="counts" />
+      </section>
+    );
+  }
   const occupied = states.filter(({ count }) => count > 0);
   const ends = occupied.filter(({ isTop, isFinal, isCapped }) => isTop && (isFinal || isCapped));
   const finished = ends.reduce((sum, { count }) => sum + count, 0);
@@ -70,7 +82,7 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
           .map(({ id, path, count, isCapped, stuck, obstacle }) => (
             <li key={id}>
               <a href={href({ machine, state: id })}>
-                <span>{path}</span>
+                <span title={path}>{path}</span>
                 <span class={`bar ${obstacle ?? (stuck > 0 ? 'stuck' : '')}`}>
                   <i style={{ width: `${(100 * count) / most}%` }} />
                 </span>

@@ -25,12 +25,14 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
         {rows.map((row) => (
           <tr key={`${row.key} ${placeOfRow(row).node}`}>
             <td>
-              <a class="link key" href={href(placeOfRow(row))} title={row.title}>
+              <a class="link key" href={href(placeOfRow(row))}>
                 <bdi>{row.title}</bdi>
               </a>
             </td>
             <td>
-              <span class={row.isFinished ? 'soft' : ''}>{row.state}</span>{' '}
+              <span class={row.isFinished ? 'soft' : ''} title={row.state}>
+                {row.shortState}
+              </span>{' '}
               {row.halted !== null && <Badge tone="alarm">halted</Badge>}
               {row.blocker && <Badge tone="warn">blocked</Badge>}
               <Cause row={row} />
@@ -47,7 +49,7 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
 }
 
 function Cause({ row: { halted, blocker } }: { row: Row }) {
-  const text = halted ?? (blocker && `${blocker.kind}: ${blocker.error}`);
+  const text = halted ?? (blocker?.kind && `${blocker.kind}: ${blocker.error}`);
   return text ? (
     <small class="cause" title={text}>
       {text}

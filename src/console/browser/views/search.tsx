@@ -1,8 +1,8 @@
-/** The instances that have a text as their key, or in an indexed field. */
+/** The instances that have a text as their key or its beginning, or in an indexed field. */
 import { useEffect, useRef } from 'preact/hooks';
 import type { Place } from '../../protocol/place.ts';
 import type { SearchView } from '../../protocol/views.ts';
-import { Card, Empty, Heading } from '../parts/elements.tsx';
+import { Card, Empty, Gaps, Heading, Unknown } from '../parts/elements.tsx';
 import { go, href } from '../parts/navigation.ts';
 import { titleOf } from '../parts/words.ts';
 import { placeOfRow, Rows } from './rows.tsx';
@@ -12,33 +12,41 @@ export function SearchPage({ view, place }: { view: SearchView; place: Place }) 
   const text = place.q?.trim() ?? '';
   const first = useRef(view);
   useEffect(() => {
-    // A key that only one instance has opens that instance.
-    const [group, other] = first.current.groups;
+    // A key that only one instance has opens that instance, unless its kind has longer keys. Those
+    // of other kinds do not count, since the keys of children begin with that of their parent.
+    const all = first.current.groups;
+    const [group, other] = all.filter(({ prefix }) => prefix === undefined);
     const [row, second] = group?.rows ?? [];
-    if (row && !second && !other && group?.field === null) go(placeOfRow(row), { replaces: true });
+    const hasLonger = all.some(({ machine, prefix }) => prefix && machine === group?.machine);
+    const isOnly = row && !second && !other && !hasLonger && group?.field === null;
+    if (isOnly) go(placeOfRow(row), { replaces: true });
   }, []);
   return (
     <>
       <Heading title={text} above="Search" />
-      {failures.map((failure) => (
-        <p key={failure} class="callout warn">
-          The results may be incomplete: {failure}
-        </p>
-      ))}
+      <Gaps failures={failures} />
       {groups.length === 0 && (
         <div class="card">
-          <Empty icon="search" title="Nothing found">
-            The search compares whole keys, and whole values of indexed fields.
-          </Empty>
+          {failures.length > 0 ? (
+            <Unknown what="results" />
+          ) : (
+            <Empty icon="search" title="Nothing found">
+              The search compares the beginnings of keys, and whole values of indexed fields. Case
+              matters.
+            </Empty>
+          )}
         </div>
       )}
-      {groups.map(({ machine, field, rows, hasMore }) => (
+      {groups.map(({ machine, field, prefix, rows, hasMore }) => (
         <Card
-          key={`${machine} ${field}`}
-          title={`${titleOf(machine)} with this ${field ?? 'key'}`}
+          key={`${machine} ${field} ${prefix}`}
+          title={`${titleOf(machine)} ${prefix ? 'whose key begins with this' : `with this ${field ?? 'key'}`}`}
           aside={
-            field !== null && (
-              <a class="link" href={href({ machine, field, value: text })}>
+            (field !== null || prefix) && (
+              <a
+                class="link"
+                href={href(field === null ? { machine, prefix } : { machine, field, value: text })}
+              >
                 {hasMore ? 'Show all' : 'Open as a filter'}
               </a>
             )

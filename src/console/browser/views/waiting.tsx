@@ -120,7 +120,7 @@ function WorkItem({ work, entity, isHalted }: WorkProps) {
   return (
     <Item icon="step" aside={resolve}>
       <b>{name}</b> <span class="soft">{attemptOf(work, isHalted)}</span>
-      {lastError !== null && !isHalted && <small class="cause">{lastError}</small>}
+      {lastError !== null && !isHalted && <small class="cause">Last error: {lastError}</small>}
       {progress !== undefined && <Tree value={{ progress }} />}
     </Item>
   );
@@ -129,6 +129,6 @@ function WorkItem({ work, entity, isHalted }: WorkProps) {
 function attemptOf({ status, attempt, retryAt }: Work, isHalted: boolean): string {
   if (isHalted) return attempt > 0 ? `stopped after attempt ${attempt}` : 'runs after a retry';
   if (status === 'running') return attempt > 1 ? `attempt ${attempt} is running` : 'is running';
-  if (retryAt === null) return 'waits for a permit';
+  if (retryAt === null) return 'is queued';
   return `attempt ${attempt + 1} ${countdown(retryAt - now())}`;
 }

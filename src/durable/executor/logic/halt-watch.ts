@@ -10,6 +10,8 @@ export interface Resumption {
   readonly calls: readonly HaltedCall[];
   /** True if an operator's plain `retry` of this one entity resumes it. */
   readonly repeats: boolean;
+  /** The error of the halt. Missing or null if the entity was not halted. */
+  readonly error?: string | null | undefined;
 }
 
 export interface HaltingStep {
@@ -25,6 +27,10 @@ export class HaltWatch {
 
   constructor(resumption: Resumption = { calls: [], repeats: false }) {
     this.#resumption = resumption;
+  }
+
+  get haltError(): string | null {
+    return this.#resumption.error ?? null;
   }
 
   /** Whether the restored step may start an attempt, although the record has an earlier one. */

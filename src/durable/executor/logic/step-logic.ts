@@ -137,7 +137,13 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     // an operator has just resumed the halted entity with `retry`, allow one more attempt anyway.
     const isLast = countOf(interrupted) >= maxAttempts && !hostOf(scope).wasHalted;
     if (isLast) return ended(state, { error });
-    return queue(state, { ...interrupted, lastError: textOf(error) }, scope);
+    // A halt stores no outcome, so a step whose error has halted the entity is still `running`.
+    const { haltError } = hostOf(scope).halts;
+    const lastError =
+      haltError === null
+        ? textOf(error)
+        : `The entity halted during attempt ${step.attempt}: ${haltError}`;
+    return queue(state, { ...interrupted, lastError }, scope);
   };
 
   const begin = (state: CodeState, scope: AnyActorScope): CodeState => {

@@ -1,0 +1,27 @@
+/** Says what a view cannot know, so that an empty list is never taken for an answer. */
+import { silentIn } from '../../operations/inventory/totals.ts';
+import { titleOf } from '../problems/sentences.ts';
+import type { Scene } from './world.ts';
+
+/** A silent node may run actors, and serve kinds, that no other node has. */
+export function silentNodes({ counts, names }: Scene): readonly string[] {
+  const silent = silentIn(counts.nodes).map((node) => names.get(node) ?? node);
+  return silent.length > 0 ? [`no answer from ${silent.join(', ')}`] : [];
+}
+
+/** Without a count, a kind's indexed fields, feeds and dead letters are unknown, too. */
+export function uncountedKinds({ counts }: Scene): readonly string[] {
+  return counts.machines.flatMap(({ machine, total }) =>
+    total === null ? `the store of ${titleOf(machine)} has not answered` : [],
+  );
+}
+
+/** For a view that is built from the counts of all kinds. */
+export function gapsIn(scene: Scene): readonly string[] {
+  const late = scene.counts.machines.flatMap(({ machine, countedAt }) => {
+    if (countedAt === undefined) return [];
+    const seconds = Math.round((scene.now - countedAt) / 1_000);
+    return `the store of ${titleOf(machine)} does not answer in time, so its counts are ${seconds} s old`;
+  });
+  return [...silentNodes(scene), ...uncountedKinds(scene), ...late];
+}

@@ -1,0 +1,67 @@
+/** Keeps the last result of a read that may take longer than a poll can wait. */
+import { atMost } from '../../durable/support/timers.ts';
+import type { Clock } from '../../ports.ts';
+
+/** A frozen node or a slow store must not hold up the rest of a view for longer. */
+export const WAIT_MS = 1_500;
+
+export interface Known<T> {
+  readonly value: T;
+  /** When the read began, in milliseconds since 1970. */
+  readonly at: number;
+  /** Set while reads fail or take longer than `WAIT_MS`. */
+  readonly isLate: boolean;
+}
+
+export class LastKnown<T> {
+  readonly #clock: Clock;
+  #last: Omit<Known<T>, 'isLate'> | undefined;
+  #pending: { readonly done: Promise<void>; readonly since: number } | undefined;
+  #endedAt = Number.NEGATIVE_INFINITY;
+  #isExpired = false;
+  #wasLate = false;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Reads again once the last result is older than `keepMs` of it. A read that takes too long
+   * continues for a later call. Undefined until one has succeeded. Never rejects.
+   */
+  async get(read: () => Promise<T>, keepMs: (last: T) => number): Promise<Known<T> | undefined> {
+    const clock = this.#clock;
+    const isFresh =
+      this.#last && !this.#isExpired && clock.now() - this.#endedAt < keepMs(this.#last.value);
+    if (!isFresh) this.#pending ??= { since: clock.now(), done: this.#read(read) };
+    const pending = this.#pending;
+    const leftMs = pending ? pending.since + WAIT_MS - clock.now() : 0;
+    if (pending && leftMs > 0) await atMost(clock, Math.ceil(leftMs), pending.done);
+    const isLate = this.#wasLate || (pending !== undefined && pending === this.#pending);
+    return this.#last && { ...this.#last, isLate };
+  }
+
+  /** Makes the next call read again. */
+  expire(): void {
+    this.#isExpired = true;
+  }
+
+  async #read(read: () => Promise<T>): Promise<void> {
+    const [at, startedAt] = [this.#clock.wallNow(), this.#clock.now()];
+    this.#isExpired = false;
+    await Promise.resolve()
+      .then(read)
+      .then(
+        (value) => {
+          this.#last = { value, at };
+          this.#endedAt = this.#clock.now();
+          this.#wasLate = this.#endedAt - startedAt > WAIT_MS;
+        },
+        () => {
+          this.#isExpired = true;
+          this.#wasLate = true;
+        },
+      );
+    this.#pending = undefined;
+  }
+}

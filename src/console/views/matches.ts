@@ -1,0 +1,44 @@
+/** Counts the instances that the filters of a table select. */
+import type { Chart } from '../../inventory/chart.ts';
+import { hasCap } from '../../operations/inventory/totals.ts';
+import type { MachineTotal } from '../problems/source.ts';
+import { kindOf, queryOf } from '../protocol/place.ts';
+import type { Matches, RowPage } from '../protocol/views.ts';
+import { type Call, PATIENTLY } from './call.ts';
+import { indexFilterOf } from './rows.ts';
+
+/** As for finished entities: beyond this, a count would cost more than it says. */
+const MAX_COUNTED = 10_000;
+const KEEP_MS = 5_000;
+
+/** Null if the number is not known. Never rejects. */
+export async function matchesOf(
+  call: Call,
+  total: MachineTotal,
+  chart: Chart,
+  page: RowPage,
+): Promise<Matches | null> {
+  const { world, place } = call;
+  if (!place.after && page.next === null) return { count: page.rows.length, isAtLeast: false };
+  const { machine, sort: _sort, descending: _descending, after: _after, ...filters } = place;
+  // A sort leaves out the entities without a value, and no store filters by cause.
+  if (!page.sort.startsWith('@') || filters.cause) return null;
+  const names = Object.keys(filters).join();
+  if (total.total !== null && names === '') return { count: total.total, isAtLeast: hasCap(total) };
+  const state = names === 'state' ? total.states[filters.state ?? ''] : undefined;
+  if (total.total !== null && state) return { count: state.count, isAtLeast: !!state.isCapped };
+  const kind = kindOf(machine);
+  if (kind === undefined) return null;
+  const count = async () => {
+    const { searches, filter } = indexFilterOf(call, chart, place);
+    const handle = await world.handleOf(kind);
+    const bounded = { ...filter, internal: { ...filter.internal, countUpTo: MAX_COUNTED } };
+    const counts = searches.map((where) => handle.count({ ...bounded, where }, PATIENTLY));
+    return (await Promise.all(counts)).reduce((sum, each) => sum + each, 0);
+  };
+  const known = await world
+    .matches(`${queryOf({ machine, ...filters })}`)
+    .get(count, () => KEEP_MS);
+  if (known === undefined) return null;
+  return { count: Math.min(known.value, MAX_COUNTED), isAtLeast: known.value >= MAX_COUNTED };
+}

@@ -1,0 +1,67 @@
+/** The stores' counts of all kinds. Every view needs them, so large kinds are counted rarely. */
+import { isStored } from '../../inventory/machine-id.ts';
+import type { StoredTotals } from '../../inventory/stored.ts';
+import type { InventoryReader } from '../../operations/inventory/reader.ts';
+import { withStored } from '../../operations/inventory/totals.ts';
+import type { Clock } from '../../ports.ts';
+import type { MachineTotal } from '../problems/source.ts';
+import { LastKnown } from './last-known.ts';
+
+/** A count reads one index entry for each entity. This keeps a kind to 200 of them a second. */
+const KEEP_MS_PER_ENTITY = 5;
+const MAX_KEEP_MS = 15_000;
+/** The chart of an open kind shows its counts, so they are renewed this many times as often. */
+const OPEN_FACTOR = 3;
+/** A kind counts as open for this long after a poll of its view. */
+const OPEN_MS = 3_000;
+/** A count takes several round trips, and a slow store seconds for each. */
+const IN_BACKGROUND = { timeoutMs: 30_000 };
+
+interface Counted {
+  readonly totals: LastKnown<StoredTotals>;
+  openUntil: number;
+}
+
+export class StoredCounts {
+  readonly #reader: Pick<InventoryReader, 'stored'>;
+  readonly #clock: Clock;
+  readonly #kinds = new Map<string, Counted>();
+
+  constructor(reader: Pick<InventoryReader, 'stored'>, clock: Clock) {
+    this.#reader = reader;
+    this.#clock = clock;
+  }
+
+  /** Adds the counts of their stores to the machines that the nodes run now. Never rejects. */
+  addTo(machines: readonly MachineTotal[]): Promise<readonly MachineTotal[]> {
+    for (const known of this.#kinds.keys()) {
+      if (machines.every(({ machine }) => machine !== known)) this.#kinds.delete(known);
+    }
+    return Promise.all(machines.map((each) => (isStored(each.machine) ? this.#count(each) : each)));
+  }
+
+  noteOpen(machine: string): void {
+    const counted = this.#kinds.get(machine);
+    if (counted) counted.openUntil = this.#clock.now() + OPEN_MS;
+  }
+
+  expire(): void {
+    for (const { totals } of this.#kinds.values()) totals.expire();
+  }
+
+  async #count(running: MachineTotal): Promise<MachineTotal> {
+    const clock = this.#clock;
+    const counted = this.#kinds.get(running.machine) ?? {
+      totals: new LastKnown<StoredTotals>(clock),
+      openUntil: Number.NEGATIVE_INFINITY,
+    };
+    this.#kinds.set(running.machine, counted);
+    const factor = clock.now() < counted.openUntil ? OPEN_FACTOR : 1;
+    const known = await counted.totals.get(
+      () => this.#reader.stored(running, IN_BACKGROUND),
+      ({ total }) => Math.min(total * KEEP_MS_PER_ENTITY, MAX_KEEP_MS) / factor,
+    );
+    const total = withStored(running, known?.value ?? null);
+    return known?.isLate ? { ...total, countedAt: known.at } : total;
+  }
+}

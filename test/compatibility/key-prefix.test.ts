@@ -1,0 +1,38 @@
+/** `keyPrefix` beside a node that does not know it. */
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
+import type * as Durable from '../../src/durable/index.ts';
+import type * as Main from '../../src/index.ts';
+import { freePort } from '../support/free-port.ts';
+import { describeSqlite, newFile } from '../support/sqlite.ts';
+import { type Build, folderOf } from './member.ts';
+import { describeRelease } from './release.ts';
+
+async function start(build: Build, file: string) {
+  const load = (path: string) => import(join(folderOf(build), 'dist', path));
+  const main: typeof Main = await load('index.js');
+  const durable: typeof Durable = await load('durable/index.js');
+  const cluster = main.createCluster();
+  const store = durable.sqliteStore(file);
+  await cluster.start({ store, port: await freePort(), host: '127.0.0.1' });
+  onTestFinished(() => cluster.stop());
+  return { cluster, ...durable };
+}
+
+describeRelease('e7da767b', 'lists with release', () => {
+  describeSqlite('in SQLite', () => {
+    test('its node refuses a key prefix as not served, and answers without one', async () => {
+      const file = newFile();
+      const old = await start('e7da767b', file);
+      const kind = old.defineKind({ name: 'orders', machine: createMachine({}) });
+      await old.entities(old.cluster, kind).create('o-1');
+      const { cluster, entities } = await start('today', file);
+      const orders = entities<typeof kind>(cluster, { name: 'orders' });
+      const refused = { name: 'EntityError', reason: 'not_served' };
+      await expect(orders.list({ keyPrefix: 'x' })).rejects.toMatchObject(refused);
+      await expect(orders.count({ keyPrefix: 'x' })).rejects.toMatchObject(refused);
+      expect(await orders.count({ keyPrefix: undefined })).toBe(1);
+    });
+  });
+});

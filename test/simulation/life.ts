@@ -107,6 +107,14 @@ class WatchedPlane implements DataPlane {
     return this.#node.foreign;
   }
 
+  get drain() {
+    return this.#node.drain;
+  }
+
+  whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void {
+    this.#node.whenNamesKnown(peer, timeoutMs, done);
+  }
+
   opened(session: Session): void {
     const { peerId } = session;
     this.#watch(peerId, () => this.#node.opened(session));

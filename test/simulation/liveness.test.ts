@@ -270,11 +270,11 @@ describe('a flapping node', () => {
     const { world, a, b, ofA } = await three(config);
     const startedAt = world.clock.now();
     for (let time = 0; time < 6; time += 1) {
-      const stopped = b.cluster.stop();
+      const hungUp = b.cluster.disconnect(idOf('a', A));
       await world.advance(500);
-      await stopped;
-      await world.start(b, { host: B, seeds: [`${A}:4369`], ...config });
+      const connected = b.cluster.connect(idOf('a', A));
       await world.advance(500);
+      await Promise.all([hungUp, connected]);
     }
     return { world, a, ofA, told: () => ofA.since(startedAt) };
   }

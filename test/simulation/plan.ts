@@ -87,7 +87,8 @@ const SEARCHES = 8;
 
 /** The longest time for a node to hand over its entities and then say goodbye to its peers. */
 export function goodbyeMs({ entities }: Pick<Plan, 'entities'>): number {
-  return 2_000 + (entities ? DURABLE.handOverMs : 0);
+  // The drain and the goodbye each have the leave timeout.
+  return 2 * 2_000 + (entities ? DURABLE.handOverMs : 0);
 }
 
 export function planOf(seed: number, options: PlanOptions = {}): Plan {

@@ -35,7 +35,7 @@ const TURNING: ReadonlySet<ClusterEvent['type']> = new Set([
   'session.opened',
   'session.closed',
 ]);
-const GONE: ReadonlySet<AskReason> = new Set(['node_down', 'no_actor', 'stopped']);
+const GONE: ReadonlySet<AskReason> = new Set(['node_down', 'no_actor', 'stopped', 'stopping']);
 
 interface Known {
   readonly ref: Ref;

@@ -24,6 +24,8 @@ export interface Word {
   heldUntilMs: number | null;
   /** The times of the ups and downs in the last minute. */
   transitionsMs: readonly number[];
+  /** Whether the last down was a goodbye. Neither that nor the next up counts as flapping. */
+  hasLeft: boolean;
   /** The deadline for the next dial; null when none is due. */
   redialByMs: number | null;
   /** When it was lost, or last dialled since; null while there is no need. */
@@ -81,6 +83,7 @@ export class Watch {
       isTold: false,
       heldUntilMs: null,
       transitionsMs: [],
+      hasLeft: false,
       redialByMs: null,
       dialledAtMs: null,
       replacedAtMs: null,

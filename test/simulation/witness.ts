@@ -197,13 +197,14 @@ export class Witness {
     word.upAtMs = this.#scene.now();
     word.isSuspect = false;
     word.heldUntilMs = null;
-    this.#flap(word);
+    if (!word.hasLeft) this.#flap(word);
   }
 
   #down(watch: Watch, word: Word, reason: NodeDownReason): void {
     this.#demand(word.isUp, watch, 'I2', `down without up: ${word.id}`);
     this.downs += 1;
-    this.#flap(word);
+    word.hasLeft = reason === 'graceful_shutdown';
+    if (!word.hasLeft) this.#flap(word);
     this.#verdicts.down(watch, word, reason);
     this.#scene.dials.lost(watch, word, reason);
     word.isUp = false;
@@ -225,7 +226,7 @@ export class Witness {
     const isEarly = word.heldUntilMs !== null && now < word.heldUntilMs - 0.001;
     this.#demand(!isEarly, watch, 'D13', `told nodeUp of ${id} though it is held back`);
     const isHeld = word.heldUntilMs !== null || now === watch.statusAtMs;
-    const isCalm = word.transitionsMs.length <= CALM_TRANSITIONS || isHeld;
+    const isCalm = word.transitionsMs.length <= CALM_TRANSITIONS || isHeld || word.hasLeft;
     const isDamped = this.#scene.plan.flapDamping;
     this.#demand(isCalm || !isDamped, watch, 'D13', `${id} comes and goes, and is not held back`);
     word.isTold = true;

@@ -1,4 +1,5 @@
 /** The statements with which `copy` and `move` write rows into PostgreSQL and read them back. */
+import { bytesArray, textArray } from '../../durable/store/postgres/binary-array.ts';
 import { quoted } from '../../durable/store/postgres/connections.ts';
 import type { SourceRow } from './source.ts';
 
@@ -31,18 +32,30 @@ export function columnsByTable(rows: readonly (readonly unknown[])[]): Map<strin
   return tables;
 }
 
-export function insertion(table: string, columns: readonly Column[], rows: readonly SourceRow[]) {
+/** Builds the statement that inserts the rows of `listsOf`. */
+export function insertionSql(table: string, columns: readonly Column[]): string {
   const names = columns.map(({ name }) => quoted(name)).join(', ');
-  const values = columns.map(({ name, type }) =>
-    type === 'bytea' ? `decode(${quoted(name)}, 'base64')` : `${quoted(name)}::${type}`,
+  const values = columns.map(({ name, type }) => `${quoted(name)}::${type}`);
+  // The ids of messages are given, because they are their order.
+  return `insert into ${table} (${names}) overriding system value
+    select ${values.join(', ')} from ${givenSql(columns, 1)}`;
+}
+
+/** SQL for the table `given`, which has the rows of `listsOf`. `first` numbers the first list. */
+export function givenSql(columns: readonly Column[], first: number): string {
+  const lists = columns.map(
+    ({ type }, at) => `$${first + at}::${type === 'bytea' ? 'bytea' : 'text'}[]`,
   );
-  const lists = columns.map((_, at) => `$${at + 1}::text[]`);
-  return {
-    // The ids of messages are given, because they are their order.
-    text: `insert into ${table} (${names}) overriding system value
-      select ${values.join(', ')} from unnest(${lists.join(', ')}) given (${names})`,
-    values: columns.map(({ name }) => rows.map((row) => textOf(row[name]))),
-  };
+  return `unnest(${lists.join(', ')}) given (${columns.map(({ name }) => quoted(name)).join(', ')})`;
+}
+
+/** Encodes the rows as one binary array for each column. */
+export function listsOf(columns: readonly Column[], rows: readonly SourceRow[]): Buffer[] {
+  return columns.map(({ name, type }) =>
+    type === 'bytea'
+      ? bytesArray(rows.map((row) => bytesOf(row[name])))
+      : textArray(rows.map((row) => textOf(row[name]))),
+  );
 }
 
 /** SQL for the value of a column, in the form that `cellOf` takes. Bytes become their hash. */
@@ -52,6 +65,10 @@ export function cellSql({ name, type }: Column): string {
 }
 
 function textOf(value: SourceRow[string] | undefined): string | null {
-  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   return value === null || value === undefined ? null : String(value);
+}
+
+function bytesOf(value: SourceRow[string] | undefined): Uint8Array | null {
+  if (value === null || value === undefined) return null;
+  return value instanceof Uint8Array ? value : Buffer.from(String(value));
 }

@@ -8,7 +8,8 @@ import {
   type Column,
   cellSql,
   columnsByTable,
-  insertion,
+  insertionSql,
+  listsOf,
   SETTINGS,
 } from './statements.ts';
 
@@ -70,8 +71,7 @@ export class Target {
     columns: readonly Column[],
     rows: readonly SourceRow[],
   ): Promise<void> {
-    const { text, values } = insertion(table, columns, rows);
-    await this.#run(text, ...values);
+    await this.#run(insertionSql(table, columns), ...listsOf(columns, rows));
   }
 
   /** Reads the whole table back. `read` hears the number of rows so far. */

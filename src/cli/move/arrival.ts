@@ -35,17 +35,28 @@ export class Arrival {
 
   /** Resolves once the target has committed exactly these rows. @throws MoveError */
   place(part: Part, rows: readonly SourceRow[], progress?: Partial<Mark>): Promise<void> {
-    const { database } = this;
     return this.write(async () => {
-      if (await database.has(part, rows)) return;
-      await database.remove(part, rows);
-      await database.insert(part.table, rows);
-      if (await database.has(part, rows)) return;
-      throw new MoveError(
-        `${part.table} has other rows in the target than in the source`,
-        'Look for triggers and policies on that table in the target, and run the command again.',
-      );
+      await this.database.insert(part.table, rows, 'skip');
+      await this.#verify(part, rows);
     }, progress);
+  }
+
+  /** Like `place`, and faster for rows that were placed before. @throws MoveError */
+  confirm(part: Part, rows: readonly SourceRow[]): Promise<void> {
+    return this.write(() => this.#verify(part, rows));
+  }
+
+  /** Replaces the rows if any of them is missing or differs. */
+  async #verify(part: Part, rows: readonly SourceRow[]): Promise<void> {
+    const { database } = this;
+    if (await database.has(part, rows)) return;
+    await database.remove(part, rows);
+    await database.insert(part.table, rows);
+    if (await database.has(part, rows)) return;
+    throw new MoveError(
+      `${part.table} has other rows in the target than in the source`,
+      'Look for triggers and policies on that table in the target, and run the command again.',
+    );
   }
 
   /** Deletes what an earlier attempt has copied, in all tables or in one. */

@@ -7,18 +7,18 @@ import { stateOf } from '../../durable/store/postgres/failure.ts';
 import { pause } from '../../durable/support/timers.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
-import { cellOf, Digest } from '../copy/rows.ts';
 import type { SourceRow } from '../copy/source.ts';
 import {
   COLUMNS,
   type Column,
-  cellSql,
   columnsByTable,
-  insertion,
+  insertionSql,
+  listsOf,
   SETTINGS,
 } from '../copy/statements.ts';
 import type { SqlClient } from '../copy/target.ts';
-import { conditionOf, type Database, type Part } from './database.ts';
+import type { Database, Part, Value } from './database.ts';
+import { isStoredSql, lookUpSql } from './look-up.ts';
 import { MoveError } from './move-error.ts';
 
 /** As in the store's own statements, `order by` selects the index, whatever the statistics say. */
@@ -39,6 +39,7 @@ export class PostgresDatabase implements Database {
   readonly #client: SqlClient;
   readonly #schema: string | null;
   readonly #clock: Clock;
+  readonly #lists = new WeakMap<readonly SourceRow[], readonly Buffer[]>();
   #columns = new Map<string, Column[]>();
 
   private constructor(client: SqlClient, schema: string | null, clock: Clock) {
@@ -60,7 +61,14 @@ export class PostgresDatabase implements Database {
       values: [...values],
       rowMode: 'array',
     });
-    return rows.map((row) => Object.fromEntries(row.map((cell, at) => [fields[at]?.name, cell])));
+    // A move reads millions of rows, for which `Object.fromEntries` is several times slower.
+    return rows.map((cells) => {
+      const row: Record<string, Value> = {};
+      fields.forEach(({ name }, at) => {
+        row[name] = cells[at] ?? null;
+      });
+      return row;
+    });
   }
 
   read<T>(work: () => Promise<T>): Promise<T> {
@@ -100,8 +108,13 @@ export class PostgresDatabase implements Database {
   }
 
   async remove(part: Part, rows: readonly SourceRow[]): Promise<void> {
-    const { text, values } = this.#lookUp(part, rows, 'ctid');
-    await this.query(`delete from ${part.table} where ctid = any (array(${text}))`, ...values);
+    const key = part.order.map((name) => this.#column(part.table, name));
+    await this.query(
+      `delete from ${part.table}
+      where ctid = any (array(select found.ctid from ${lookUpSql(part, key, 'ctid')}))`,
+      ...Object.values(part.fixed),
+      ...listsOf(key, rows),
+    );
   }
 
   async lastMessageId(): Promise<number> {
@@ -122,43 +135,31 @@ export class PostgresDatabase implements Database {
     }, 'chartmesh_inbox');
   }
 
-  /** Inserts the columns that the rows have. */
-  async insert(table: string, rows: readonly SourceRow[]): Promise<void> {
-    const { text, values } = insertion(table, this.#columnsIn(table, rows), rows);
-    await this.query(text, ...values);
+  /** Inserts the columns that the rows have. With `skip`, a row whose key exists is left out. */
+  async insert(table: string, rows: readonly SourceRow[], ifExists?: 'skip'): Promise<void> {
+    const text = insertionSql(table, this.#columnsIn(table, rows));
+    const onConflict = ifExists ? 'on conflict do nothing' : '';
+    await this.query(`${text} ${onConflict}`, ...this.#listsOf(table, rows));
   }
 
   /** Whether the table has all these rows, with the same value in each column. */
   async has(part: Part, rows: readonly SourceRow[]): Promise<boolean> {
     const columns = this.#columnsIn(part.table, rows);
-    const cells = columns.map((column, at) => `${cellSql(column)} as c${at}`);
-    const { text, values } = this.#lookUp(part, rows, cells.join(', '));
-    const stored = await this.query(text, ...values);
-    if (stored.length !== rows.length) return false;
-    const [given, found] = [new Digest(), new Digest()];
-    for (const row of rows) given.add(columns.map(({ name, type }) => cellOf(row[name], type)));
-    for (const row of stored) found.add(columns.map(({ type }, at) => cellOf(row[`c${at}`], type)));
-    return found.equals(given);
+    const equal = columns.map(isStoredSql);
+    const [row] = await this.query(
+      `select count(*) filter (where ${equal.join(' and ')}) as count
+      from ${lookUpSql(part, columns, '*')}`,
+      ...Object.values(part.fixed),
+      ...this.#listsOf(part.table, rows),
+    );
+    return Number(row?.count) === rows.length;
   }
 
-  /** Builds a query that finds each row by the index of the part (see `postgres/sql.ts`). */
-  #lookUp(part: Part, rows: readonly SourceRow[], selected: string) {
-    const { table, order } = part;
-    const fixed = Object.values(part.fixed);
-    const lists = order.map(
-      (name, at) => `$${fixed.length + at + 1}::${this.#column(table, name).type}[]`,
-    );
-    const equal = order.map((name, at) =>
-      at < order.length - 1 ? `"${name}" = k${at}` : `"${name}" between k${at} and k${at}`,
-    );
-    return {
-      text: `select found.* from unnest(${lists.join(', ')})
-        given (${order.map((_, at) => `k${at}`).join(', ')}) cross join lateral (
-          select ${selected} from ${table} where ${conditionOf(part)} and ${equal.join(' and ')}
-          order by "${order.at(-1)}" limit 1
-        ) found`,
-      values: [...fixed, ...order.map((name) => rows.map((row) => row[name]))],
-    };
+  /** A page is sent twice, to insert it and to verify it, and encoding it is the main cost. */
+  #listsOf(table: string, rows: readonly SourceRow[]): readonly Buffer[] {
+    const lists = this.#lists.get(rows) ?? listsOf(this.#columnsIn(table, rows), rows);
+    this.#lists.set(rows, lists);
+    return lists;
   }
 
   #columnsIn(table: string, [first = {}]: readonly SourceRow[]): readonly Column[] {

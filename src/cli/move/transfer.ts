@@ -1,6 +1,6 @@
 /**
  * The phases of a move. The marks in the two databases record how far it has got, so a later run
- * continues it. The source deletes a row only after the target has committed and returned it.
+ * continues it. The source deletes a row only after the target has committed and verified it.
  */
 import { randomId } from '../../durable/store/entity-store.ts';
 import { stateOf } from '../../durable/store/postgres/failure.ts';
@@ -168,7 +168,7 @@ async function deleteAll(move: Transfer, arrival: Arrival, parts: readonly Part[
   const tables: Record<string, number> = {};
   for (const part of parts) {
     for await (const rows of pagesOf(database, part)) {
-      await arrival.place(part, renumbered(arrival, part, rows));
+      await arrival.confirm(part, renumbered(arrival, part, rows));
       await database.write(() => database.remove(part, withoutPostReceipts(part, rows)));
       const count = (tables[part.table] ?? 0) + rows.length;
       tables[part.table] = count;

@@ -3,15 +3,17 @@ import type { AnyEventObject } from 'xstate';
 import { checkEvent } from '../durable/entity/event-checks.ts';
 import { thrownText } from '../errors/short-text.ts';
 import { preview } from '../errors.ts';
+import { FIXED } from '../limits.ts';
 import { UsageError } from './failures.ts';
 import { positionOfMistake } from './json-position.ts';
+import { tokensOf } from './json-tokens.ts';
 import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
 
 /** A path such as `events/pay.json` is a mistake, and no type. */
 const TYPE = /^(?!.*[:/].*\.json$)[\p{L}_][\p{L}\p{N}_.:/-]*$/u;
 const LITERALS = ['true', 'false', 'null'];
-/** Strings are matched, too, so that their digits are passed over. */
-const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
+/** The longest text that is tried as a type. `TYPE` backtracks, and would take minutes on a file. */
+const MAX_TYPE_LENGTH = 4_096;
 
 /** The text that an argument stands for: `-` is standard input, and `@FILE` a file. */
 export async function textFor(
@@ -30,7 +32,8 @@ export async function textFor(
 export function readEvent(given: string): unknown {
   // This also removes a byte order mark.
   const text = given.trim();
-  if (TYPE.test(text) && !LITERALS.includes(text)) return { type: text };
+  const isType = text.length <= MAX_TYPE_LENGTH && TYPE.test(text);
+  if (isType && !LITERALS.includes(text)) return { type: text };
   return readJson(given, 'the event', '{"type":"pay","cents":20}');
 }
 
@@ -53,6 +56,7 @@ export function readJson(given: string, what: string, example: string): unknown 
   const trimmed = given.trim();
   // Windows PowerShell needs these backslashes, and later versions of PowerShell pass them on.
   const text = /^\{\s*\\"/.test(trimmed) ? trimmed.replace(/\\(["\\])/g, '$1') : trimmed;
+  checkShape(text, what);
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -65,7 +69,7 @@ export function readJson(given: string, what: string, example: string): unknown 
       "Windows shells remove the double quotes: there, name a file as '@event.json', or pass - and pipe the JSON to standard input.",
     );
   }
-  const rounded = text.match(TOKENS)?.find(isRounded);
+  const rounded = [...tokensOf(text)].find(isRounded);
   if (rounded === undefined) return value;
   throw new UsageError(
     `${what} has the number ${preview(rounded).slice(1, -1)}, which JavaScript would round to ${Number(rounded)}`,
@@ -73,8 +77,28 @@ export function readJson(given: string, what: string, example: string): unknown 
   );
 }
 
+/** Refuses JSON that no node would decode, before it costs time and memory. @throws UsageError */
+function checkShape(json: string, what: string): void {
+  const { maxDecodeDepth, maxDecodeNodes } = FIXED;
+  let [depth, values] = [0, 0];
+  for (const token of tokensOf(json)) {
+    if (token === '[' || token === '{') depth += 1;
+    if (token === ']' || token === '}') depth -= 1;
+    if (token === ',' || token === ']' || token === '}') values += 1;
+    if (depth > maxDecodeDepth) {
+      throw new UsageError(
+        `${what} is nested deeper than the ${maxDecodeDepth} levels of a message`,
+      );
+    }
+    // The closing bracket of an empty list or object is counted, but ends no value.
+    if (values > 2 * maxDecodeNodes) {
+      throw new UsageError(`${what} has more than the ${maxDecodeNodes} values of a message`);
+    }
+  }
+}
+
 function isRounded(token: string): boolean {
-  if (token.startsWith('"')) return false;
+  if (!/\d/.test(token)) return false;
   const number = Number(token);
   const [, integer] = /^(-?\d+)(?:\.0+)?$/.exec(token) ?? [];
   if (integer === undefined) return !Number.isFinite(number);

@@ -4,7 +4,13 @@ import { homedir } from 'node:os';
 import type { EntityStore } from '../durable/store/entity-store.ts';
 import { dialFailureOf } from '../durable/store/postgres/failure.ts';
 import { postgresStore } from '../durable/store/postgres/postgres-store.ts';
-import { parseUrl, poolOf, URL_ESCAPES } from '../durable/store/postgres/url.ts';
+import {
+  hasSeveralHosts,
+  parseUrl,
+  poolOf,
+  SEVERAL_HOSTS,
+  URL_ESCAPES,
+} from '../durable/store/postgres/url.ts';
 import { pathOf } from '../durable/store/sqlite/file.ts';
 import { sqliteStore } from '../durable/store/sqlite/sqlite-store.ts';
 import { preview } from '../errors.ts';
@@ -57,6 +63,7 @@ function openSqlite(text: string): OpenStore {
 }
 
 async function openPostgres(text: string): Promise<OpenStore> {
+  if (hasSeveralHosts(text)) throw new UsageError(SEVERAL_HOSTS.problem, SEVERAL_HOSTS.hint);
   const url = parseUrl(text);
   if (url === null) throw new UsageError(`${FORMS}, ${URL_ESCAPES}`);
   const { label, schema = null } = url;

@@ -1,24 +1,38 @@
 /** Text as editors, shells and pipes hand it over. */
 import { isUtf8 } from 'node:buffer';
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { thrownText } from '../errors/short-text.ts';
+import { preview } from '../errors.ts';
 import { UsageError } from './failures.ts';
 
-/** Far more than a message holds. An endless pipe must not fill the memory. */
+/** Far more than a message holds. A huge file or an endless pipe must not fill the memory. */
 const MAX_INPUT_BYTES = 64 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
 
 /** Standard input. */
 export interface Input extends AsyncIterable<Uint8Array | string> {
   readonly isTTY?: boolean | undefined;
 }
 
-/** @throws UsageError */
+/** Reads in chunks, since a named pipe or a device has no size. @throws UsageError */
 export function readBytes(path: string): Buffer {
+  const chunks: Buffer[] = [];
+  let file: number | undefined;
   try {
-    return readFileSync(path);
+    file = openSync(path, 'r');
+    const chunk = Buffer.alloc(CHUNK_BYTES);
+    for (let size = 0; size <= MAX_INPUT_BYTES; ) {
+      const length = readSync(file, chunk);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(chunk.subarray(0, length)));
+      size += length;
+    }
   } catch (error) {
     throw new UsageError(thrownText(error));
+  } finally {
+    if (file !== undefined) closeSync(file);
   }
+  throw new UsageError(`the file ${preview(path)} has more than ${MAX_INPUT_BYTES} bytes`);
 }
 
 /** Without the byte order mark. `>` of Windows PowerShell writes UTF-16, which always has one. */

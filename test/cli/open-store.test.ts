@@ -31,6 +31,10 @@ test.each([
   expect(await labelOf(text)).toBe(`postgres ${label}`);
 });
 
+test('names the cause if a URL has two hosts', async () => {
+  await expect(openStore('postgres://one:5432,two:5432/shop')).rejects.toThrow('several hosts');
+});
+
 test.each([
   'mysql://ann:hunter2@localhost/shop',
   'jdbc:postgresql://localhost/shop?password=hunter2',

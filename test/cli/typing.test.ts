@@ -1,5 +1,5 @@
 /** What people type, and what their shells and editors make of it. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -148,4 +148,23 @@ test('a key or an error cannot inject lines into the log', async () => {
 
 test('SECURITY.md states what the secret of a guest allows', () => {
   expect(readFileSync('SECURITY.md', 'utf8')).toContain('secret of a guest is that of a member');
+});
+
+test.each([
+  ['{"a":'.repeat(500_000), 'is nested deeper than the 64 levels of a message'],
+  [`[${'0,'.repeat(1_000_000)}0]`, 'has more than the 65536 values of a message'],
+  ['a:'.repeat(200_000).concat('!'), 'is not valid JSON'],
+])('a file that no message can hold is refused before it is parsed (%#)', (text, problem) => {
+  expect(() => readEvent(text)).toThrow(problem);
+});
+
+test('a long string with escapes and brackets is read', { tags: 'slow' }, () => {
+  const note = '"[\\'.repeat(2_000_000);
+  expect(readEvent(JSON.stringify({ type: 'note', note }))).toEqual({ type: 'note', note });
+});
+
+test('a file of more than 64 MiB is refused without reading it all', { tags: 'slow' }, async () => {
+  const file = fileWith('');
+  truncateSync(file, 2 ** 32);
+  await expect(textFor(`@${file}`, {})).rejects.toThrow('has more than 67108864 bytes');
 });

@@ -15,7 +15,9 @@ import { parseUrl } from './url.ts';
  * - `statement_timeout` applies if it is shorter than the store's own timeout.
  * - With `maxLifetimeSeconds`, an older connection is replaced before its next statement.
  * - `onConnect` and the `connect` listeners run for each connection, before the store's statements.
- * - `max` and `idleTimeoutMillis` have no effect. The connections stay open until the node stops.
+ * - With a `max` of 5 or less, a node opens four connections and one for each feed, instead of six
+ *   and two. A higher `max` has no effect.
+ * - `idleTimeoutMillis` has no effect. The connections stay open until the node stops.
  */
 export interface PostgresPool {
   readonly options: object;
@@ -50,6 +52,7 @@ export interface PostgresClient {
 interface PoolOptions {
   readonly connectionString?: string;
   readonly connectionTimeoutMillis?: number;
+  readonly max?: number;
   readonly maxLifetimeSeconds?: number;
   readonly statement_timeout?: number | false;
   readonly keepAlive?: boolean;
@@ -100,6 +103,10 @@ export class Dialer {
     return Number(this.#pool.options.statement_timeout) || Number.POSITIVE_INFINITY;
   }
 
+  get poolMax(): number {
+    return Number(this.#pool.options.max) || Number.POSITIVE_INFINITY;
+  }
+
   get lifetimeMs(): number {
     return Number(this.#pool.options.maxLifetimeSeconds) * 1_000 || Number.POSITIVE_INFINITY;
   }
@@ -124,6 +131,7 @@ export class Dialer {
       // Turn off pipelining even if the pool has it, because the store runs one statement at a time
       // on each connection.
       pipeline: false,
+      ...(parseUrl(options.connectionString)?.bindsChannel && { enableChannelBinding: true }),
     });
     return new Client(own);
   }

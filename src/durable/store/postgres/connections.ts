@@ -2,9 +2,17 @@ import { StoreError } from '../../../errors/stores.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { DURABLE } from '../../../limits/durable.ts';
 import type { Clock } from '../../../ports.ts';
+import { Alarm } from '../../support/timers.ts';
 import { textArray } from './binary-array.ts';
 import type { Dialer, PlainQuery, PlainResults, PostgresClient } from './client.ts';
-import { dialFailureOf, failure, failureOf, isConflict, isUnprepared } from './failure.ts';
+import {
+  dialFailureOf,
+  failure,
+  failureOf,
+  isConflict,
+  isOutOfConnections,
+  isUnprepared,
+} from './failure.ts';
 import { PreparedStatements } from './prepared.ts';
 import { LimitedStatement, type Parameter, type Row } from './statement.ts';
 
@@ -14,6 +22,8 @@ export interface ConnectionsOptions {
   readonly max: number;
   /** The schema that contains the tables. Null means that the `search_path` decides. */
   readonly schema: string | null;
+  /** All connections but one are closed once no second one has been in use for this long. */
+  readonly spareIdleMs?: number | undefined;
 }
 
 interface Connection {
@@ -110,6 +120,12 @@ export class Connections {
    * hands its place (its "slot") directly to the first of them.
    */
   readonly #waiting: (() => void)[] = [];
+  /** The calls that wait for an open connection, since the server has refused a further one. */
+  readonly #crowded: (() => void)[] = [];
+  #crowdedUntil = Number.NEGATIVE_INFINITY;
+  readonly #closeSpares: Alarm;
+  /** The number of `close` calls that it takes to close the pool. */
+  #users = 1;
   #busy = 0;
   #whenIdle: () => void = () => {};
   #isClosed = false;
@@ -117,6 +133,16 @@ export class Connections {
   constructor(options: ConnectionsOptions) {
     this.#options = options;
     this.#searchPath = options.schema === null ? null : quoted(options.schema);
+    this.#closeSpares = new Alarm(options.clock, () => {
+      for (const spare of this.#idle.slice(0, this.#open.size - 1)) void this.#end(spare);
+    });
+  }
+
+  /** Adds a user of the pool, who must call `close`. Returns null if the pool is closed. */
+  share(): Connections | null {
+    if (this.#isClosed) return null;
+    this.#users += 1;
+    return this;
   }
 
   /**
@@ -193,7 +219,7 @@ export class Connections {
     let connection: Connection;
     try {
       if (this.#isClosed) throw failure('closed', 'undone');
-      connection = this.#takeIdle() ?? (await this.#connect());
+      connection = this.#takeIdle() ?? (await this.#obtain());
     } catch (error) {
       this.#releaseSlot();
       throw error;
@@ -223,9 +249,12 @@ export class Connections {
     return { query, release };
   }
 
-  /** Waits for the running statements, then closes all connections. */
+  /** The last user's call waits for the running statements, and closes all connections. */
   async close(): Promise<void> {
+    this.#users -= 1;
+    if (this.#users > 0) return;
     this.#isClosed = true;
+    this.#closeSpares.stop();
     if (this.#busy > 0) {
       await new Promise<void>((resolve) => {
         this.#whenIdle = resolve;
@@ -273,7 +302,7 @@ export class Connections {
     if (!this.#tryAcquireSlot()) await this.#waitForSlot();
     try {
       if (this.#isClosed) throw failure('closed', 'undone');
-      return await this.#use(this.#takeIdle() ?? (await this.#connect()), limitMs, use);
+      return await this.#use(this.#takeIdle() ?? (await this.#obtain()), limitMs, use);
     } finally {
       this.#releaseSlot();
     }
@@ -330,6 +359,25 @@ export class Connections {
       if (isUsable) this.#release(connection);
       else void this.#end(connection);
       throw problem;
+    }
+  }
+
+  /** Opens a connection. If the server has none left, it waits for one of those that are open. */
+  async #obtain(): Promise<Connection> {
+    const { clock } = this.#options;
+    for (;;) {
+      if (this.#open.size > 0 && clock.now() < this.#crowdedUntil) {
+        await new Promise<void>((resolve) => void this.#crowded.push(resolve));
+      } else {
+        try {
+          return await this.#connect();
+        } catch (error) {
+          if (this.#open.size === 0 || !isOutOfConnections(fieldsOf(error).cause)) throw error;
+          this.#crowdedUntil = clock.now() + DURABLE.crowdedMs;
+        }
+      }
+      const idle = this.#takeIdle();
+      if (idle) return idle;
     }
   }
 
@@ -417,12 +465,19 @@ export class Connections {
   }
 
   #release(connection: Connection): void {
-    if (this.#open.has(connection)) this.#idle.push(connection);
+    if (!this.#open.has(connection)) return;
+    this.#idle.push(connection);
+    this.#crowded.shift()?.();
+    const { spareIdleMs } = this.#options;
+    if (spareIdleMs === undefined || this.#open.size === 1 || this.#isClosed) return;
+    if (this.#open.size > this.#idle.length) this.#closeSpares.set(spareIdleMs);
+    else this.#closeSpares.setWithin(spareIdleMs);
   }
 
   #forget(connection: Connection): void {
     this.#open.delete(connection);
     this.#idle = this.#idle.filter((other) => other !== connection);
+    for (const resume of this.#crowded.splice(0)) resume();
   }
 
   async #end(connection: Connection): Promise<void> {

@@ -54,9 +54,24 @@ export function failureOf(error: unknown): StoreError {
   return new StoreError(NAME, reason, outcome, { cause: error });
 }
 
+/** How poolers refuse a client for their limit. PostgreSQL itself has a SQLSTATE for that. */
+const POOLER_IS_FULL = /max_client_conn|max client connections|max clients reached/i;
+
+const FEWER_CONNECTIONS =
+  'Give postgresStore a `pg` pool with `max: 5`, so that a node with a feed opens five connections, ' +
+  'and leave room for a further node during a deploy. Or raise the limit.';
+
+/** True if the server or a pooler has refused a connection because it has too many. */
+export function isOutOfConnections(error: unknown): boolean {
+  return (
+    stateOf(error) === '53300' || (error instanceof Error && POOLER_IS_FULL.test(error.message))
+  );
+}
+
 /** The error for a failed connection attempt. */
 export function dialFailureOf(error: unknown): StoreError {
-  return new StoreError(NAME, 'unreachable', 'undone', { cause: error, remedy: tlsRemedy(error) });
+  const remedy = isOutOfConnections(error) ? FEWER_CONNECTIONS : tlsRemedy(error);
+  return new StoreError(NAME, 'unreachable', 'undone', { cause: error, remedy });
 }
 
 /** Creates a `StoreError` for a failure without a server error. `detail` describes the cause. */

@@ -1,7 +1,6 @@
 import { StoreSetupError } from '../../../errors/stores.ts';
 import { preview } from '../../../errors.ts';
 import { fieldsOf } from '../../../fields.ts';
-import { FEEDS } from '../../../limits/transitions.ts';
 import type { Clock, OpenOptions } from '../../../ports.ts';
 import type { EntityStore, StoreSession } from '../entity-store.ts';
 import { checkEnvironment } from '../environment.ts';
@@ -13,8 +12,9 @@ import { environmentRow } from './environment-row.ts';
 import { checkSequence, warnOfStrayFunction } from './moved-tables.ts';
 import { PostgresSession } from './postgres-session.ts';
 import { clustersIn, recordsIn } from './records.ts';
+import { SessionPools } from './session-pools.ts';
 import { find, prepareTables, schemaOfFormat1, type Tables } from './tables.ts';
-import { parseUrl, poolOf, URL_ESCAPES } from './url.ts';
+import { hasSeveralHosts, parseUrl, poolOf, SEVERAL_HOSTS, URL_ESCAPES } from './url.ts';
 
 export interface PostgresStoreOptions {
   /**
@@ -49,11 +49,6 @@ export interface PostgresStoreOptions {
 }
 
 /**
- * The number of connections for entity records: one for reads and two for writes. Infrequent
- * statements use the same connections.
- */
-const RECORD_CONNECTIONS = 3;
-/**
  * The maximum length of a schema name. PostgreSQL truncates longer identifiers, so two different
  * names could otherwise mean the same schema.
  */
@@ -86,6 +81,10 @@ const storesByUrl = new Map<string, StoresBySchema>();
  * - `no-verify` encrypts without any check, so it does not detect a man in the middle.
  * - `uselibpqcompat=true` gives the modes the checks of `psql`: `verify-ca` checks no host name,
  *   and `require` without `sslrootcert` checks nothing. Older versions of `pg` ignore it.
+ * - `channel_binding=require` makes `pg` 8.14 or later use channel binding if the server offers it.
+ *   `pg` cannot insist on it, so the store warns with `CHARTMESH_STORE_URL`.
+ *
+ * A URL has one host. A list of hosts is refused.
  *
  * **Connect timeout.** A new connection has 3 s, or the seconds of `connect_timeout` in the URL.
  * The maximum is 600, and 0 stands for it. A long timeout also delays a fail-over, if the old
@@ -96,6 +95,11 @@ const storesByUrl = new Map<string, StoresBySchema>();
  * else. If the store is in the node's options, a sixth maintains the node's discovery entry. Each
  * feed that the node consumes adds one connection, and one more for retries. They appear in
  * `pg_stat_activity` as `chartmesh`, unless you set another `application_name`.
+ *
+ * **Few connections.** If the role, the database or the server allows fewer than 25 connections, or
+ * the pool's `max` is 5 or less, polls and everything else share two connections. A node then opens
+ * four, and one for each feed at work; it closes all but one of those after 5 s without use. If the
+ * server refuses a further connection, a statement waits for one of the same use that is open.
  *
  * **Poolers.** Run PgBouncer in transaction mode. In session mode its pool needs room for all
  * connections of all nodes, and in statement mode feeds do not work. The store prepares statements
@@ -156,7 +160,7 @@ const storesByUrl = new Map<string, StoresBySchema>();
  * **Encodings.** In an encoding other than `UTF8`, a write is refused if its key or state name has
  * a character that the encoding lacks. The context is stored as bytes, and may hold any string.
  *
- * CockroachDB, YugabyteDB and Citus are not tested, and would need changes. The store relies on
+ * CockroachDB, YugabyteDB and Citus do not work, and would need changes. The store relies on
  * `ctid`, data-modifying CTEs, an uncached sequence for the order of messages, planner settings, a
  * trigger and partial indexes. A write also inserts messages for other keys, so most writes would
  * need a distributed commit.
@@ -181,16 +185,20 @@ export function postgresStore(
   const url = parseUrl(isUrl ? database : fieldsOf(database.options).connectionString);
   const schema = schemaIn(options) ?? (isUrl ? schemaIn({ schema: url?.schema }) : null);
   const known = isUrl ? storesByUrl.get(database) : storesByPool.get(database);
-  if (!known && url?.warning) process.emitWarning(url.warning, { code: 'CHARTMESH_STORE_URL' });
+  for (const warning of known ? [] : (url?.warnings ?? [])) {
+    process.emitWarning(warning, { code: 'CHARTMESH_STORE_URL' });
+  }
   const storesBySchema: StoresBySchema = known ?? new Map();
   let address: StoreAddress | null = null;
   const found = ({ id, database, schema }: Tables) => {
     address = { store: 'postgres', id, database, schema };
   };
+  const pools = new SessionPools();
   const store = storesBySchema.get(schema) ?? {
     name: 'postgres',
     spansMachines: true,
-    open: async (cluster, clock, how) => open(await dialer(), schema, cluster, clock, found, how),
+    open: async (cluster, clock, how) =>
+      open({ dialer: await dialer(), pools }, schema, cluster, clock, found, how),
     addressOf: () => address,
     records: (...scan) => records(dialer, schema, ...scan),
     clustersWith: async (kind, clock) =>
@@ -213,12 +221,15 @@ function dialerOf(database: PostgresPool | string): () => Promise<Dialer> {
     return async () => dialer;
   }
   if (parseUrl(database) !== null) return async () => new Dialer(await poolOf(database));
+  if (hasSeveralHosts(database)) {
+    throw new StoreSetupError('postgres', 'invalid', SEVERAL_HOSTS.problem, SEVERAL_HOSTS.hint);
+  }
   const hint = `Write postgres://USER:PASSWORD@HOST:PORT/DATABASE, ${URL_ESCAPES}.`;
   throw new StoreSetupError('postgres', 'invalid', 'the connection string is not a URL', hint);
 }
 
 async function open(
-  dialer: Dialer,
+  { dialer, pools }: { readonly dialer: Dialer; readonly pools: SessionPools },
   given: string | null,
   cluster: string,
   clock: Clock,
@@ -227,27 +238,15 @@ async function open(
 ): Promise<StoreSession> {
   checkCluster(cluster);
   const schema = given ?? (await schemaBeforeListeners(dialer, clock));
-  const lives = connectionsOf(dialer, schema, 1, clock);
-  try {
-    const tables = await prepareTables(lives, schema, cluster, clock, options.mustExist);
-    await checkEnvironment('postgres', environmentRow(lives, cluster), options);
-    await checkSequence(lives, tables.schema);
-    await warnOfStrayFunction(lives, tables.schema);
+  const { result, connections } = await pools.open({ dialer, schema, clock }, async (first) => {
+    const tables = await prepareTables(first, schema, cluster, clock, options.mustExist);
+    await checkEnvironment('postgres', environmentRow(first, cluster), options);
+    await checkSequence(first, tables.schema);
+    await warnOfStrayFunction(first, tables.schema);
     found(tables);
-    const polls = connectionsOf(dialer, schema, 1, clock);
-    const others = connectionsOf(dialer, schema, RECORD_CONNECTIONS, clock);
-    const feeds = connectionsOf(dialer, schema, FEEDS.maxConnections, clock);
-    return new PostgresSession(
-      cluster,
-      tables,
-      { leases: lives, polls, others, feeds },
-      clock,
-      options,
-    );
-  } catch (error) {
-    await lives.close();
-    throw error;
-  }
+    return tables;
+  });
+  return new PostgresSession(cluster, result, connections, clock, options);
 }
 
 async function* records(
@@ -268,7 +267,7 @@ async function* records(
 }
 
 async function readingConnection(dialer: Dialer, given: string | null, clock: Clock) {
-  return connectionsOf(dialer, given ?? (await schemaBeforeListeners(dialer, clock)), 1, clock);
+  return oneConnection(dialer, given ?? (await schemaBeforeListeners(dialer, clock)), clock);
 }
 
 /**
@@ -282,7 +281,7 @@ async function readingConnection(dialer: Dialer, given: string | null, clock: Cl
 async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<string | null> {
   if (!dialer.hasListeners) return null;
   const withConnection = async <Result>(by: Dialer, work: (on: Connections) => Promise<Result>) => {
-    const connections = connectionsOf(by, null, 1, clock);
+    const connections = oneConnection(by, null, clock);
     return work(connections).finally(() => connections.close());
   };
   const schema = await withConnection(dialer.withoutListeners(), schemaOfFormat1);
@@ -296,8 +295,8 @@ async function schemaBeforeListeners(dialer: Dialer, clock: Clock): Promise<stri
   return schema;
 }
 
-function connectionsOf(dialer: Dialer, schema: string | null, max: number, clock: Clock) {
-  return new Connections({ dialer, clock, max, schema });
+function oneConnection(dialer: Dialer, schema: string | null, clock: Clock) {
+  return new Connections({ dialer, clock, max: 1, schema });
 }
 
 /**

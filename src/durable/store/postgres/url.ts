@@ -18,13 +18,33 @@ export interface PostgresUrl {
   readonly schema: string | undefined;
   /** From the parameter `connect_timeout`, which the JavaScript client of `pg` ignores. */
   readonly connectTimeoutMs: number | undefined;
-  /** Describes a parameter that has no effect because its value is invalid. */
-  readonly warning: string | undefined;
+  /** True for `channel_binding=require`, which `pg` ignores in a URL. */
+  readonly bindsChannel: boolean;
+  /** Describe the parameters that do not have the effect that they have in `psql`. */
+  readonly warnings: readonly string[];
 }
 
-/** Returns null if the value is not a PostgreSQL URL. */
+const UNENFORCED_BINDING =
+  "The URL's channel_binding=require is not enforced: `pg` 8.14 or later uses channel binding if " +
+  'the server offers it, but also connects without. Set sslmode=verify-full, which authenticates ' +
+  'the server by its certificate, and remove channel_binding to end this warning.';
+
+export const SEVERAL_HOSTS = {
+  problem: 'the URL has several hosts, which `pg` does not support',
+  hint: 'Name one address that always leads to the primary, such as a DNS name or a proxy.',
+};
+
+/** Whether the URL lists hosts, as in `postgres://one:5432,two:5432/shop`, which libpq accepts. */
+export function hasSeveralHosts(text: string): boolean {
+  const [, authority = '', rest = ''] = /^postgres(?:ql)?:\/\/([^/?#]*)(.*)/is.exec(text) ?? [];
+  // An unescaped slash in a password ends the authority early, before the real host.
+  const isCut = !authority.includes('@') && /^[^?]*@/.test(rest);
+  return !isCut && authority.slice(authority.lastIndexOf('@') + 1).includes(',');
+}
+
+/** Returns null if the value is not a PostgreSQL URL with at most one host. */
 export function parseUrl(text: unknown): PostgresUrl | null {
-  if (typeof text !== 'string') return null;
+  if (typeof text !== 'string' || hasSeveralHosts(text)) return null;
   // A socket URL such as `postgres://ann@/shop?host=/run/postgresql` has no host, which `URL`
   // refuses. Insert one for parsing.
   const standard = text.replace(/^([^/]*\/\/[^/]*@)\//, '$1localhost/');
@@ -34,14 +54,20 @@ export function parseUrl(text: unknown): PostgresUrl | null {
   // The last of a repeated parameter counts, as in libpq.
   const timeout = searchParams.getAll('connect_timeout').at(-1)?.trim();
   const connectTimeoutMs = timeout ? millisecondsOf(Number(timeout)) : undefined;
+  const bindsChannel = searchParams.getAll('channel_binding').at(-1) === 'require';
   return {
     label: `postgres://${host}${pathname}`,
     schema: searchParams.get('schema') ?? undefined,
     connectTimeoutMs,
-    warning:
-      timeout && connectTimeoutMs === undefined
-        ? `The URL's connect_timeout is ignored: write a number of seconds, not ${preview(timeout)}.`
-        : undefined,
+    bindsChannel,
+    warnings: [
+      ...(timeout && connectTimeoutMs === undefined
+        ? [
+            `The URL's connect_timeout is ignored: write a number of seconds, not ${preview(timeout)}.`,
+          ]
+        : []),
+      ...(bindsChannel ? [UNENFORCED_BINDING] : []),
+    ],
   };
 }
 
@@ -66,8 +92,12 @@ interface Pool<TClient> {
  */
 export async function poolOf<TClient>(connectionString: string): Promise<Pool<TClient>> {
   const pg = await importPg();
-  const connectionTimeoutMillis = parseUrl(connectionString)?.connectTimeoutMs;
-  return new pg.Pool({ connectionString, connectionTimeoutMillis }) as Pool<TClient>;
+  const url = parseUrl(connectionString);
+  return new pg.Pool({
+    connectionString,
+    connectionTimeoutMillis: url?.connectTimeoutMs,
+    enableChannelBinding: url?.bindsChannel,
+  }) as Pool<TClient>;
 }
 
 async function importPg(): Promise<{ Pool: new (options: object) => Pool<unknown> }> {

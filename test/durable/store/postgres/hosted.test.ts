@@ -1,6 +1,11 @@
 /** Servers like those of hosting providers: with TLS, slow to wake, or far away. */
+
+import { once } from 'node:events';
 import { chownSync, statSync, writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { openStore } from '../../../../src/cli/open-store.ts';
@@ -100,6 +105,38 @@ describePostgres('a server that accepts only TLS, with a private CA', () => {
     const node = await LocalNode.start({ store: postgresStore(url) });
     const { code, stdout } = await callProgram(['members', '--store', url]);
     expect({ code, stdout }).toEqual({ code: 0, stdout: expect.stringContaining(node.id) });
+  });
+
+  test('with channel_binding=require, a proxy with a certificate of its own is detected', async () => {
+    spyOnWarnings();
+    const { key, cert } = new CertificateAuthority('proxy').issue('proxy', 'IP:127.0.0.1');
+    // Each side sends a request for TLS, or its answer, before the handshake.
+    const proxy = createServer((near) => {
+      near
+        .on('error', () => {})
+        .once('data', (request) => {
+          const far = connect(port, '127.0.0.1').on('error', () => {});
+          far.write(request);
+          far.once('data', (answer) => {
+            near.write(answer);
+            const client = new TLSSocket(near, { isServer: true, key, cert });
+            const database = connectTls({ socket: far, rejectUnauthorized: false });
+            pipeline(client, database, client, () => {});
+          });
+        });
+    });
+    const proxyPort = await freePort();
+    await once(proxy.listen(proxyPort, '127.0.0.1'), 'listening');
+    onTestFinished(() => void proxy.close());
+    const open = async (query: string, at: number) => {
+      const store = postgresStore(urlWith(`sslmode=no-verify&${query}`, '127.0.0.1', at));
+      await (await store.open('shop', systemClock)).close();
+    };
+    await open('channel_binding=require', port);
+    await open('channel_binding=disable', proxyPort);
+    await expect(open('channel_binding=require', proxyPort)).rejects.toThrow(
+      'SCRAM channel binding check failed',
+    );
   });
 
   test.each([

@@ -27,7 +27,7 @@ test.each([
   ['connect_timeout=-1', 600_000],
   ['connect_timeout=99999999999', 600_000],
 ])('with ?%s the connect timeout is %s', (query, connectTimeoutMs) => {
-  expect(parseUrl(`${URL}?${query}`)).toMatchObject({ connectTimeoutMs, warning: undefined });
+  expect(parseUrl(`${URL}?${query}`)).toMatchObject({ connectTimeoutMs, warnings: [] });
 });
 
 test('a connect_timeout that is not a number is ignored, with one warning', () => {
@@ -37,5 +37,32 @@ test('a connect_timeout that is not a number is ignored, with one warning', () =
   postgresStore(`${URL}?connect_timeout=10s`);
   expect(warned.mock.calls).toEqual([
     [expect.stringMatching(/number of seconds, not .10s.\.$/), { code: 'CHARTMESH_STORE_URL' }],
+  ]);
+});
+
+test.each([
+  'postgres://ann:secret@one:5432,two:5432/shop',
+  'postgres://ann:secret@one,two/shop?target_session_attrs=read-write',
+  'postgresql://[::1]:5432,[::2]:5432/shop',
+])('%s is refused for its hosts', (text) => {
+  expect(() => postgresStore(text)).toThrow('the URL has several hosts');
+  expect(() => postgresStore(text)).not.toThrow('secret');
+});
+
+test('a comma in a password or a parameter is no second host', () => {
+  expect(parseUrl('postgres://ann:a,b@one/shop?options=a,b')?.label).toBe('postgres://one/shop');
+  expect(() => postgresStore('postgres://ann:a,b/c@one/shop')).toThrow('is not a URL');
+});
+
+test('channel_binding=require warns that it is not enforced', () => {
+  const warned = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warned.mockRestore());
+  postgresStore(`${URL}?channel_binding=prefer`);
+  postgresStore(`${URL}?channel_binding=require`);
+  expect(warned.mock.calls).toEqual([
+    [
+      expect.stringContaining('channel_binding=require is not enforced'),
+      { code: 'CHARTMESH_STORE_URL' },
+    ],
   ]);
 });

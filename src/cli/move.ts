@@ -1,4 +1,5 @@
 /** `move`: one stopped kind with all its data, from its database to PostgreSQL. */
+import { forwardAll } from '../durable/inbox/forwarding.ts';
 import { environmentSql } from '../durable/store/environment.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { CLUSTER_DEFAULTS } from '../limits.ts';
@@ -9,9 +10,10 @@ import { confirm } from './confirm.ts';
 import { NoEffectError, UsageError } from './failures.ts';
 import { cancel } from './move/cancel.ts';
 import type { Database } from './move/database.ts';
+import { estimate, roughly } from './move/estimate.ts';
 import { outwait } from './move/leases.ts';
 import { limitsIn } from './move/limits.ts';
-import { outboundKinds, relayLate } from './move/messages.ts';
+import { outboundKinds } from './move/messages.ts';
 import { MoveError } from './move/move-error.ts';
 import { INBOX, type Subject } from './move/parts.ts';
 import { type End, environmentIn, type Plan, planOf, type Route } from './move/plan.ts';
@@ -63,7 +65,7 @@ async function run(call: BaseCall, given: Transfer, plan: Plan): Promise<Moved> 
   const { source, target, subject } = given;
   if (plan.isDone) {
     const sessions = { source: source.session, target: target.session };
-    const tables = { [INBOX]: await relayLate(sessions, subject.kind, clock) };
+    const tables = { [INBOX]: await forwardAll(sessions, subject.kind, clock) };
     return { tables, pausedLimits: [], hasRenumbered: false };
   }
   // The role of the nodes may lack this privilege, which should show before anything is marked.
@@ -81,8 +83,11 @@ async function run(call: BaseCall, given: Transfer, plan: Plan): Promise<Moved> 
   }
   const limits = await limitsIn(source.database, subject.cluster, clock);
   const names = limits.map(({ name, pause }) => `${preview(name)}${pause ? ' (paused)' : ''}`);
+  const databases = { source: source.database, target: target.database };
+  const { rows, downtimeMs } = await estimate(databases, subject, clock);
   await confirm(call, [
     `The kind ${preview(subject.kind)} will be moved from ${source.label} to ${target.label}.`,
+    `It has ${counted(rows, 'row')}, and cannot be served until the move ends: that takes ${roughly(downtimeMs)} by estimate, and longer if the rows are large.`,
     'The `tx` of its posts and of its feed handlers will belong to the new database.',
     ...(names.length === 0
       ? []

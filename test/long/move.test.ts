@@ -2,6 +2,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
+import { roughly } from '../../src/cli/move/estimate.ts';
 import { PostgresDatabase } from '../../src/cli/move/postgres-database.ts';
 import {
   defineKind,
@@ -89,6 +90,23 @@ describePostgres('move', () => {
       refusal('The `tx` of its posts and of its feed handlers will belong to the new database.', 2),
     );
     expect(await pay(from.store, 7)).toBe(12);
+  });
+
+  test('the plan estimates the downtime from the rows of the kind', async () => {
+    const { from, to } = await pair();
+    await from.rows(`insert into chartmesh_dead select 'default', 'orders', 'k', 1, n, 0, 'threw', '', 'd'
+      from generate_series(1, 1200) n`);
+    expect(
+      await callProgram(['move', 'orders', '--store', from.url, '--to', to.url]),
+    ).toMatchObject({
+      stderr: expect.stringMatching(/It has 1,?20\d rows, .* takes less than a minute by estimate/),
+    });
+    expect([20_000, 70_000, 850_000, 9_000_000].map(roughly)).toEqual([
+      'less than a minute',
+      'about a minute',
+      'about 14 minutes',
+      'about 3 hours',
+    ]);
   });
 
   test('a kind moves with its receipts, is refused in the source, and can move back', async () => {

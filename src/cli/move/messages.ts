@@ -2,8 +2,8 @@
  * Moves the waiting messages, to which senders keep adding in both databases. They get ids from a
  * range that is reserved in the target, below those of all messages that arrive there later.
  */
+import type { Sessions } from '../../durable/inbox/forwarding.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
-import type { StoreSession } from '../../durable/store/entity-store.ts';
 import type { Clock } from '../../ports.ts';
 import { PAGE_ROWS, type SourceRow } from '../copy/source.ts';
 import type { Arrival } from './arrival.ts';
@@ -16,11 +16,6 @@ import { type End, markIn } from './plan.ts';
 const RESERVED_IDS = 2 ** 32;
 /** A round takes what has arrived during the round before. The nodes relay what is left. */
 const MAX_ROUNDS = 10;
-
-export interface Sessions {
-  readonly source: StoreSession;
-  readonly target: StoreSession;
-}
 
 /**
  * Reserves the ids. Messages that already wait in the target have lower ones, although their
@@ -107,18 +102,6 @@ async function removeTaken(source: Database, { mark }: Arrival, { cluster, kind 
   });
 }
 
-/** Relays the messages that have reached the source since the move, as its nodes do. */
-export async function relayLate({ source, target }: Sessions, kind: string, clock: Clock) {
-  let count = 0;
-  for (let arrived: number | null = null; ; ) {
-    const batch = await source.pack(kind, arrived, Math.floor(clock.wallNow()));
-    if (batch === null) return count;
-    await target.unpack(kind, batch.origin ?? source.id, batch);
-    arrived = batch.number;
-    count += batch.rows.length;
-  }
-}
-
 /**
  * The kinds of other databases whose messages wait in the source. The moved kind may have sent
  * them, but a row does not say so.
@@ -128,7 +111,7 @@ export async function outboundKinds(source: End, subject: Subject): Promise<read
   const outbound = new Set<string>();
   for (const { kind } of await source.session.waitingKinds()) {
     if (kind === subject.kind || isFeedKind(kind)) continue;
-    // A node that has stopped a kind creates its shards again with each write of its lease.
+    // A node of release 0.3.0 creates the shards of a moved kind again when it writes its lease.
     if (!local.has(kind) || (await markIn(source, { ...subject, kind }))?.state === 'moved') {
       outbound.add(kind);
     }

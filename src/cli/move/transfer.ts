@@ -3,6 +3,7 @@
  * continues it. The source deletes a row only after the target has committed and verified it.
  */
 import { randomId } from '../../durable/store/entity-store.ts';
+import { originOf } from '../../durable/store/move-marks.ts';
 import { stateOf } from '../../durable/store/postgres/failure.ts';
 import { pause } from '../../durable/support/timers.ts';
 import { preview } from '../../errors.ts';
@@ -13,7 +14,7 @@ import { Arrival, withoutPostReceipts } from './arrival.ts';
 import type { Part } from './database.ts';
 import { checkStopped, fence } from './leases.ts';
 import { carryPauses, limitsIn } from './limits.ts';
-import { type Mark, swapMark } from './marks.ts';
+import { type Mark, readMark, swapMark } from './marks.ts';
 import { moveMessages, reserveOrder } from './messages.ts';
 import { MoveError } from './move-error.ts';
 import { hasRows, INBOX, pagesOf, partsIn } from './parts.ts';
@@ -101,7 +102,8 @@ async function finishErasures({ source, subject, clock }: Transfer): Promise<voi
       const problem = `the source does not finish erasing forgotten entities of ${preview(subject.kind)}`;
       throw new MoveError(problem, 'Look for locks on chartmesh_erase, and run the command again.');
     }
-    idle = (await session.clean(Math.floor(clock.wallNow()))) > 0 ? 0 : idle + 1;
+    // At the time 0 nothing has expired, so the clock of this machine deletes no row of any kind.
+    idle = (await session.clean(0)) > 0 ? 0 : idle + 1;
     if (idle > 1) await pause(clock, DURABLE.upgradePauseMs);
   }
 }
@@ -204,5 +206,12 @@ async function handOver({ source, target, subject }: Transfer, arrival: Arrival)
   await database.write(async () => {
     await checkStopped(target, subject);
     await swapMark(database, subject, arrival.mark, null);
+    const origin = { ...subject, kind: originOf(subject.kind) };
+    const { id, other } = arrival.mark;
+    await swapMark(database, origin, await readMark(database, origin), {
+      state: 'moved',
+      id,
+      other,
+    });
   });
 }

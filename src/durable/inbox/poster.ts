@@ -9,12 +9,7 @@ import { checkAskOptions, timeLimitMs, usableSignal } from '../../actors/associa
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { EntityPostOptions, EntityRef } from '../../actors/refs/entity-ref.ts';
 import { type Delivered, NotSerializableError } from '../../errors/actors.ts';
-import {
-  EntityError,
-  type EntityErrorReason,
-  MessagesWaitError,
-  NotStorableError,
-} from '../../errors/durable.ts';
+import { EntityError, type EntityErrorReason, NotStorableError } from '../../errors/durable.ts';
 import { StoreError, TransactionError } from '../../errors/stores.ts';
 import { fieldsOf } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
@@ -32,12 +27,14 @@ import type { Router } from '../routing/router.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import type { StoreAddress, TransactionRow } from '../store/letters.ts';
 import { insertInMemory } from '../store/memory/user-transaction.ts';
+import { hasMoveMarks } from '../store/move-marks.ts';
 import { insertWithPostgres, markTransaction } from '../store/postgres/user-transaction.ts';
 import { isDatabase } from '../store/sqlite/driver.ts';
 import { insertWithDatabase, insertWithQuery } from '../store/sqlite/user-transaction.ts';
 import type { Transaction } from '../store/transaction.ts';
 import { backoffMs, pause } from '../support/timers.ts';
 import { CommitNotifier } from './commit-notifier.ts';
+import { GuessedStores } from './guessed-stores.ts';
 import { type PostScope, WaitingPosts } from './waiting-posts.ts';
 
 /**
@@ -54,6 +51,11 @@ export interface PosterHost {
    * The store that the application passed to `entities` for this kind, or else the node's store.
    */
   storeOf(kind: string): Home | null;
+  /**
+   * Settles when this node has checked that the kind is in its own store, and has forwarded the
+   * posts that waited in the cluster's store. Null if no such check is under way.
+   */
+  admission(kind: string): Promise<void> | null;
 }
 
 /**
@@ -97,11 +99,7 @@ export class Poster {
    * which store a kind uses, it takes such rows as evidence that the kind uses this one.
    */
   readonly #found = new Set<string>();
-  /**
-   * The id of the store to which this node has posted, for each kind whose store it had to guess.
-   * Once a node announces which store the kind really uses, `announced` reports a wrong guess.
-   */
-  readonly #guessed = new Map<string, string>();
+  readonly #guesses: GuessedStores;
   #form: RecordForm | null = null;
   /**
    * Until this time, a guest (a client) writes its posts directly to the store. It is set when a
@@ -115,6 +113,14 @@ export class Poster {
     this.#nodeRun = nodeRun;
     this.#host = host;
     this.#commitNotifier = new CommitNotifier(host.mesh, nodeRun.ports.clock);
+    this.#guesses = new GuessedStores({
+      routes: host.mesh.routes,
+      forward: async (kind, forwardFrom) =>
+        Object.is(await host.router.query(kind, 'address', { forwardFrom }), true),
+      troubled: (kind, error) => {
+        if (!this.#isStopped) nodeRun.reporter.entityTroubled(kind, error);
+      },
+    });
   }
 
   /**
@@ -151,7 +157,7 @@ export class Poster {
       const { address, isSure } = this.#ownAddress(kind) ?? refuse('no_store');
       if (address.store !== 'sqlite') refuse('other_database');
       insertWithDatabase(tx, address, this.#rowOf(call, isSure));
-      if (this.#isGuess(isSure)) this.#guess(kind, address.id);
+      if (this.#isGuess(isSure)) this.#guesses.posted(kind, address.id);
       this.#commitNotifier.expect(kind, key);
       return Promise.resolve();
     }
@@ -169,20 +175,9 @@ export class Poster {
     await this.#sessionOf(store);
   }
 
-  /**
-   * Called when a node has announced its kinds and their stores. This node may have guessed a
-   * kind's store in order to post to it. If the guess was wrong, this method reports an error.
-   */
+  /** Called when a node has announced its kinds and their stores. */
   announced(): void {
-    const { routes } = this.#host.mesh;
-    for (const [kind, storeId] of this.#guessed) {
-      if (!routes.isServed(kind)) continue;
-      this.#guessed.delete(kind);
-      if (!routes.isElsewhere(kind, storeId)) continue;
-      const why =
-        'this node has posted them to another store than that of the kind. Only a node that serves from there passes them on, and later posts may overtake them';
-      this.#nodeRun.reporter.entityTroubled(kind, new MessagesWaitError(kind, why));
-    }
+    this.#guesses.announced();
   }
 
   /**
@@ -192,11 +187,6 @@ export class Poster {
    */
   #isGuess(isSure: boolean): boolean {
     return !isSure || this.#nodeRun.isGuest === true;
-  }
-
-  #guess(kind: string, storeId: string): void {
-    this.#guessed.set(kind, storeId);
-    this.announced();
   }
 
   /**
@@ -293,13 +283,19 @@ export class Poster {
    */
   async #insert(call: Call, tx: Transaction, scope: PostScope): Promise<void> {
     const { kind, key } = call;
-    const own = this.#ownAddress(kind);
-    // If this node does not know where the store's tables are, it must first ask another node.
-    // Meanwhile the application may end its transaction, and the pool may hand the connection to
+    let own = this.#ownAddress(kind);
+    const earlier = this.#guesses.forwarding(kind) ?? (own && this.#host.admission(kind));
+    // If this node does not know where the store's tables are, it must first ask another node, and
+    // after a move it waits for earlier posts. Meanwhile the application may end its transaction, and the pool may hand the connection to
     // another caller. So set a transaction-local marker now. The insert fails without that marker,
     // instead of running in the other caller's transaction.
-    const isMarked = own === null && isOfPostgres(tx);
+    const isMarked = (own === null || earlier !== null) && isOfPostgres(tx);
+    earlier?.catch(() => {});
     if (isMarked) await markTransaction(scope.tx);
+    if (earlier) {
+      await this.#after(call, earlier).finally(scope.waited);
+      own = this.#ownAddress(kind);
+    }
     const address =
       own?.address ??
       (await this.#ask(call, 'address', null).finally(scope.waited)) ??
@@ -309,7 +305,7 @@ export class Poster {
     else if (isOfPostgres(tx)) refuse('other_database');
     else if (address.store === 'sqlite') await insertWithQuery(scope.tx, address, row);
     else await insertInMemory(tx, address.id, row);
-    if (own && this.#isGuess(own.isSure)) this.#guess(kind, address.id);
+    if (own && this.#isGuess(own.isSure)) this.#guesses.posted(kind, address.id);
     this.#commitNotifier.expect(kind, key);
   }
 
@@ -333,6 +329,8 @@ export class Poster {
     const { routes, self } = this.#host.mesh;
     const callId = Buffer.from(random.bytes(12)).toString('base64url');
     const args: PostArguments = { key, once, body, callId, timeoutMs: call.until - clock.now() };
+    const earlier = this.#guesses.forwarding(kind);
+    if (earlier) await this.#after(call, earlier);
     // Choose between writing the post directly to the store, and sending a `post` request to a node
     // that serves the kind. If this node has the kind's store, it writes directly, except:
     // - If it serves the kind, it sends the request to itself, to reuse its open store session.
@@ -360,7 +358,18 @@ export class Poster {
       }
       await this.#inTime(call, pause(clock, backoffMs(failures)));
     }
+    // The kind's new store may have been announced since the check above.
+    const overtaken = this.#guesses.forwarding(kind);
+    if (overtaken) await this.#after(call, overtaken);
     await this.#ask(call, queryOf(call), args);
+  }
+
+  /** Waits until earlier posts have left the store from which the kind was moved. */
+  async #after(call: Call, earlier: Promise<void>): Promise<void> {
+    const rethrow = (error: unknown) => {
+      throw error instanceof EntityError ? failure(call, error.reason, error.cause) : error;
+    };
+    await this.#inTime(call, earlier.catch(rethrow));
   }
 
   /** Whether all nodes that serve the kind use the store that this node has for it. */
@@ -393,6 +402,10 @@ export class Poster {
     const { kind, key, delivered } = call;
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
+    const admission = hasMoveMarks(store) ? this.#host.admission(kind) : null;
+    if (admission) await this.#inTime(call, admission);
+    // The admission may have shown that the kind was moved away from this store.
+    if (admission && isSure && !this.#host.storeOf(kind)?.isSure) return false;
     const isGuess = this.#isGuess(isSure);
     // Do not write to this store if the kind is served from another one. `#homeOf` may have missed
     // that, because a store's id is unknown until the store is open. The exception is a retry whose
@@ -404,7 +417,7 @@ export class Poster {
       if (!this.#found.has(kind)) return false;
     }
     const posted = () => {
-      if (isGuess) this.#guess(kind, store.id);
+      if (isGuess) this.#guesses.posted(kind, store.id);
       const owner = mesh.routes.ownerOf(kind, shardOf(key));
       if (owner === undefined) this.#commitNotifier.expect(kind, key);
       else mesh.notifyKeys(owner, kind, [key]);

@@ -266,7 +266,9 @@ export class ClusterEntities {
   #homeOf(kind: string): Home | null {
     const served = this.#served.get(kind);
     const store = served?.store ?? (this.#host.store() as EntityStore | null);
-    return store && { store, isSure: served !== undefined };
+    return (
+      store && { store, isSure: served !== undefined && !this.#session?.moved.wasRefused(kind) }
+    );
   }
 
   /** Registers the handler of a change feed. @throws InvalidEntityOptionError */
@@ -335,6 +337,7 @@ export class ClusterEntities {
       router,
       refTo: (kind, key) => this.refTo(kind, key),
       storeOf: (kind) => this.#homeOf(kind),
+      admission: (kind) => session.moved.admission(kind),
     });
     router.mesh = session.mesh;
     session.mesh.routes.whyApart = () => {

@@ -17,6 +17,7 @@ import { type EntityAnswer, type EntityRequest, isReplacing } from '../routing/f
 import { queryOf } from '../routing/queries.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
 import { atMost, pause } from '../support/timers.ts';
+import { MovedKinds } from './moved-kinds.ts';
 import { type ServerHost, StoreEntities } from './store-entities.ts';
 
 /** Delay between attempts to open an unavailable store. */
@@ -25,6 +26,8 @@ const REOPEN_MS = 500;
 const CLOSE_MS = 2_000;
 
 const ELSEWHERE: EntityAnswer = { type: 'moved', node: null, epoch: 0 };
+
+type Server = StoreEntities & { readonly session: StoreSession };
 
 /** A kind that this node should serve. */
 interface Wanted {
@@ -45,17 +48,18 @@ export interface SessionHost extends Pick<ServerHost, 'refTo' | 'probe' | 'route
 
 export class RunEntities {
   readonly mesh: EntityMesh;
+  readonly moved: MovedKinds;
   readonly #nodeRun: NodeRun;
   readonly #host: SessionHost;
-  readonly #servers = new Map<EntityStore, Promise<StoreEntities>>();
+  readonly #servers = new Map<EntityStore, Promise<Server>>();
   /** The servers whose store is open. */
-  readonly #opened = new Set<StoreEntities>();
+  readonly #opened = new Set<Server>();
   /** The lease ids of this process, one for each `StoreEntities`. */
   readonly #leaseIds = new Set<number>();
   /** The kinds that this node should serve, by name. `serve` adds a kind, and `stop` removes it. */
   readonly #wanted = new Map<string, Wanted>();
   /** The server of each kind that this node serves, by kind name. */
-  readonly #serving = new Map<string, StoreEntities>();
+  readonly #serving = new Map<string, Server>();
   /** Kinds that are being handed over to other nodes. */
   readonly #leaving = new Set<string>();
   /**
@@ -82,11 +86,19 @@ export class RunEntities {
     this.#idle = new IdleCache(
       nodeRun.entityCacheBytes ?? defaultBudget(nodeRun.ports.heapLimitBytes),
     );
+    this.moved = new MovedKinds(nodeRun, {
+      mesh: () => this.mesh,
+      clusterStore: host.store,
+      serving: (store) => this.#servers.get(store)?.then((server) => server.session),
+      homeOf: (kind) => this.#serving.get(kind)?.session,
+    });
     this.mesh = new EntityMesh(nodeRun.node, {
       serve: (frame, response) => {
         const refusal = nodeRun.node.refusalOf(permissionFor(frame.request), response.association);
         const server = this.#serving.get(frame.kind);
-        if (refusal !== null) response.answer(notAllowed(refusal));
+        if (refusal !== null) return response.answer(notAllowed(refusal));
+        const forwarded = this.moved.answer(frame.kind, frame.request);
+        if (forwarded) void forwarded.then((answer) => response.answer(answer));
         else if (server) server.answer(frame, response);
         else response.answer(ELSEWHERE);
       },
@@ -103,7 +115,10 @@ export class RunEntities {
         this.#each(({ table }) => table.poll.soon());
         host.announced();
       },
-      received: (message, from) => this.#each(({ ownership }) => ownership.receive(message, from)),
+      received: (message, from) =>
+        this.#each(({ ownership, storeId }) =>
+          ownership.receive(this.moved.concerning(storeId, message), from),
+        ),
       nodeUp: (node) => this.#each((server) => server.meet(node)),
       nodeGone: (node, isGuest) =>
         this.#each(({ ownership, table }) => {
@@ -116,6 +131,7 @@ export class RunEntities {
       stopped: () => {
         this.#isLeaving = true;
         host.stopped();
+        void this.moved.stop();
         this.#each((server) => void server.stop().catch(() => {}));
       },
     });
@@ -142,10 +158,12 @@ export class RunEntities {
     const { routes } = this.mesh;
     const isWanted = () => this.#wanted.get(kind.name)?.kind === kind;
     routes.repaired(kind.name);
-    await this.#stops.get(store);
+    const admitted = this.moved.expect(kind.name, store);
     try {
+      await this.#stops.get(store);
       const server = await this.#serverOf(store);
       if (server.moves) await this.#admit(kind.name, store, server);
+      admitted();
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
@@ -161,15 +179,22 @@ export class RunEntities {
       await server.start(kind.name);
       server.moves?.check(kind.name);
     } catch (error) {
-      if (isWanted()) routes.failed(kind.name, error);
+      if (isWanted()) this.#failed(kind.name, error);
+      admitted();
       throw error;
     }
   }
 
+  #failed(kind: string, error: unknown): void {
+    this.moved.failed(kind, error);
+    this.mesh.routes.failed(kind, error);
+  }
+
   /** Rejects if the kind was moved. A server that no other kind needs is then closed. */
-  async #admit(kind: string, store: EntityStore, server: StoreEntities): Promise<void> {
+  async #admit(kind: string, store: EntityStore, server: Server): Promise<void> {
     try {
       await server.moves?.admit(kind);
+      await this.moved.admit(kind, store, server.session);
     } catch (error) {
       const others = [...this.#wanted].filter(([name]) => name !== kind);
       const isUnused =
@@ -193,11 +218,12 @@ export class RunEntities {
    */
   async leave(): Promise<void> {
     this.#isLeaving = true;
-    const leave = async (server: StoreEntities) => {
+    const leave = async (server: Server) => {
       await server.leave();
       await atMost(this.#nodeRun.ports.clock, CLOSE_MS, server.stop());
     };
-    await Promise.all([...this.#opened].map(leave));
+    const closed = atMost(this.#nodeRun.ports.clock, CLOSE_MS, this.moved.stop());
+    await Promise.all([closed, ...[...this.#opened].map(leave)]);
   }
 
   /** Hands the entities of a kind over to other nodes. */
@@ -276,7 +302,7 @@ export class RunEntities {
     );
   }
 
-  async #stop(kind: string, store: EntityStore, server: StoreEntities | undefined): Promise<void> {
+  async #stop(kind: string, store: EntityStore, server: Server | undefined): Promise<void> {
     // If the application stops all kinds of a store at once, the first of these stops already stops
     // their shared server. The others then have nothing left to do.
     if (server === undefined || !this.#opened.has(server)) return;
@@ -307,11 +333,11 @@ export class RunEntities {
     this.mesh.announce(new Map([...this.#serving].map(([kind, { storeId }]) => [kind, storeId])));
   }
 
-  #each(run: (server: StoreEntities) => void): void {
+  #each(run: (server: Server) => void): void {
     for (const server of this.#opened) run(server);
   }
 
-  #serverOf(store: EntityStore): Promise<StoreEntities> {
+  #serverOf(store: EntityStore): Promise<Server> {
     const present = this.#servers.get(store);
     if (present) return present;
     const opened = this.#open(store);
@@ -323,7 +349,7 @@ export class RunEntities {
   }
 
   /** Retries while the store is unavailable. Rejects on an error that is not retryable. */
-  async #open(store: EntityStore): Promise<StoreEntities> {
+  async #open(store: EntityStore): Promise<Server> {
     const { clusterName, ports, environment = null } = this.#nodeRun;
     const { clock } = ports;
     const kinds = () => [...this.#wanted.values()].filter((wanted) => wanted.store === store);
@@ -345,9 +371,9 @@ export class RunEntities {
     }
   }
 
-  #newServer(store: EntityStore, opened: StoreSession): StoreEntities {
+  #newServer(store: EntityStore, opened: StoreSession): Server {
     const { refTo, probe, routed } = this.#host;
-    const server: StoreEntities = new StoreEntities(store, opened, this.#nodeRun, {
+    const entities: StoreEntities = new StoreEntities(store, opened, this.#nodeRun, {
       mesh: this.mesh,
       leaseIds: this.#leaseIds,
       crashIsolation: this.#crashIsolation,
@@ -362,18 +388,19 @@ export class RunEntities {
       taken: (kind, error) => {
         if (this.#wanted.get(kind)?.store !== store) return;
         this.#nodeRun.reporter.entityTroubled(kind, error);
-        this.mesh.routes.failed(kind, error);
+        this.#failed(kind, error);
         this.stop(kind).catch(() => {});
       },
       say: (message, to) => {
         this.mesh.say(message, to);
         if (message.type !== 'owner') return;
         this.#each((other) => {
-          const isSuccessor = other !== server && other.ownership.leaseId === message.life;
+          const isSuccessor = other !== entities && other.ownership.leaseId === message.life;
           if (isSuccessor) other.ownership.receive(message, this.mesh.self);
         });
       },
     });
+    const server = Object.assign(entities, { session: opened });
     this.#opened.add(server);
     return server;
   }

@@ -8,6 +8,15 @@ import { preview } from '../../errors.ts';
 
 export const MARK_PREFIX = 'move/';
 
+/**
+ * The name under which the target of a finished move keeps its last mark. No kind has such a name,
+ * so this mark locks nothing.
+ */
+export const originOf = (kind: string) => `/${kind}`;
+
+export const wasMovedHere = (marks: ReadonlyMap<string, MoveMark>, kind: string) =>
+  marks.has(originOf(kind));
+
 export interface MoveMark {
   /**
    * - `copying`: this is the source, and still has all rows.
@@ -58,4 +67,17 @@ export function movedError(store: string, kind: string, { state, other }: MoveMa
     'Wait until `chartmesh move` ends, or run it again if it was interrupted. Then start the ' +
     'kind on the new database.';
   return new StoreSetupError(store, 'moved', problem, hint);
+}
+
+/** The error of a node that is to serve a moved kind from a store that does not have it. */
+export function wrongStoreError(
+  given: { readonly name: string; readonly label: string },
+  kind: string,
+  { other }: MoveMark,
+) {
+  const problem = `the kind ${preview(kind)} has moved to ${other.label}, and would be empty in ${given.label}`;
+  const hint =
+    'Pass that database and schema to entities(cluster, kind, { store }), or take the kind from there with `chartmesh move`. ' +
+    `If that database is lost, let the kind start empty by running this in the cluster's store: delete from chartmesh_history where kind = '/' and key = '${MARK_PREFIX}${kind}'`;
+  return new StoreSetupError(given.name, 'moved', problem, hint);
 }

@@ -1,0 +1,173 @@
+/**
+ * Looks after the cluster's store on behalf of the kinds that this node serves from other stores.
+ * That store records where `chartmesh move` has taken a kind. It may also still receive the kind's
+ * posts, by SQL or from a process that knows only the kind's name.
+ */
+import { MessagesWaitError } from '../../errors/durable.ts';
+import { StoreError } from '../../errors/stores.ts';
+import type { Clock } from '../../ports.ts';
+import { forwardAll } from '../inbox/forwarding.ts';
+import type { StoreSession } from '../store/entity-store.ts';
+import { hasMoveMarks, movedError, wasMovedHere, wrongStoreError } from '../store/move-marks.ts';
+import { Alarm, pause } from '../support/timers.ts';
+
+/** The interval between polls doubles while nothing waits, as that of `InboxPoll` does. */
+const MIN_INTERVAL_MS = 500;
+const MAX_INTERVAL_MS = 15_000;
+
+export interface FormerStoreHost {
+  readonly clock: Clock;
+  /** The session with which this node serves kinds from the cluster's store, if it does. */
+  serving(): Promise<StoreSession> | undefined;
+  open(): Promise<StoreSession>;
+  /** The session of the store from which this node serves the kind, if it does. */
+  homeOf(kind: string): StoreSession | undefined;
+  /** Called when messages have been forwarded to the kind. */
+  arrived(kind: string): void;
+  troubled(kind: string, error: unknown): void;
+}
+
+/** The store from which a kind is to be served. `label` names it for people. */
+export interface OwnStore {
+  readonly name: string;
+  readonly label: string;
+  readonly session: StoreSession;
+}
+
+export class FormerStore {
+  readonly #host: FormerStoreHost;
+  readonly #alarm: Alarm;
+  /** The kinds whose failure to forward was reported, and has lasted since. */
+  readonly #reported = new Set<string>();
+  #session: Promise<StoreSession> | null = null;
+  #intervalMs = MIN_INTERVAL_MS;
+  #isStopped = false;
+
+  constructor(host: FormerStoreHost) {
+    this.#host = host;
+    this.#alarm = new Alarm(host.clock, () => void this.#poll());
+  }
+
+  /**
+   * Call it before the node serves the kind from another store than the cluster's. It rejects if
+   * the kind was moved elsewhere, and otherwise forwards the posts that have waited for the kind.
+   *
+   * @throws StoreSetupError, StoreError
+   */
+  async admit(kind: string, own: OwnStore): Promise<void> {
+    for (;;) {
+      try {
+        await this.#admit(kind, own);
+        if (!this.#isStopped) this.#alarm.setWithin(MIN_INTERVAL_MS);
+        return;
+      } catch (error) {
+        // The session is closed if the node has just stopped its last kind of the cluster's store.
+        const mayPass = StoreError.is(error) && (error.retryable || error.reason === 'closed');
+        if (this.#isStopped || !mayPass) throw error;
+      }
+      await pause(this.#host.clock, MIN_INTERVAL_MS);
+    }
+  }
+
+  /**
+   * Forwards the messages that wait for the kind in the store `storeId`. Resolves to false if that
+   * is not the cluster's store, or if the kind may still be served from there.
+   *
+   * @throws StoreError
+   */
+  async forward(kind: string, storeId: string): Promise<boolean> {
+    const [source, target] = [await this.#open(), this.#host.homeOf(kind)];
+    if (source.id !== storeId || target === undefined || target.id === storeId) return false;
+    if (!(await hasLeft(source, kind))) return false;
+    await this.#forward(kind, source, target);
+    return true;
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    this.#alarm.stop();
+    await this.#close();
+  }
+
+  async #admit(kind: string, own: OwnStore): Promise<void> {
+    const [source, target] = [await this.#open(), own.session];
+    if (source.id === target.id || !hasMoveMarks(source)) return;
+    const mark = (await source.moveMarks()).get(kind);
+    if (mark === undefined || mark.state === 'arriving') return;
+    if (mark.state !== 'moved') throw movedError(own.name, kind, mark);
+    if (mark.other.id !== target.id && !(await hasKind(target, kind))) {
+      throw wrongStoreError(own, kind, mark);
+    }
+    await this.#forward(kind, source, target);
+  }
+
+  async #forward(kind: string, source: StoreSession, target: StoreSession): Promise<void> {
+    const count = await forwardAll({ source, target }, kind, this.#host.clock);
+    if (count === 0) return;
+    this.#intervalMs = MIN_INTERVAL_MS;
+    this.#host.arrived(kind);
+  }
+
+  async #poll(): Promise<void> {
+    this.#intervalMs = Math.min(MAX_INTERVAL_MS, 2 * this.#intervalMs);
+    try {
+      // The `Relay` of a node that serves from the cluster's store forwards these messages.
+      if (this.#host.serving()) await this.#close();
+      else await this.#forwardWaiting(await this.#open());
+    } catch {
+      // Node discovery uses the same store, and reports its failures.
+    }
+    if (!this.#isStopped) this.#alarm.setWithin(this.#intervalMs);
+  }
+
+  async #forwardWaiting(source: StoreSession): Promise<void> {
+    for (const kind of new Set((await source.waitingKinds()).map(({ kind }) => kind))) {
+      try {
+        await this.forward(kind, source.id);
+        this.#reported.delete(kind);
+      } catch (cause) {
+        if (this.#isStopped || this.#reported.has(kind)) continue;
+        this.#reported.add(kind);
+        const why = "forwarding them from the cluster's store has failed, and is retried";
+        this.#host.troubled(kind, new MessagesWaitError(kind, why, { cause }));
+      }
+    }
+  }
+
+  #open(): Promise<StoreSession> {
+    if (this.#isStopped) return Promise.reject(new StoreError('cluster', 'closed', 'undone'));
+    const present = this.#host.serving() ?? this.#session;
+    if (present) return present;
+    const opened = this.#host.open();
+    this.#session = opened;
+    opened.catch(() => {
+      if (this.#session === opened) this.#session = null;
+    });
+    return opened;
+  }
+
+  async #close(): Promise<void> {
+    const opened = this.#session;
+    this.#session = null;
+    await opened?.then((session) => session.close()).catch(() => {});
+  }
+}
+
+/**
+ * Whether the kind was moved away, or has never been in this store. A kind that merely got another
+ * `store` keeps its messages here, since that option may be a mistake.
+ */
+async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
+  const mark = hasMoveMarks(store) ? (await store.moveMarks()).get(kind) : undefined;
+  if (mark) return mark.state === 'moved';
+  return (await store.shards()).every((shard) => shard.kind !== kind);
+}
+
+/**
+ * Whether the kind has reached this store by a further move, of which the cluster's store knows
+ * nothing. A move of release 0.3.0 leaves no trace but the entities.
+ */
+async function hasKind(store: StoreSession, kind: string): Promise<boolean> {
+  if (hasMoveMarks(store) && wasMovedHere(await store.moveMarks(), kind)) return true;
+  return (await store.states(kind)).length > 0;
+}

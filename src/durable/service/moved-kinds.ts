@@ -1,0 +1,133 @@
+/** What a node does about kinds that `chartmesh move` may have taken from one store to another. */
+import type { NodeRun } from '../../actors/actors.ts';
+import { StoreError, StoreSetupError } from '../../errors/stores.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { readMessage } from '../ownership/messages.ts';
+import type { EntityMesh } from '../routing/entity-mesh.ts';
+import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
+import type { EntityStore, StoreSession } from '../store/entity-store.ts';
+import { hasMoveMarks } from '../store/move-marks.ts';
+import { Deferred } from '../support/deferred.ts';
+import { FormerStore, type FormerStoreHost } from './former-store.ts';
+
+export interface MovedKindsHost extends Pick<FormerStoreHost, 'homeOf'> {
+  mesh(): EntityMesh;
+  /** The store that was passed to `Cluster.start`; null if there is none. */
+  clusterStore(): EntityStore | null;
+  /** The session with which this node serves kinds from the store, if it does. */
+  serving(store: EntityStore): Promise<StoreSession> | undefined;
+}
+
+export class MovedKinds {
+  readonly #cluster: string;
+  readonly #host: MovedKindsHost;
+  readonly #former: FormerStore;
+  readonly #admissions = new Map<string, Promise<void>>();
+  readonly #refused = new Set<string>();
+
+  constructor({ clusterName, ports, environment, reporter }: NodeRun, host: MovedKindsHost) {
+    this.#cluster = clusterName;
+    this.#host = host;
+    this.#former = new FormerStore({
+      clock: ports.clock,
+      homeOf: host.homeOf,
+      serving: () => {
+        const store = host.clusterStore();
+        return store ? host.serving(store) : undefined;
+      },
+      open: async () => {
+        const store = host.clusterStore();
+        if (store === null) throw new StoreError('cluster', 'closed', 'undone');
+        return store.open(clusterName, ports.clock, { environment: environment ?? null });
+      },
+      arrived: (kind) => {
+        const mesh = host.mesh();
+        for (const node of mesh.routes.nodes) mesh.notifyKind(node, kind);
+      },
+      troubled: (kind, error) => reporter.entityTroubled(kind, error),
+    });
+  }
+
+  /** Call it when a kind is to be served, and the returned function once `admit` has settled. */
+  expect(kind: string, store: EntityStore): () => void {
+    this.#refused.delete(kind);
+    if (store === this.#host.clusterStore() || store.name === 'memory') return () => {};
+    const { promise, resolve } = new Deferred<void>();
+    this.#admissions.set(kind, promise);
+    return () => {
+      if (this.#admissions.get(kind) === promise) this.#admissions.delete(kind);
+      resolve();
+    };
+  }
+
+  /**
+   * Resolves when a kind with its own store has been admitted or refused; null if that is not
+   * pending. Until then a post could overtake those in the cluster's store, or miss a moved kind.
+   */
+  admission(kind: string): Promise<void> | null {
+    return this.#admissions.get(kind) ?? null;
+  }
+
+  /** See `FormerStore.admit`. @throws StoreSetupError, StoreError */
+  async admit(kind: string, store: EntityStore, session: StoreSession): Promise<void> {
+    if (store === this.#host.clusterStore() || !this.#isApart(session)) return;
+    const address = store.addressOf?.(this.#cluster);
+    const label =
+      address?.store === 'postgres'
+        ? `the schema ${preview(address.schema)} of the database ${preview(address.database)}`
+        : 'the store that it was given';
+    await this.#former.admit(kind, { name: store.name, label, session });
+  }
+
+  /** Call it with the error that keeps this node from serving the kind. */
+  failed(kind: string, error: unknown): void {
+    if (error instanceof StoreSetupError && error.reason === 'moved') this.#refused.add(kind);
+  }
+
+  /** Whether the kind was moved away from the store that this node has for it. */
+  wasRefused(kind: string): boolean {
+    return this.#refused.has(kind);
+  }
+
+  /**
+   * Answers a process that has posted to a store which the kind has left; null for other requests.
+   * The request is the query `address`, whose arguments a release before 0.4.0 ignores.
+   */
+  answer(kind: string, request: EntityRequest): Promise<EntityAnswer> | null {
+    if (request.type !== 'query' || request.name !== 'address') return null;
+    const { forwardFrom } = fieldsOf(request.args);
+    const home = this.#host.homeOf(kind);
+    if (typeof forwardFrom !== 'string' || home === undefined) return null;
+    const forward = async () => this.#isApart(home) && this.#former.forward(kind, forwardFrom);
+    return forward().then(
+      (value) => ({ type: 'answer', value, isResult: true }),
+      (error) => ({ type: 'failed', reason: 'store', delivered: 'no', error }),
+    );
+  }
+
+  /**
+   * Removes the shards of other stores from an ownership message, which names no store. The rows
+   * that a kind has left in the store `storeId` have lower epochs, which would look like lost
+   * commits.
+   */
+  concerning(storeId: string, message: unknown): unknown {
+    const news = fieldsOf(message).type === 'owner' ? readMessage(message) : null;
+    if (news?.type !== 'owner') return message;
+    const { routes } = this.#host.mesh();
+    const isHere = (kind: string) =>
+      this.#host.homeOf(kind)?.id === storeId || !routes.isElsewhere(kind, storeId);
+    return { ...news, shards: news.shards.filter(([kind]) => isHere(kind)) };
+  }
+
+  stop(): Promise<void> {
+    return this.#former.stop();
+  }
+
+  /** Whether a move could have led from the cluster's store to this one. */
+  #isApart(session: StoreSession): boolean {
+    const store = this.#host.clusterStore();
+    if (store === null || store.name === 'memory' || !hasMoveMarks(session)) return false;
+    return store.addressOf?.(this.#cluster)?.id !== session.id;
+  }
+}

@@ -493,10 +493,17 @@ can serve the kind until it ends, and afterwards only from the target. After an 
 it again. Until it begins to delete, --cancel gives the kind back to the source instead. If the
 target is lost or unreachable, leave out --to; the copied rows then remain there.
 
-Messages that are sent during the move keep their order. Those that reach the source later are
-forwarded by any node that serves a kind from there, or by running the command again. A post to the
-target can overtake them. Messages that the kind has sent to other databases stay in the source
-until a node forwards them, so the command warns if any wait there.
+The plan estimates the downtime from the number of rows and the round trips to both databases. While
+the kind still runs, the refusal of the command has the same estimate.
+
+Messages that are sent during the move keep their order. If the source is the store of
+Cluster.start, a node fetches those that arrive there later: before it serves the kind, before the
+next post of a process that has posted there, and otherwise within 15 s. It also refuses to serve
+the kind from a store to which no move has taken it. Any other source is emptied by a node that
+serves a kind from there, or by running the command again. A post to the target can overtake those
+messages, and a post that SQL or another process writes to the source once the target is served.
+Messages that the kind has sent to other databases stay in the source until a node forwards them,
+so the command warns if any wait there.
 
 Each database counts the permits and rates of a limit() by itself. All limits that are paused in
 the source are paused in the target too, since the store does not know which of them the kind uses.

@@ -70,7 +70,15 @@ async function run(call: BaseCall, given: Transfer, plan: Plan): Promise<Moved> 
   }
   // The role of the nodes may lack this privilege, which should show before anything is marked.
   for (const { database } of [source, target]) await database.read(() => database.lastMessageId());
-  await outwait(source, subject, clock);
+  const databases = { source: source.database, target: target.database };
+  const { rows, downtimeMs } = await estimate(databases, subject, clock);
+  const downtime = `It has ${counted(rows, 'row')}, and cannot be served until the move ends: that takes ${roughly(downtimeMs)} by estimate, and longer if the rows are large.`;
+  await outwait(source, subject, clock).catch((error: unknown) => {
+    // An operator needs the estimate before stopping the kind.
+    throw error instanceof MoveError
+      ? new MoveError(error.message, `${error.hint} ${downtime}`)
+      : error;
+  });
   await outwait(target, subject, clock);
   const outbound = await outboundKinds(source, subject);
   if (outbound.length > 0) {
@@ -83,11 +91,9 @@ async function run(call: BaseCall, given: Transfer, plan: Plan): Promise<Moved> 
   }
   const limits = await limitsIn(source.database, subject.cluster, clock);
   const names = limits.map(({ name, pause }) => `${preview(name)}${pause ? ' (paused)' : ''}`);
-  const databases = { source: source.database, target: target.database };
-  const { rows, downtimeMs } = await estimate(databases, subject, clock);
   await confirm(call, [
     `The kind ${preview(subject.kind)} will be moved from ${source.label} to ${target.label}.`,
-    `It has ${counted(rows, 'row')}, and cannot be served until the move ends: that takes ${roughly(downtimeMs)} by estimate, and longer if the rows are large.`,
+    downtime,
     'The `tx` of its posts and of its feed handlers will belong to the new database.',
     ...(names.length === 0
       ? []

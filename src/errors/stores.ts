@@ -48,7 +48,7 @@ const TEXTS: Record<StoreErrorReason, string> = {
  * SQLSTATE as `code`. The usual causes on PostgreSQL are:
  *
  * - `unreachable`: the server is down, the password is wrong, no connection is left, or the TLS
- *   settings do not fit. For TLS, the message names the parameter of the URL.
+ *   settings do not fit. For the last two, the message names the setting to change.
  * - `connection_lost`: the server has crashed or restarted.
  * - `timeout`: a table is locked, or the synchronous standby is unavailable.
  * - `read_only`: the address leads to a standby.

@@ -147,6 +147,7 @@ describePostgres('move', () => {
       );
       const shards = kinds.map((kind) => ({ kind, shard: 0, epoch: 0 }));
       expect(await session.claim(7, shards)).toEqual([{ kind: 'bills', shard: 0, epoch: 1 }]);
+      expect(await session.shards()).toMatchObject([{ kind: 'bills' }]);
     }
   });
 
@@ -291,6 +292,18 @@ describePostgres('move', () => {
     ]);
   });
 
+  test('a move does not resume into a target that has lost copied rows', async () => {
+    const { from, to } = await pair();
+    await from.rows(spoil('delete on chartmesh_field', `raise 'interrupted'`));
+    expect(await move(from, to)).toMatchObject(refusal('interrupted'));
+    await from.rows('drop trigger spoil on chartmesh_field');
+    // A fail-over takes the target back to the start of the copy.
+    await to.rows(`delete from chartmesh_entity; update chartmesh_history
+      set body = convert_to((convert_from(body, 'UTF8')::jsonb - 'lastId')::text, 'UTF8')
+      where key = 'move/orders'`);
+    expect(await move(from, to)).toMatchObject(refusal('no longer has the rows that were copied'));
+  });
+
   test('a feed entry that a late handler completes does not run again in the target', async () => {
     const { from, to } = await pair();
     await from.rows(`insert into chartmesh_inbox (cluster, kind, key, body)
@@ -366,6 +379,14 @@ describePostgres('move', () => {
     });
   });
 
+  test('it expires nothing of other kinds by the clock of its own machine', async () => {
+    const { from, to } = await pair();
+    await from.rows(`insert into chartmesh_erase values ('default', 'orders', 'erased', 3);
+      insert into chartmesh_dead values ('default', 'bills', 'k', 1, 1, 1000, 'threw', '', 'd')`);
+    expect(await move(from, to)).toMatchObject({ code: 0 });
+    expect(await from.rows('select kind from chartmesh_dead')).toEqual([['bills']]);
+  });
+
   test('a batch or a post that is repeated after the move arrives once', async () => {
     const { from, to } = await pair();
     const row = { shard: 1, key: 'k', once: '=x', body: Buffer.from('m'), event: null };
@@ -383,6 +404,21 @@ describePostgres('move', () => {
       ['=x'],
       ['=x'],
       ['=late'],
+    ]);
+  });
+
+  test.for(['move', 'copy'])('%s keeps the retention that the store remembers', async (command) => {
+    const [file, to] = [newFile(), await newDatabase()];
+    await pay(sqliteStore(file), 5);
+    const source = await sqliteStore(file).open('default', systemClock);
+    const [row] = (await source.readRetention(['orders'])).rows;
+    await source.swapRetention({ kind: 'orders', was: row?.tag ?? 0, body: '{}', historyMs: 9e9 });
+    await source.close();
+    const called =
+      command === 'move' ? move({ url: file }, to) : callProgram(['copy', file, to.url]);
+    expect(await called).toMatchObject({ code: 0 });
+    expect((await to.session.readRetention(['orders'])).rows).toMatchObject([
+      { body: '{}', historyMs: 9e9 },
     ]);
   });
 

@@ -28,8 +28,8 @@ describePostgres('a moved kind', () => {
     return { url, options, store, sql: (text: string) => lab.sql(options, text) };
   }
 
-  async function startNode(nodeName: string, store: EntityStore) {
-    const { cluster } = await LocalNode.start({ nodeName, store, leaseMs: 60_000 });
+  async function startNode(nodeName: string, store: EntityStore, leaseMs = 60_000) {
+    const { cluster } = await LocalNode.start({ nodeName, store, leaseMs });
     const troubles: string[] = [];
     cluster.events$.subscribe((event) => {
       if (event.type === 'entity.troubled') troubles.push(String(event.error));
@@ -49,10 +49,10 @@ describePostgres('a moved kind', () => {
     expect(await callProgram(args)).toMatchObject({ code: 0 });
   }
 
-  /** The ledger `l-1` has seen the event 1, and its kind is stopped. */
-  async function stoppedLedgers() {
+  /** The ledger `l-1` has seen the event 1 in the store `main`. */
+  async function servedLedgers(leaseMs?: number) {
     const [main, own] = [await newDatabase(), await newDatabase()];
-    const worker = await startNode('worker', main.store);
+    const worker = await startNode('worker', main.store, leaseMs);
     const ledgers = worker.serve();
     await ledgers.get('l-1').ask(add(1), PATIENT);
     return { main, own, worker, ledgers };
@@ -65,7 +65,7 @@ describePostgres('a moved kind', () => {
     values ('default', 'ledgers', 'l-1', '{"type":"add","n":${n}}')`;
 
   test('gets the posts that reached the old store before those of its new node', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     await move(main, own);
     await main.sql(BY_SQL(2));
@@ -75,7 +75,7 @@ describePostgres('a moved kind', () => {
   });
 
   test('gets the posts of one process in order, although one commits late', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     const web = await startNode('web', main.store);
     await web.byName().post(add(2), PATIENT);
     await ledgers.stop();
@@ -93,8 +93,17 @@ describePostgres('a moved kind', () => {
     expect([...web.troubles, ...worker.troubles]).toEqual([]);
   });
 
+  test('is not moved while it runs, and the refusal estimates the downtime', async () => {
+    const { main, own, worker } = await servedLedgers(15_000);
+    const args = ['move', 'ledgers', '--store', main.url, '--to', own.url, '--yes'];
+    expect((await callProgram(args)).stderr).toMatch(
+      /Stop the kind on all nodes.* takes less than a minute by estimate/,
+    );
+    expect(worker.troubles).toEqual([]);
+  });
+
   test('gets a post by SQL to the old store, although no kind is left there', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     await move(main, own);
     const moved = worker.serve(own.store);
@@ -104,7 +113,7 @@ describePostgres('a moved kind', () => {
   });
 
   test('is refused in any other store, until a further move takes it there', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.forget('l-1', PATIENT);
     await ledgers.stop();
     await main.sql('delete from chartmesh_entity');
@@ -122,7 +131,7 @@ describePostgres('a moved kind', () => {
   });
 
   test('takes no post of a stale node into a store that nobody reads', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     const last = await newDatabase();
     await move(main, own);
@@ -141,7 +150,7 @@ describePostgres('a moved kind', () => {
   });
 
   test('gets no shards in the old store, and those of release 0.3.0 raise no alarm', async () => {
-    const { main, own, worker, ledgers } = await stoppedLedgers();
+    const { main, own, worker, ledgers } = await servedLedgers();
     const orders = entities(worker.cluster, orderKind);
     await orders.started;
     await ledgers.stop();

@@ -1,4 +1,5 @@
 /** Which rows belong to a kind, and how they are read in pages of a bounded size. */
+import { RETENTION_PREFIX } from '../../durable/store/retention-session.ts';
 import { translated } from '../copy/rows.ts';
 import { PAGE_ROWS, rowsInPage, type SourceRow } from '../copy/source.ts';
 import { conditionOf, type Database, orderOf, type Part, type Value } from './database.ts';
@@ -29,6 +30,7 @@ export async function partsIn(database: Database, subject: Subject): Promise<rea
     const queues = await queuesIn(database, subject, part);
     return queues.map((queue) => ({ ...part, fixed: { cluster, kind: queue } }));
   };
+  const settings = of('chartmesh_history', 'born', 'revision');
   const receipts = of('chartmesh_once', 'key', 'id');
   return [
     of('chartmesh_entity', 'key'),
@@ -41,8 +43,9 @@ export async function partsIn(database: Database, subject: Subject): Promise<rea
     ...(await withQueues(inboxOf(subject))),
     // The last batch from each other database, which may send that batch again.
     { ...of('chartmesh_relay', 'source'), where: `source <> ''` },
-    // The retention of the history.
-    { ...of('chartmesh_history', 'born', 'revision'), fixed: { cluster, kind: '', key: kind } },
+    // The retention of the history, and the retentions that the store remembers for the kind.
+    { ...settings, fixed: { cluster, kind: '', key: kind } },
+    { ...settings, fixed: { cluster, kind: '/', key: RETENTION_PREFIX + kind } },
   ];
 }
 

@@ -53,17 +53,14 @@ export async function planOf(route: Route): Promise<Plan> {
     throw new MoveError(`${kind} has moved to ${left.other.label}`, 'Name that one as --store.');
   }
   const isResumed = arrived?.state === 'arriving' && arrived.id === left?.id;
+  if (isResumed && (arrived.lastId ?? -1) < (left.lastId ?? -1)) throw lostRows(target);
   if (isResumed) return { left, arrived, isResumed, isDone: false };
   if (left?.state === 'moved' && arrived?.state === 'moved') {
     const hint = 'A node that serves any kind from the source forwards its late messages.';
     throw new MoveError(`${kind} has since moved on to ${arrived.other.label}`, hint);
   }
   if (left?.state === 'moved') return { left, arrived, isResumed, isDone: true };
-  if (left?.state === 'deleting') {
-    const hint =
-      'It has lost commits, as in a restore. Restore both databases from before the move.';
-    throw new MoveError(`${target.label} no longer has the rows that were copied to it`, hint);
-  }
+  if (left?.state === 'deleting') throw lostRows(target);
   if (arrived && arrived.state !== 'moved' && !isAbandoned(arrived, source)) {
     throw new MoveError(
       `the target takes part in a move of ${kind} with ${arrived.other.label}`,
@@ -74,6 +71,11 @@ export async function planOf(route: Route): Promise<Plan> {
   if (arrived?.state !== 'arriving') await target.database.read(await vacancyCheck(route));
   await checkEnvironment(route);
   return { left, arrived, isResumed, isDone: false };
+}
+
+function lostRows({ label }: End): MoveError {
+  const hint = 'It has lost commits, as in a restore. Restore both databases from before the move.';
+  return new MoveError(`${label} no longer has the rows that were copied to it`, hint);
 }
 
 /** The mark of a move from this source, which has not deleted anything. */

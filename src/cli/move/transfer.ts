@@ -45,12 +45,14 @@ export async function transfer(move: Transfer, plan: Plan): Promise<Moved> {
   const { source, target, subject, clock, random } = move;
   const id = plan.left?.id ?? `${randomId(random)}`;
   let left: Mark = plan.left ?? { state: 'copying', id, other: nameOf(target) };
-  const advance = async (state: Mark['state']) => {
-    await fence(source, subject, { was: left, mark: { ...left, state } });
-    left = { ...left, state };
-  };
   await fence(source, subject, { was: plan.left, mark: left });
   const arrival = await arrive(move, plan, id);
+  const advance = async (state: Mark['state']) => {
+    const { lastId } = arrival.mark;
+    const mark = { ...left, state, ...(lastId !== undefined && { lastId }) };
+    await fence(source, subject, { was: left, mark });
+    left = mark;
+  };
   const parts = await partsIn(source.database, subject);
   if (left.state === 'copying') {
     await finishErasures(move);
@@ -60,6 +62,7 @@ export async function transfer(move: Transfer, plan: Plan): Promise<Moved> {
   if (arrival.mark.lastId === undefined) {
     await reserveOrder(arrival, { source: source.session, target: target.session }, subject, clock);
   }
+  if (left.lastId === undefined) await advance(left.state);
   const tables = await deleteAll(move, arrival, parts);
   const limits = await limitsIn(source.database, subject.cluster, clock);
   const pausedLimits = await carryPauses(limits, { store: target.session, clock, random });

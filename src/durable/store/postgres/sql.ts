@@ -59,16 +59,21 @@ export const KINDS_WITHOUT_SHARDS = `
 select k from unnest($2::text[]) k
 where (select 1 from chartmesh_shard where cluster = $1 and kind = k and shard = $3::integer) is null`;
 
-export const CREATE_SHARDS = `
+/**
+ * Builds the insert of the missing shards of some kinds. A lease still lists a kind that its node
+ * has stopped. If that kind was moved, new shards at epoch 0 would look like lost commits.
+ */
+const createShards = (kinds: string, count: string) => `
 insert into chartmesh_shard (cluster, kind, shard)
-select $1, kind, shard from unnest($2::text[]) kind, generate_series(0, $3::integer - 1) shard
-order by kind, shard on conflict do nothing`;
+select $1, k.kind, shard from unnest(${kinds}::text[]) k (kind),
+  generate_series(0, ${count}::integer - 1) shard
+where ${isUnmoved('$1', 'k.kind')}
+order by k.kind, shard on conflict do nothing`;
+
+export const CREATE_SHARDS = createShards('$2', '$3');
 
 export const JOIN = `
-with shards as (
-  insert into chartmesh_shard (cluster, kind, shard)
-  select $1, kind, shard from unnest($5::text[]) kind, generate_series(0, $6::integer - 1) shard
-  order by kind, shard on conflict do nothing
+with shards as (${createShards('$5', '$6')}
 ), ended as (
   delete from chartmesh_life l where cluster = $1 and gone and life <> $2::bigint
   and not exists (select from chartmesh_shard s where s.cluster = $1 and s.life = l.life)

@@ -28,8 +28,10 @@ export const NODES = `
 select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as ageMs
 from chartmesh_node where cluster = :cluster order by ageMs limit :limit`;
 
+/** New shards of a kind that was moved would look like lost commits. */
 export const ADD_SHARD = `
-insert or ignore into chartmesh_shard (cluster, kind, shard) values (:cluster, :kind, :shard)`;
+insert or ignore into chartmesh_shard (cluster, kind, shard)
+select :cluster, :kind, :shard where ${isUnmoved(':cluster', ':kind')}`;
 
 export const REMOVE_ENDED = `
 delete from chartmesh_life as l where cluster = :cluster and gone and life <> :life

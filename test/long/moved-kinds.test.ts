@@ -77,8 +77,16 @@ describePostgres('a moved kind', () => {
   test('gets the posts of one process in order, although one commits late', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     const web = await startNode('web', main.store);
-    await web.byName().post(add(2), PATIENT);
     await ledgers.stop();
+    await expect
+      .poll(() =>
+        web
+          .byName()
+          .snapshot({ timeoutMs: 200 })
+          .catch(({ reason }) => reason),
+      )
+      .toBe('not_served');
+    await web.byName().post(add(2), PATIENT);
     await move(main, own);
     await web.byName().post(add(3), PATIENT);
     // The insert of a post has drawn its id, and commits once the new store has been announced.
@@ -161,15 +169,17 @@ describePostgres('a moved kind', () => {
     await session.end(7, null);
     expect(await main.sql(`select shard from chartmesh_shard where kind = 'ledgers'`)).toEqual([]);
 
+    await worker.cluster.stop();
     await main.sql(`insert into chartmesh_shard (cluster, kind, shard)
       select 'default', 'ledgers', generate_series(0, 255)`);
     const other = await startNode('other', main.store);
     await entities(other.cluster, orderKind).started;
-    await other.serve(own.store).started;
     const third = await startNode('third', main.store);
-    await entities(third.cluster, orderKind).started;
     await third.serve(own.store).get('l-1').ask(add(2), PATIENT);
-    await other.cluster.stop();
+    // A node reads the shards of its store when another one joins it there.
+    await entities(third.cluster, orderKind).started;
+    await third.cluster.stop();
+    await entities(other.cluster, { name: 'orders' }).create('o-1', undefined, PATIENT);
     expect([...worker.troubles, ...other.troubles, ...third.troubles]).toEqual([]);
   });
 });

@@ -47,7 +47,7 @@ describePostgres('connections to PostgreSQL', () => {
     const database = await lab.database();
     const calls = { onConnect: 0, listener: 0 };
     const onConnect = () => void calls.onConnect++;
-    const pool = lab.pool({ ...database, max: 1, idleTimeoutMillis: 1, onConnect });
+    const pool = lab.pool({ ...database, max: 6, idleTimeoutMillis: 1, onConnect });
     const session = await lab.owned(postgresStore(pool));
     pool.on('connect', () => void calls.listener++);
     for (let round = 0; round < 3; round += 1) await useAll(session, round);
@@ -139,6 +139,7 @@ describePostgres('connections to PostgreSQL', () => {
     const user = await lab.role();
     await lab.sql({}, `alter role ${user} connection limit 1`);
     const session = await lab.open({ ...(await lab.database(`owner ${user}`)), user });
+    await expect.poll(() => session.nodes()).toEqual([]);
     const refused = { reason: 'unreachable', cause: { code: '53300' } };
     await expect(session.shards()).rejects.toMatchObject(refused);
   });

@@ -3,7 +3,10 @@ import { storedHistory } from '../durable/query/history.ts';
 import type { HistoryNote } from '../durable/record/notes.ts';
 import type { HistoryEntry } from '../durable/record/transition-entry.ts';
 import { fieldsOf } from '../fields.ts';
+import type { Chart } from '../inventory/chart.ts';
+import { pathOfEntry } from '../inventory/history.ts';
 import { positionText } from '../inventory/machine-record.ts';
+import { withPath } from '../inventory/path-words.ts';
 import type { NoteView } from '../inventory/view.ts';
 import { HISTORY } from '../limits/transitions.ts';
 import { NotKnownError } from '../operations/inventory/not-known.ts';
@@ -16,7 +19,12 @@ import type { Reader } from './reader.ts';
 import { type Hide, hiding, hidingNames } from './secrets.ts';
 import { entityIn, findEntity } from './targets.ts';
 
+/** A history is complete without its chart, so a silent node must not delay it for long. */
+const CHART_WAIT = { timeoutMs: 2_000 };
+
 interface Source {
+  /** Names the edges of the entries. Undefined if no node provides it. */
+  readonly chart: Chart | undefined;
   page(page: { after: number; limit: number }): Promise<readonly HistoryEntry[]>;
   /** The notes since the last transition, which no entry has yet. */
   pending(): Promise<readonly NoteView[]>;
@@ -29,9 +37,11 @@ export const history: Command = {
   takes: ['ENTITY'],
   run: async (call) => {
     const { ref } = await findEntity(call.guest, call.target);
+    const reader = new InventoryReader(call.guest);
     const source: Source = {
+      chart: await chartFor(call, reader),
       page: (page) => ref.history({ ...page, notes: true }) as ReturnType<Source['page']>,
-      pending: () => pendingNotes(call, new InventoryReader(call.guest)),
+      pending: () => pendingNotes(call, reader),
     };
     if (await print(call, await hiding(call), source)) return;
     call.warn((await glance(ref)) === 'missing' ? missingEntity(call.target) : noSteps(call));
@@ -39,6 +49,7 @@ export const history: Command = {
   fromStore: async (call) => {
     const { kind, key } = entityIn(call.target);
     const source: Source = {
+      chart: undefined,
       page: (page) => storedHistory(call.session, kind, key, page),
       pending: () => pendingNotes(call, call.reader),
     };
@@ -47,6 +58,12 @@ export const history: Command = {
     call.warn(found.length === 0 ? missingEntity(call.target) : noSteps(call));
   },
 };
+
+async function chartFor({ target }: BaseCall, reader: Reader) {
+  const { machines } = await reader.running(CHART_WAIT);
+  const total = machines.find(({ machine }) => machine === `entity:${entityIn(target).kind}`);
+  return total && reader.chart(total, CHART_WAIT);
+}
 
 /** Any node can read the entries, but only the entity's owner has these notes. */
 async function pendingNotes({ target, options, note }: BaseCall, reader: Reader) {
@@ -76,12 +93,18 @@ async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): 
     const last = stored.at(-1);
     // Read ahead, so that the pending notes share the column widths of the last page.
     const next = last ? await pageAfter(last.seq) : [];
-    const entries = stored.map((entry) => hiddenEntry(entry, hide));
+    const { chart } = source;
     // Scripts take each line of JSON for an entry, so pending notes get no lines there.
-    if (flags.json) printer.list(entries, {});
-    else {
+    if (flags.json) {
+      const entries = stored.map((entry) => ({
+        ...hiddenEntry(entry, hide),
+        ...(chart && edgesOf(entry, chart)),
+      }));
+      printer.list(entries, {});
+    } else {
+      const rows = stored.flatMap((entry) => entryRows(entry, hide, chart));
       const pending = next.length === 0 ? await source.pending() : [];
-      printRows(printer, [...entries.flatMap(entryRows), ...pending.map(noteRow)]);
+      printRows(printer, [...rows, ...pending.map(noteRow)]);
     }
     stored = next;
   } while (stored.length > 0 && !printer.unread?.aborted);
@@ -106,13 +129,22 @@ function hiddenNote(note: HistoryNote, hide: Hide): HistoryNote {
   };
 }
 
-function entryRows(entry: ReturnType<typeof hiddenEntry>): readonly Row[] {
+/** The field `edges` of an entry's JSON. It is left out unless the whole path is known. */
+function edgesOf(entry: HistoryEntry, chart: Chart) {
+  const { edges, hasGap } = pathOfEntry(chart, entry);
+  if (hasGap || entry.edgeIds === undefined) return {};
+  const taken = edges.flatMap((index) => chart.edges[index] ?? []);
+  return { edges: taken.map(({ from, to, event, guard }) => ({ from, to, event, guard })) };
+}
+
+function entryRows(stored: HistoryEntry, hide: Hide, chart: Chart | undefined): readonly Row[] {
+  const entry = hiddenEntry(stored, hide);
   const { seq, at, event, to, by, notes = [] } = entry;
+  const plain = { event: String(fieldsOf(event).type), state: positionText(to) };
   const row = {
     seq: String(seq),
     at: at.toISOString(),
-    event: String(fieldsOf(event).type),
-    state: positionText(to),
+    ...(chart ? withPath(chart, pathOfEntry(chart, stored).edges, plain) : plain),
     by: by ?? '',
     with: detailsOf(entry),
   };

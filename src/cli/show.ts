@@ -49,9 +49,9 @@ export const show: Command = {
       const total = machines.find(({ machine }) => machine === view.machine);
       const chart = total && (await reader.chart(total, options));
       const work = await followAwaited(target, view, entityReader(reader, machines, options));
-      const [names, hasHistory] = [chart?.names ?? {}, view.history !== undefined];
+      const hasHistory = view.history !== undefined;
       const letters = await lettersTo(call, view);
-      print(call, { view, work, names, hasHistory, isFromStore: false }, letters);
+      print(call, { view, work, chart, hasHistory, isFromStore: false }, letters);
     }
   },
   fromStore: async (call) => {
@@ -67,7 +67,7 @@ export const show: Command = {
       () => true,
     );
     const letters = await session.deadLetters(kind, MAX_LETTERS, { key });
-    print(call, { view, work, names: {}, hasHistory, isFromStore: true }, letters.length);
+    print(call, { view, work, chart: undefined, hasHistory, isFromStore: true }, letters.length);
   },
 };
 

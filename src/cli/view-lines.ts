@@ -2,6 +2,8 @@
 import { inspect } from 'node:util';
 import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
 import { type AwaitedEntity, blockersIn, type FollowedWork } from '../inventory/awaited.ts';
+import type { Chart } from '../inventory/chart.ts';
+import { withPath } from '../inventory/path-words.ts';
 import type { InstanceView, NoteView } from '../inventory/view.ts';
 import { dueText, durationText } from './durations.ts';
 import { quoted } from './failures.ts';
@@ -13,8 +15,8 @@ export interface Shown {
   readonly id: string;
   readonly view: InstanceView;
   readonly work: readonly FollowedWork[];
-  /** Readable names for XState's own events. */
-  readonly names: Readonly<Record<string, string>>;
+  /** Names events and edges. Undefined if no node provides it. */
+  readonly chart: Chart | undefined;
   readonly hasHistory: boolean;
   /** Whether it was read from a store, while no node runs. */
   readonly isFromStore: boolean;
@@ -22,9 +24,9 @@ export interface Shown {
 }
 
 export function viewLines(shown: Shown): readonly string[] {
-  const { id, view, work, now } = shown;
+  const { id, view, work, chart, now } = shown;
   const { state, since, node, halted, delays, invocations, events, context, steps } = view;
-  const known: Shown['names'] = { ...shown.names, [ANSWERED]: 'the timeout of a request' };
+  const known: Chart['names'] = { ...chart?.names, [ANSWERED]: 'the timeout of a request' };
   const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
@@ -50,7 +52,9 @@ export function viewLines(shown: Shown): readonly string[] {
   if (shown.hasHistory) lines.push(`for its history, run: chartmesh history ${quoted(id)}`);
   else if (!view.hasAllSteps) lines.push('earlier transitions are not known');
   for (const step of steps) {
-    lines.push(`${durationText(now - step.at)} ago: ${nameOf(step.event)} -> ${step.state}`);
+    const plain = { event: nameOf(step.event), state: step.state };
+    const words = chart ? withPath(chart, step.edges, plain) : plain;
+    lines.push(`${durationText(now - step.at)} ago: ${words.event} -> ${words.state}`);
   }
   for (const note of view.notes ?? []) {
     lines.push(`${durationText(now - note.at)} ago: ${noteText(note)}`);

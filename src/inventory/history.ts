@@ -1,71 +1,51 @@
-/** The stored history of an entity, as a way through its chart. */
+/** Maps an entry of an entity's history to the edges of its chart. */
 import type { StateValue } from 'xstate';
-import { covers } from '../xstate/machines.ts';
-import type { Chart, ChartEdge } from './chart.ts';
-import { type MachineRecord, positionText } from './machine-record.ts';
-import type { StoredTransition } from './view.ts';
+import type { Chart } from './chart.ts';
+import { edgeIdsOf } from './edge-ids.ts';
+import { onlyPossibleEdge } from './only-possible-edge.ts';
+import { idsAt } from './state-values.ts';
 
+/** The parts of a history entry that determine its path. */
 export interface Move {
-  readonly at: number;
-  readonly event: string;
-  readonly by: string | null;
+  readonly event: { readonly type: string };
   readonly from: StateValue | null;
   readonly to: StateValue;
+  /** Missing from entries that a release up to 0.3.0 wrote. */
+  readonly edgeIds?: readonly number[] | undefined;
 }
 
-/** A history has the states before and after each event. The edges between them are inferred. */
-export function storedStepOf(machine: MachineRecord | null, move: Move): StoredTransition {
-  const { at, event, by, from, to } = move;
-  const step = { at, event, by, state: positionText(to), edges: [] };
-  if (machine === null || from === null) return step;
-  const idsAt = (value: StateValue) => machine.positionAt(value).states.map(({ id }) => id);
-  return { ...step, edges: edgesTaken(machine.chart, event, idsAt(from), idsAt(to)) };
+export interface Path {
+  /** Indexes in `Chart.edges`, in the order in which they were first taken. */
+  readonly edges: readonly number[];
+  /**
+   * Whether `edges` may be incomplete: the entry did not record its edges, or the chart no longer
+   * has one of them.
+   */
+  readonly hasGap: boolean;
 }
 
-/** The indexes of the edges by which an event has led from the states `before` to those `after`. */
-export function edgesTaken(
-  chart: Chart,
-  event: string,
-  before: readonly string[],
-  after: readonly string[],
-): readonly number[] {
-  const own = chart.edges.filter(
-    (edge) => (before.includes(edge.from) || edge.from === chart.id) && covers(edge.event, event),
-  );
-  const ways = own.map((edge) => wayOf(chart, edge, after)).filter((way) => way.length > 0);
-  // Of the guarded edges of one state the machine has taken one, and a direct one is likeliest.
-  const taken = ways
-    .sort((a, b) => a.length - b.length)
-    .filter(
-      ([first], wayIndex) => ways.findIndex(([other]) => other?.from === first?.from) === wayIndex,
-    );
-  return taken.flat().map((edge) => chart.edges.indexOf(edge));
+export function pathOfEntry(chart: Chart, move: Move): Path {
+  const { edgeIds } = move;
+  if (edgeIds === undefined) return unrecordedPath(chart, move);
+  const ids = edgeIdsOf(chart);
+  const edges = edgeIds.map((id) => ids.indexOf(id)).filter((index) => index >= 0);
+  return { edges, hasGap: edges.length < edgeIds.length };
 }
 
-/** The indexes of the edges by which a new instance has left its initial states at once. */
-export function edgesAtStart(chart: Chart, after: readonly string[]): readonly number[] {
-  const initial = [chart.id];
-  for (const { id, parent } of chart.states) {
-    const outer = chart.states.find((each) => each.id === parent && initial.includes(each.id));
-    if (outer?.type === 'parallel' || outer?.initial === id) initial.push(id);
+function unrecordedPath(chart: Chart, { event, from, to }: Move): Path {
+  // A repair, and logic without states, take no edge.
+  if (event.type === 'chartmesh.repair' || chart.edges.length === 0) {
+    return { edges: [], hasGap: false };
   }
-  const left = initial.filter((id) => id !== chart.id && !after.includes(id));
-  return left.length > 0 ? edgesTaken(chart, '', left, after) : [];
-}
-
-/** The shortest way from the edge into the active states, over edges that need no event. */
-function wayOf(chart: Chart, first: ChartEdge, active: readonly string[]): readonly ChartEdge[] {
-  const ways = new Map([[first, [first]]]);
-  for (const [edge, way] of ways) {
-    const targets = edge.to.length > 0 ? edge.to : [edge.from];
-    if (targets.some((id) => active.includes(id) || id === chart.id)) return way;
-    for (const next of chart.edges) {
-      const isOwn = next.event === '' || next.event.startsWith('xstate.done.state.');
-      const isNear = targets.some((id) => isWithin(id, next.from) || isWithin(next.from, id));
-      if (isOwn && isNear && !ways.has(next)) ways.set(next, [...way, next]);
-    }
+  const after = idsAt(chart, to);
+  if (from === null) {
+    const outer = chart.states.filter(({ id, parent }) => parent === null || after.includes(id));
+    return { edges: [], hasGap: outer.some(({ initial }) => initial && !after.includes(initial)) };
   }
-  return [];
+  const before = idsAt(chart, from);
+  const edge = onlyPossibleEdge(chart, event.type, before, after);
+  if (edge === undefined) return { edges: [], hasGap: true };
+  const targets = chart.edges[edge]?.to ?? [];
+  const expected = targets.length > 0 ? targets : before;
+  return { edges: [edge], hasGap: !expected.every((id) => after.includes(id)) };
 }
-
-const isWithin = (inner: string, outer: string) => `${inner}.`.startsWith(`${outer}.`);

@@ -1,14 +1,14 @@
-/** `--state` for a value of XState, as a store has it. */
+/** Relates XState's state values, as a store has them, to the paths and ids of states. */
 import type { StateValue } from 'xstate';
 import type { Chart } from './chart.ts';
 import { isMeant } from './instances.ts';
 
-/** `wanted` is the end of the path of an active state. */
+/** Whether `wanted` is the end of the path of an active state. */
 export function isIn(value: StateValue, wanted: string): boolean {
   return pathsOf(value).some((path) => isMeant(path, wanted));
 }
 
-/** The active states, the outer ones too: `refund` and `refund.failed`. */
+/** The paths of the active states and their ancestors, such as `refund` and `refund.failed`. */
 export function pathsOf(value: StateValue): readonly string[] {
   if (typeof value === 'string') return [value];
   return Object.entries(value).flatMap(([name, inner = {}]) => [
@@ -25,7 +25,13 @@ export function pathTest(chart: Chart | null, wanted: string): (path: string) =>
   return (path) => isMeant(path, wanted) || isMeant(ids.get(path) ?? `${chart.id}.${path}`, wanted);
 }
 
-/** The id of each state by its path. They have nothing in common if the state has its own `id`. */
+/** The ids of the active states, without the root and without those that the chart lacks. */
+export function idsAt(chart: Chart, value: StateValue): readonly string[] {
+  const ids = idsByPath(chart);
+  return pathsOf(value).flatMap((path) => ids.get(path) ?? []);
+}
+
+/** The id of each state by its path. The two are unrelated if the state has its own `id`. */
 export function idsByPath({ states }: Chart): ReadonlyMap<string, string> {
   const paths = new Map<string, string>();
   for (const { id, name, parent } of states) {

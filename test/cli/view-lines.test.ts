@@ -24,7 +24,7 @@ test.each<[string, AwaitedEntity, boolean]>([
   ],
 ])('`show` says of an awaited entity: %s', (text, awaited, isFromStore) => {
   const work = [{ ...ASKING, entity: 'shows/gig', awaited }];
-  const shown = { id: 'orders/a', view, work, names: {}, hasHistory: false, isFromStore };
+  const shown = { id: 'orders/a', view, work, chart: undefined, hasHistory: false, isFromStore };
   expect(viewLines({ ...shown, now: 2_000 })).toEqual([
     'orders/a  waiting for 2 s',
     'hold: waits for the answer of shows/gig',

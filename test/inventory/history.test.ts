@@ -1,57 +1,82 @@
-import { expect, test } from 'vitest';
-import { createMachine, type StateValue } from 'xstate';
+import { describe, expect, test } from 'vitest';
+import { type AnyStateNodeConfig, createMachine, type StateValue } from 'xstate';
 import { chartOf } from '../../src/inventory/chart.ts';
-import { edgesAtStart, storedStepOf } from '../../src/inventory/history.ts';
-import { Inventory } from '../../src/inventory/inventory.ts';
-import { TestClock } from '../../src/testing/clock/clock.ts';
+import { edgeIdsOf } from '../../src/inventory/edge-ids.ts';
+import { pathOfEntry } from '../../src/inventory/history.ts';
+import { withPath } from '../../src/inventory/path-words.ts';
 
 const guard = () => true;
-const order = createMachine({
-  id: 'o',
-  initial: 'open',
-  on: { cancel: '.over' },
-  states: {
-    open: {
-      on: {
-        pay: [{ guard, target: 'checking' }, { target: 'paid' }],
-        'note.*': { actions: () => {} },
-      },
+const chartWith = (open: AnyStateNodeConfig) =>
+  chartOf(
+    createMachine({
+      ...{ id: 'o', initial: 'open' },
+      states: { open, booked: { always: 'paid' }, paid: {}, refused: {} },
+    }),
+  );
+
+describe('an entry with the ids of its edges', () => {
+  const pay = { guard: 'isCovered', target: 'paid' };
+  const entry = { event: { type: 'pay' }, from: 'open', to: 'paid' };
+  // The ids are stored, so this number never changes.
+  const edgeIds = [664_417_056];
+
+  test('names the same edge after others were added before it', () => {
+    expect(edgeIdsOf(chartWith({ on: { pay } })).slice(0, 1)).toEqual(edgeIds);
+    const edited = chartWith({ on: { refuse: 'refused', pay } });
+    expect(pathOfEntry(edited, { ...entry, edgeIds })).toEqual({ edges: [1], hasGap: false });
+  });
+
+  test('has a gap where its edge was removed, although another one fits its states', () => {
+    const edited = chartWith({ on: { pay: { guard: 'isFree', target: 'paid' } } });
+    expect(pathOfEntry(edited, { ...entry, edgeIds })).toEqual({ edges: [], hasGap: true });
+  });
+
+  test('tells inline guards with one target apart, until their number changes', () => {
+    const inline = { guard, target: 'paid' };
+    const chart = chartWith({ on: { pay: [inline, inline] } });
+    const second = { ...entry, edgeIds: edgeIdsOf(chart).slice(1, 2) };
+    expect(pathOfEntry(chart, second).edges).toEqual([1]);
+    expect(withPath(chart, [1], { event: 'pay', state: 'paid' }).event).toBe('pay [guard 2]');
+    const edited = chartWith({ on: { pay: [inline, inline, inline] } });
+    expect(pathOfEntry(edited, second)).toEqual({ edges: [], hasGap: true });
+  });
+});
+
+test('in words, a path has its named guards and the states that it left at once', () => {
+  const chart = chartWith({ on: { pay: { guard: 'isCovered', target: 'booked' } } });
+  expect(withPath(chart, [0, 1], { event: 'pay', state: 'paid' })).toEqual({
+    event: 'pay [isCovered]',
+    state: 'paid (via booked)',
+  });
+});
+
+describe('an entry of an earlier release', () => {
+  const chart = chartWith({
+    on: {
+      pay: [
+        { guard: 'isFraud', target: 'refused' },
+        { guard: 'lacksFunds', target: 'refused' },
+        { target: 'paid' },
+      ],
+      book: 'booked',
+      settle: [{ guard: 'isFree', target: 'paid' }, { target: 'booked' }],
+      'note.*': { actions: () => {} },
     },
-    checking: { always: [{ guard, target: 'held' }, { target: 'paid' }] },
-    held: {},
-    paid: {},
-    over: {},
-  },
-});
-const machine = new Inventory(new TestClock()).machineOf('entity:orders', order);
+  });
 
-test.each<[string, StateValue | null, StateValue, readonly string[]]>([
-  ['pay', 'open', 'paid', ['o.open o.paid']],
-  ['pay', 'open', 'held', ['o.open o.checking', 'o.checking o.held']],
-  ['cancel', 'paid', 'over', ['o o.over']],
-  ['note.added', 'open', 'open', ['o.open ']],
-  ['note', 'open', 'open', ['o.open ']],
-  ['xstate.init', null, 'open', []],
-  ['pay', 'of another version', { gone: 'too' }, []],
-])('%s from %j to %j has taken %j', (event, from, to, taken) => {
-  const { edges } = storedStepOf(machine, { at: 1, by: null, event, from, to });
-  const ends = edges.map((place) => machine?.chart.edges[place]);
-  expect(ends.map((edge) => `${edge?.from} ${edge?.to}`)).toEqual(taken);
-});
-
-test.each([
-  [['c.new', 'c.new.review'], ['c.new.triage c.new.review']],
-  [['c.paying'], ['c.new.triage c.paying']],
-  [['c.new', 'c.new.triage'], []],
-])('a new instance in %j has taken %j', (after, taken) => {
-  const triage = {
-    always: [
-      { guard, target: '#c.paying' },
-      { guard, target: 'review' },
-    ],
-  };
-  const states = { new: { initial: 'triage', states: { triage, review: {} } }, paying: {} };
-  const chart = chartOf(createMachine({ id: 'c', initial: 'new', states }));
-  const ends = edgesAtStart(chart, after).map((place) => chart.edges[place]);
-  expect(ends.map((edge) => `${edge?.from} ${edge?.to}`)).toEqual(taken);
+  test.each<[string, StateValue | null, StateValue, readonly string[], boolean]>([
+    ['pay', 'open', 'paid', ['o.open o.paid'], false],
+    ['pay', 'open', 'refused', [], true],
+    ['book', 'open', 'paid', ['o.open o.booked'], true],
+    ['settle', 'open', 'paid', [], true],
+    ['note.added', 'open', 'open', ['o.open '], false],
+    ['chartmesh.repair', 'open', 'open', [], false],
+    ['xstate.init', null, 'open', [], false],
+    ['xstate.init', null, 'paid', [], true],
+    ['pay', 'of another version', { gone: 'too' }, [], true],
+  ])('%s from %j to %j shows %j, with a gap: %s', (type, from, to, taken, isGap) => {
+    const { edges, hasGap } = pathOfEntry(chart, { event: { type }, from, to });
+    const ends = edges.map((index) => `${chart.edges[index]?.from} ${chart.edges[index]?.to}`);
+    expect([ends, hasGap]).toEqual([taken, isGap]);
+  });
 });

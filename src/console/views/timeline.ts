@@ -2,10 +2,11 @@
 import type { HistoryEntry } from '../../durable/record/transition-entry.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
-import { edgesAtStart, edgesTaken } from '../../inventory/history.ts';
+import { pathOfEntry } from '../../inventory/history.ts';
 import { positionText } from '../../inventory/machine-record.ts';
+import { guardsOf } from '../../inventory/path-words.ts';
 import { shown } from '../../inventory/redaction.ts';
-import { idsByPath, pathsOf } from '../../inventory/state-values.ts';
+import { idsAt, idsByPath } from '../../inventory/state-values.ts';
 import type { NoteView, PastTransition } from '../../inventory/view.ts';
 import { INIT_EVENT } from '../../xstate/logic.ts';
 import type { FoundView } from '../problems/source.ts';
@@ -31,20 +32,15 @@ export async function history(call: Call): Promise<Timeline> {
 }
 
 function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transition {
-  const { seq, at, by, event, from, to, emitted, omitted, notes = [] } = entry;
-  const ids = idsByPath(chart);
-  const idsAt = (value: typeof to) => pathsOf(value).flatMap((path) => ids.get(path) ?? []);
-  const edges =
-    from === null
-      ? edgesAtStart(chart, idsAt(to))
-      : edgesTaken(chart, event.type, idsAt(from), idsAt(to));
+  const { seq, at, by, event, to, emitted, omitted, notes = [] } = entry;
+  const { edges } = pathOfEntry(chart, entry);
   const past = { at: at.getTime(), event: event.type, state: positionText(to), edges };
   // XState's own fields repeat the label, and `replyTo` names the asker, whose kind may be hidden.
   const { type: _, actorId: _id, replyTo: _to, ...fields } = fieldsOf(event);
   const parts = Object.entries({ ...fields, ...(emitted.length > 0 && { emitted }) });
   const data = Object.fromEntries(parts.filter(([, value]) => value !== undefined));
   return {
-    ...transitionOf(chart, past, seq, idsAt(to)),
+    ...transitionOf(chart, past, seq, idsAt(chart, to)),
     by: senderIn(call, by),
     ...(Object.keys(data).length > 0 && { data: shown(unwrapped(data), call.world.isSecret) }),
     omitted,
@@ -83,10 +79,7 @@ function transitionOf(
   active: readonly string[],
 ): Transition {
   const label = labelOf(chart, event) || (edges.length > 0 ? 'at once' : 'restored');
-  // An inline guard has no name that would explain anything.
-  const guards = edges
-    .flatMap((edge) => chart.edges[edge]?.guard ?? [])
-    .filter((name) => name !== 'guard');
+  const guards = guardsOf(chart, edges);
   const isFailure = event.startsWith('xstate.error.');
   return { seq, at, label, isFailure, by: null, state, active, edges, guards, notes: [] };
 }

@@ -1,7 +1,7 @@
 /** The operator's view of a kind: all entities in the store, whether or not they are in memory. */
 import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
-import { storedStepOf } from '../../inventory/history.ts';
+import { pathOfEntry } from '../../inventory/history.ts';
 import { Instance } from '../../inventory/instance.ts';
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
@@ -292,8 +292,10 @@ export class StoredKind implements StoredInstances {
    */
   #transitionOf(key: string, { at, body }: HistoryRow): StoredTransition {
     try {
-      const { event, by, from, to } = readEntry(key, body);
-      return storedStepOf(this.#machine, { at, event: shortened(event.type), by, from, to });
+      const entry = readEntry(key, body, { notes: true });
+      const { event, by, to } = entry;
+      const edges = this.#machine ? pathOfEntry(this.#machine.chart, entry).edges : [];
+      return { at, event: shortened(event.type), by, state: positionText(to), edges };
     } catch (error) {
       return { at, event: thrownText(error), by: null, state: '', edges: [] };
     }

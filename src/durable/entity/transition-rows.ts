@@ -63,7 +63,7 @@ export function rowsOfTransitions(
   let { seq, at } = before ?? { seq: 0, at: 0 };
   const history: HistoryRow[] = [];
   const fed: Outgoing[] = [];
-  for (const { hidden, open, by, from, to, at: wallTime } of list) {
+  for (const { hidden, open, by, from, to, edgeIds, at: wallTime } of list) {
     seq += 1;
     // Never let the time decrease, even if the clock was set back. History rows expire by this
     // time, so a row with a lower time would be deleted before its predecessors, and leave a hole
@@ -79,6 +79,7 @@ export function rowsOfTransitions(
           facts: hidden,
           context: null,
           notes: history.length === 0 ? notes : undefined,
+          edgeIds,
         }),
       });
     if (open === null || feeds.length === 0) continue;

@@ -3,10 +3,11 @@
  * Transitions get their sequence numbers only when they are written, because a failure before the
  * write discards the running machine together with this log.
  */
-import type { EventObject, StateValue } from 'xstate';
+import type { AnyTransitionDefinition, EventObject, StateValue } from 'xstate';
 import { NotStorableError } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
 import { preview } from '../../errors.ts';
+import { edgeIdOf } from '../../inventory/edge-ids.ts';
 import type { IsSecret } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
@@ -27,6 +28,8 @@ export interface Transition {
   readonly by: string | null;
   readonly from: StateValue | null;
   readonly to: StateValue;
+  /** The ids of the edges that were taken, each once. Empty if there is no history. */
+  readonly edgeIds: readonly number[];
   /**
    * The encoded event and emitted events for the history, with secrets redacted. Null if there is
    * no history.
@@ -47,7 +50,11 @@ export interface Transitions {
 export interface Draft extends Pick<Transition, 'at' | 'by' | 'from' | 'to'> {
   readonly event: EventObject;
   readonly emitted: readonly unknown[];
+  readonly edges?: readonly AnyTransitionDefinition[];
 }
+
+/** The encoded size of an edge's id. */
+const EDGE_BYTES = 5;
 
 export class TransitionLog implements TransitionWatch {
   readonly #readers: TransitionReaders;
@@ -61,7 +68,8 @@ export class TransitionLog implements TransitionWatch {
    */
   #draft: Draft | null = null;
   #emitted: unknown[] = [];
-  #hasEdges = false;
+  /** A set, because a loop of `always` may take the same edges thousands of times. */
+  readonly #edges = new Set<AnyTransitionDefinition>();
   /** The event from outside the entity that the machine is about to process, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
   /** The author of the next transition, whatever its event is (see `attribute`). */
@@ -105,11 +113,11 @@ export class TransitionLog implements TransitionWatch {
   begin(): void {
     this.#close();
     this.#emitted = [];
-    this.#hasEdges = false;
+    this.#edges.clear();
   }
 
-  tookEdge(): void {
-    this.#hasEdges = true;
+  tookEdges(edges: readonly AnyTransitionDefinition[]): void {
+    for (const edge of edges) this.#edges.add(edge);
   }
 
   emit(event: unknown): void {
@@ -117,12 +125,13 @@ export class TransitionLog implements TransitionWatch {
   }
 
   end(event: EventObject, before: RootState | null, after: RootState, isMachine: boolean): boolean {
-    if (isMachine && after === before && !this.#hasEdges) return false;
+    if (isMachine && after === before && this.#edges.size === 0) return false;
     const by = this.#sent?.event === event ? this.#sent.by : this.#author;
     const [from, to] = [before && stateOf(before), stateOf(after)];
     this.#sent = null;
     this.#author = null;
-    this.#draft = { at: this.#clock.wallNow(), by, from, to, event, emitted: this.#emitted };
+    const at = this.#clock.wallNow();
+    this.#draft = { at, by, from, to, event, emitted: this.#emitted, edges: [...this.#edges] };
     return true;
   }
 
@@ -168,8 +177,9 @@ export class TransitionLog implements TransitionWatch {
     const readers = this.#bytes > HISTORY.maxWriteBytes ? NO_READERS : this.#readers;
     const transition = transitionOf(draft, readers, this.#warn);
     this.#transitions.push(transition);
+    const { hidden, open, edgeIds } = transition;
     this.#bytes +=
-      (transition.hidden?.length ?? 0) + readers.feeds * (transition.open?.length ?? 0);
+      (hidden?.length ?? 0) + edgeIds.length * EDGE_BYTES + readers.feeds * (open?.length ?? 0);
   }
 }
 
@@ -180,7 +190,7 @@ const NO_READERS: TransitionReaders = { isSecret: null, feeds: 0 };
  * omit data, since the application may need it.
  */
 export function transitionOf(
-  { event, emitted, ...transition }: Draft,
+  { event, emitted, edges = [], ...transition }: Draft,
   { isSecret, feeds }: TransitionReaders,
   warn: (error: unknown) => void,
 ): Transition {
@@ -190,7 +200,8 @@ export function transitionOf(
     warn(new NotDurableError(what, 'Let invocations return, and machines emit, plain data.'));
   }
   const hidden = isSecret && hiddenFacts(event, emitted, isSecret).bytes;
-  return { ...transition, hidden, open: open?.bytes ?? null };
+  const edgeIds = hidden ? edges.flatMap((edge) => edgeIdOf(edge) ?? []) : [];
+  return { ...transition, edgeIds, hidden, open: open?.bytes ?? null };
 }
 
 /** The state value of a snapshot, or its status for `fromTransition` logic, which has no states. */

@@ -13,7 +13,8 @@ import { RecordCodec } from './record-codec.ts';
 
 /**
  * The format number of a history or feed entry. An entry is encoded as the array `[format, seq, at,
- * by, version, from, to, facts, context]`. A history entry appends its notes, if it has any.
+ * by, version, from, to, facts, context]`. A history entry appends its notes, or null, and the ids
+ * of its edges. Earlier releases ignore the items that they do not know.
  */
 const ENTRY_FORMAT = 1;
 
@@ -89,6 +90,13 @@ export interface HistoryEntry<
    * only by the command `show` and the console.
    */
   readonly notes?: readonly HistoryNote[];
+  /**
+   * The ids of the edges that were taken, for the console and the commands. It comes with `notes`,
+   * and is not enumerable, because the ids mean nothing to an application.
+   *
+   * @internal
+   */
+  readonly edgeIds?: readonly number[];
 }
 
 /**
@@ -112,6 +120,8 @@ export interface UnwrittenEntry
    */
   readonly context: Uint8Array | null;
   readonly notes?: readonly StoredNote[] | undefined;
+  /** Only a history entry has them, and its `notes`. */
+  readonly edgeIds?: readonly number[] | undefined;
 }
 
 /**
@@ -146,9 +156,9 @@ export function writeContext(context: unknown): Uint8Array {
 }
 
 export function writeEntry(entry: UnwrittenEntry): Uint8Array {
-  const { seq, at, by, version, from, to, facts, context, notes } = entry;
+  const { seq, at, by, version, from, to, facts, context, notes, edgeIds } = entry;
   const parts = [ENTRY_FORMAT, seq, at, by, version, from, to, facts, context];
-  return codec.write(notes ? [...parts, notes] : parts);
+  return codec.write(edgeIds ? [...parts, notes ?? null, edgeIds] : parts);
 }
 
 /**
@@ -163,16 +173,18 @@ export function readEntry(
   { notes: wantsNotes = false } = {},
 ): HistoryEntry & { context?: unknown } {
   try {
-    const [format, seq, at, by, version, from, to, facts, context, notes] = listIn(body);
+    const [format, seq, at, by, version, from, to, facts, context, notes, edgeIds] = listIn(body);
     if (format !== ENTRY_FORMAT) throw new RangeError(`its format is not ${ENTRY_FORMAT}`);
     const [event, emitted, omitted] = listIn(facts);
     const entry = { key, seq, at: new Date(at), by, event, version, from, to, emitted };
-    return {
+    const decoded = {
       ...entry,
       ...(omitted !== undefined && { omitted }),
       ...(wantsNotes && notes && { notes: notes.map(historyNoteOf) }),
       ...(context !== null && { context: codec.read(context) }),
     };
+    if (!wantsNotes || !Array.isArray(edgeIds)) return decoded;
+    return Object.defineProperty(decoded, 'edgeIds', { value: edgeIds });
   } catch (cause) {
     throw new UnreadableRecordError('one of its history or feed entries has an unknown format', {
       cause,

@@ -27,6 +27,15 @@ test('a row of a history is decoded', () => {
   });
 });
 
+test('a row of a history has the ids of its edges, which applications do not see', () => {
+  const row = bytes(
+    'mwEHy0J6KzzrxAAAo2FkYQKkb3BlboGmcGF5aW5npGNhcmTEDJKBpHR5cGWjcGF5kMDAks4SNFZ4Bw==',
+  );
+  const entry = readEntry('o-17', row, { notes: true });
+  expect(entry).toStrictEqual({ ...STEP, emitted: [] });
+  expect(entry.edgeIds).toEqual([0x12345678, 7]);
+});
+
 test('a row of a feed is decoded', () => {
   const row = bytes(
     'mQEHy0J6KzzrxAAAo2FkYQKkb3BlboGmcGF5aW5npGNhcmTEDJKBpHR5cGWjcGF5kMQggaRzaG93yQAAABQFqXNob3dzL3MtMaVzaG93c6NzLTE=',

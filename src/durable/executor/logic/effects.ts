@@ -1,4 +1,4 @@
-import type { AnyActorRef, EventObject } from 'xstate';
+import type { AnyActorRef, AnyTransitionDefinition, EventObject } from 'xstate';
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { AbortCause } from '../../../errors/steps.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
@@ -64,10 +64,10 @@ export interface RootState {
 export interface TransitionWatch {
   begin(): void;
   /**
-   * Called when the event has triggered a transition that the chart defines, such as one in `on`,
+   * Called for each microstep with the transitions of the chart that it took, such as one in `on`,
    * even if the snapshot stays the same.
    */
-  tookEdge(): void;
+  tookEdges(edges: readonly AnyTransitionDefinition[]): void;
   emit(event: unknown): void;
   /**
    * Called after a transition that did not throw. Returns false if the machine ignored the event.

@@ -133,8 +133,7 @@ export class HostedSystem {
     if (inspection.type === '@xstate.microstep') {
       if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);
       const { transitions } = this.host;
-      if (transitions && !parentOf(inspection.actorRef) && edgesIn(inspection).length > 0)
-        transitions.tookEdge();
+      if (transitions && !parentOf(inspection.actorRef)) transitions.tookEdges(edgesIn(inspection));
     } else if (inspection.type === '@xstate.event' && inspection.event) {
       const isFirst = this.#depth === 0 && !isFromChild(inspection.event);
       if (isFirst) this.#transitions = 0;

@@ -23,8 +23,8 @@ async function ownCharts(elk: Elk): Promise<OwnCharts> {
   for (const machine of OWN_MACHINES) {
     const chart = chartOf(machine);
     charts[chart.hash] = {
-      wide: await bestLayout(elk, chart, 'wide'),
-      narrow: await bestLayout(elk, chart, 'narrow'),
+      wide: await bestLayout(elk, chart, 'wide', Infinity),
+      narrow: await bestLayout(elk, chart, 'narrow', Infinity),
     };
   }
   return charts;

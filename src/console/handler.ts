@@ -48,8 +48,9 @@ export type ConsoleHandler<TExtra = unknown> = (
  * installed. It runs in a worker thread, so it does not block the node.
  *
  * A table has 25 rows a page, and a search shows 10 matches for each indexed field. An action on
- * all that match takes up to 100,000 entities, and runs while its dialog is open. The history does
- * not record guards: if several paths connect two of its states, the shortest is drawn.
+ * all that match takes up to 100,000 entities, and runs while its dialog is open. The path of an
+ * entity has the edges that its history recorded. An entry that a release up to 0.3.0 wrote has
+ * none, and shows an edge only if no other is possible.
  *
  * @example
  * ```ts
@@ -102,7 +103,11 @@ export class ConsoleServer {
       throw new InvalidConsoleOptionError('the first argument must be a cluster or a guest');
     checkOptions(options);
     const world = new World(cluster, clock);
-    const drawings = new Drawings(async () => (await loadAssets()).drawings);
+    const drawings = new Drawings({
+      ready: async () => (await loadAssets()).drawings,
+      failed: ({ id }, error) => this.#log.layoutFailed(id, explainedText(error)),
+      now: () => clock.now(),
+    });
     this.#shared = { world, drawings, blockers: new Blockers(world) };
     this.#options = options;
     this.#showsCommands = showsCommands;

@@ -42,6 +42,14 @@ export class ConsoleLog {
     this.#write('error', { type: 'console.failed', error }, 'the console cannot identify a user');
   }
 
+  layoutFailed(chart: string, error: string): void {
+    this.#write(
+      'error',
+      { type: 'console.failed', chart, error },
+      'the console cannot draw a chart',
+    );
+  }
+
   #action({ user, action, place, body }: Use, outcome: object): void {
     const { keys, step, event, limit, ms } = fieldsOf(body);
     const { machine, key, value: _, ...filter } = place;

@@ -9,7 +9,7 @@ import { Worker } from 'node:worker_threads';
 import { MissingPackageError } from '../../errors/sharding.ts';
 import type { Elk } from './layout.ts';
 
-/** Far more than a chart of hundreds of states takes. */
+/** Below the timeout of the browser's request. A chart of 50 states takes a few seconds. */
 const TIMEOUT_MS = 90_000;
 
 /** A string, so that the handler needs no file beside it. A failed layout ends the thread. */
@@ -20,7 +20,10 @@ parentPort.on('message', async (graph) => {
   parentPort.postMessage(JSON.stringify(await elk.layout(JSON.parse(graph))));
 });`;
 
-/** Starts a thread for the time of `work`, which lays out one graph at a time. */
+/**
+ * Starts a thread for the duration of `work`, which lays out one graph at a time. After the
+ * timeout, a layout rejects with an `AbortError`.
+ */
 export async function withElk<T>(work: (elk: Elk) => Promise<T>): Promise<T> {
   const worker = new Worker(PROGRAM, { eval: true, workerData: elkPath(), execArgv: [] });
   const signal = AbortSignal.timeout(TIMEOUT_MS);

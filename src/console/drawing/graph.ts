@@ -21,6 +21,8 @@ export interface Drawing {
   readonly height: number;
   readonly boxes: Readonly<Record<string, Box>>;
   readonly lines: readonly DrawnLine[];
+  /** The root is drawn as a box, because a line touches it or it has no other state. */
+  readonly showsRoot?: true;
 }
 
 export interface Style {
@@ -41,6 +43,7 @@ const LINE_HEIGHT = 14;
 const NUMBERS = 62;
 const BELOW = ':below';
 const END = ':end';
+const FRAME = ':frame';
 /** Before the name of the state where a short line leads. */
 const ARROW = '→ ';
 const LABEL_PLACE = 'elk.layered.edgeLabels.centerLabelPlacementStrategy';
@@ -124,8 +127,11 @@ export class ChartGraph {
     };
     const [top] = states;
     if (!top) throw new Error(`the chart ${chart.id} has no states`);
+    // ELK takes no edge that begins or ends at the root of its graph, so such a root gets a parent.
+    const showsRoot =
+      states.length === 1 || lines.some(({ from, to }) => from === top.id || to === top.id);
     this.root = {
-      ...nodeOf(top),
+      ...(showsRoot ? { id: FRAME, children: [nodeOf(top)] } : nodeOf(top)),
       layoutOptions: { ...options, 'elk.padding': padding(10, 10, 10) },
     };
     const short = lines.filter(({ id }) => isShort && this.#upward.has(id));
@@ -236,7 +242,9 @@ export class ChartGraph {
         },
       ];
     });
-    return { width: half(placed.width), height: half(placed.height), boxes, lines };
+    const size = { width: half(placed.width), height: half(placed.height) };
+    const { [FRAME]: frame, ...states } = boxes;
+    return { ...size, boxes: states, lines, ...(frame && { showsRoot: true }) };
   }
 }
 

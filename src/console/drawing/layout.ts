@@ -2,11 +2,12 @@
 import type { ElkNode } from 'elkjs/lib/elk-api.js';
 import type { Chart } from '../../inventory/chart.ts';
 import { ChartGraph, type Drawing, type Style } from './graph.ts';
+import { linesOf } from './lines.ts';
 
 /** Beyond this width the page shrinks the letters. */
 const WIDTH = { wide: 640, narrow: 380 };
 
-/** ELK's drawings of one chart differ by up to a third in their width: several are tried. */
+/** ELK's drawings of one chart differ by up to a third in their width, so several are tried. */
 const STYLES = {
   wide: [1, 2, 3, 4, 5, 6, 7, 8].flatMap((seed) =>
     [130, 80].map((labelWidth): Style => ({ isNarrow: false, labelWidth, seed })),
@@ -17,6 +18,13 @@ const STYLES = {
 /** For drawings that would scroll sideways on a phone, although the letters have shrunk. */
 const SHORT = STYLES.narrow.map((style): Style => ({ ...style, isShort: true }));
 const MAX_NARROW = 510;
+
+/**
+ * A layout takes a tenth of a second for 6 lines, and seconds for 50. With fewer lines than the
+ * minimum, or in a chart that is too large for the page anyway, another one gains too little.
+ */
+const SEARCHED_LINES = { min: 7, max: 15 };
+const SEARCHED_STYLES = 4;
 
 export type Width = keyof typeof WIDTH;
 
@@ -34,10 +42,21 @@ export async function layout(elk: Elk, chart: Chart, style: Style): Promise<Draw
   return graph.drawing(await elk.layout(graph.root));
 }
 
-export async function bestLayout(elk: Elk, chart: Chart, width: Width): Promise<Layout> {
-  const best = await bestOf(STYLES[width], elk, chart, WIDTH[width]);
+/** The best of the first `tries` styles. By default, the size of the chart limits their number. */
+export async function bestLayout(
+  elk: Elk,
+  chart: Chart,
+  width: Width,
+  tries = triesFor(chart),
+): Promise<Layout> {
+  const best = await bestOf(STYLES[width].slice(0, tries), elk, chart, WIDTH[width]);
   const isTooWide = width === 'narrow' && best.drawing.width > MAX_NARROW;
-  return isTooWide ? bestOf(SHORT, elk, chart, WIDTH[width]) : best;
+  return isTooWide ? bestOf(SHORT.slice(0, tries), elk, chart, WIDTH[width]) : best;
+}
+
+function triesFor(chart: Chart): number {
+  const { length } = linesOf(chart);
+  return length >= SEARCHED_LINES.min && length <= SEARCHED_LINES.max ? SEARCHED_STYLES : 1;
 }
 
 async function bestOf(

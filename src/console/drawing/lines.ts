@@ -1,5 +1,6 @@
 /** From the edges of a chart to the lines of its drawing. */
 import type { Chart, ChartEdge, ChartState } from '../../inventory/chart.ts';
+import { guardLabel } from '../../inventory/path-words.ts';
 
 export interface Label {
   readonly text: string;
@@ -20,11 +21,13 @@ export interface Line {
 }
 
 /** Leaves out edges without another state as their target: loops make a drawing hard to read. */
-export function linesOf({ states, edges }: Chart): readonly Line[] {
+export function linesOf(chart: Chart): readonly Line[] {
+  const { states, edges } = chart;
   const lines = new Map<string, { -readonly [K in keyof Line]: Line[K] }>();
   const parents = new Map(states.map(({ id, parent }) => [id, parent]));
   for (const [index, edge] of edges.entries()) {
-    const text = `${edge.label}${conditionOf(edge, edges.slice(0, index))}`;
+    const guard = guardLabel(chart, index) ?? (isElse(edge, edges.slice(0, index)) ? 'else' : null);
+    const text = guard === null ? edge.label : `${edge.label} [${guard}]`;
     const label = { text, delay: edge.delay === null ? null : edge.event, edge: index };
     for (const to of targetsOf(edge, parents)) {
       if (to === edge.from) continue;
@@ -38,10 +41,8 @@ export function linesOf({ states, edges }: Chart): readonly Line[] {
   return [...lines.values()];
 }
 
-function conditionOf({ from, event, guard }: ChartEdge, earlier: readonly ChartEdge[]): string {
-  if (guard !== null) return ` [${guard}]`;
-  const isElse = earlier.some((edge) => edge.from === from && edge.event === event && edge.guard);
-  return isElse ? ' [else]' : '';
+function isElse({ from, event }: ChartEdge, earlier: readonly ChartEdge[]): boolean {
+  return earlier.some((edge) => edge.from === from && edge.event === event && edge.guard);
 }
 
 /** An edge into several regions leads to the state around them. */

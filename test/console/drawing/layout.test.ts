@@ -1,8 +1,11 @@
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { withElk } from '../../../src/console/drawing/elk-thread.ts';
-import { layout } from '../../../src/console/drawing/layout.ts';
+import { bestLayout, layout } from '../../../src/console/drawing/layout.ts';
+import { linesOf } from '../../../src/console/drawing/lines.ts';
 import { chartOf } from '../../../src/inventory/chart.ts';
+import { inGate } from '../../support/gate.ts';
+import { generatedChart } from '../../support/generated-chart.ts';
 
 test('a short line ends at its label, below the state that it leaves', {
   tags: 'slow',
@@ -23,3 +26,45 @@ test('a short line ends at its label, below the state that it leaves', {
   expect(labelTop).toBeGreaterThan(top + height);
   expect(back?.points.at(-1)?.[1]).toBe(labelTop);
 });
+
+test('a transition on the root starts at a box around all states', { tags: 'slow' }, async () => {
+  const order = createMachine({
+    ...{ id: 'order', initial: 'open', on: { cancel: '.cancelled' } },
+    states: { open: {}, cancelled: {} },
+  });
+  const { drawing } = await withElk((elk) => bestLayout(elk, chartOf(order), 'wide'));
+  expect(Object.keys(drawing.boxes)).toEqual(['order', 'order.open', 'order.cancelled']);
+  expect(drawing).toMatchObject({ showsRoot: true, lines: [{ from: 'order', edges: [0] }] });
+});
+
+test.each([
+  [6, 1],
+  [15, 4],
+  [16, 1],
+])('a chart of %i lines gets %i layouts', async (lines, expected) => {
+  const stages = Array.from({ length: lines }, (_, n) => [n, { on: { next: `${n + 1}` } }]);
+  const states = { ...Object.fromEntries(stages), [lines]: {} };
+  let layouts = 0;
+  const counted = async <T>(graph: T) => {
+    layouts += 1;
+    return graph;
+  };
+  await bestLayout({ layout: counted }, chartOf(createMachine({ initial: '0', states })), 'wide');
+  expect(layouts).toBe(expected);
+});
+
+test.for(['wide', 'narrow'] as const)(
+  'generated charts are drawn %s, with every state and line',
+  { tags: 'slow', timeout: 300_000 },
+  async (width) => {
+    const charts = Array.from({ length: 60 }, (_, seed) => chartOf(generatedChart(seed)));
+    const small = charts.filter(({ states }) => states.length <= 16).slice(0, inGate(25, 3));
+    await withElk(async (elk) => {
+      for (const chart of small) {
+        const { drawing } = await bestLayout(elk, chart, width, 1);
+        expect(Object.keys(drawing.boxes).sort()).toEqual(chart.states.map(({ id }) => id).sort());
+        expect(drawing.lines).toHaveLength(linesOf(chart).length);
+      }
+    });
+  },
+);

@@ -1,14 +1,16 @@
 /** Draws a chart. What its states and arrows show is up to a `Painter`. */
 import type { ComponentChildren } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Chart, ChartState } from '../../../inventory/chart.ts';
 import type { Drawn } from '../../drawing/drawings.ts';
 import type { Box, DrawnLine } from '../../drawing/graph.ts';
-import { Empty, Scroller } from '../parts/elements.tsx';
+import { Empty } from '../parts/elements.tsx';
+import { href } from '../parts/navigation.ts';
 import { sleep } from '../parts/platform.ts';
 import { get } from '../parts/requests.ts';
 import { messageOf, titleOf } from '../parts/words.ts';
 import { headPath, linePath } from './shapes.ts';
+import { Viewport } from './viewport.tsx';
 
 export interface StatePaint {
   readonly look: string;
@@ -24,21 +26,20 @@ export interface StatePaint {
 export interface Painter {
   state(state: ChartState, chart: Chart): StatePaint;
   /** The look of a line, and of each of its labels, which has only one edge. */
-  line(line: Pick<DrawnLine, 'from' | 'edges'>): string;
+  line(line: Pick<DrawnLine, 'from' | 'edges'>, chart: Chart): string;
   /** Replaces the label of a delay. */
   delay?(event: string): string | undefined;
   /** Drawn above the arrows. */
   overlay?(lines: readonly DrawnLine[]): ComponentChildren;
 }
 
-/** Letters shrink to this scale so that a chart fits. A chart that is still too wide scrolls. */
-const MIN_SCALE = 0.7;
-const TALL_SCALE = 0.85;
-const MAX_SCALE = 1.15;
-/** The height of what a view has above and around its chart. */
-const ABOVE_PX = 270;
 const NARROW_PX = 640;
 const RETRY_MS = 2_000;
+
+const FAILURES = {
+  timeout: 'Its layout took too long. Reload the page in ten minutes to try again.',
+  error: 'The layout library failed on it, and the log of the server has the error.',
+} as const;
 
 /** By machine, chart hash and width. A page sees few charts, and a reload empties the cache. */
 const cache = new Map<string, Drawn>();
@@ -75,9 +76,6 @@ interface Props {
 
 export function ChartDrawing({ machine, hash, painter, focus }: Props) {
   const { drawn, failure, retry } = useDrawn(machine, hash);
-  const svg = useRef<SVGSVGElement>(null);
-  // biome-ignore lint/correctness/useExhaustiveDependencies: they change what is drawn
-  useEffect(() => scrollToFocus(svg.current), [drawn, focus]);
   if (failure !== undefined) {
     return (
       <Empty icon="alert" title="The chart cannot be drawn">
@@ -90,6 +88,13 @@ export function ChartDrawing({ machine, hash, painter, focus }: Props) {
   }
   if (!drawn) return <p class="placeholder">Drawing the chart …</p>;
   const { chart, drawing, advice } = drawn;
+  if (drawn.failure) {
+    return (
+      <Empty icon="alert" title="The chart cannot be drawn">
+        {FAILURES[drawn.failure]} The rest of this page does not depend on it.
+      </Empty>
+    );
+  }
   if (!drawing) {
     return (
       <Empty icon="chart" title="Drawing needs the package elkjs">
@@ -97,66 +102,50 @@ export function ChartDrawing({ machine, hash, painter, focus }: Props) {
       </Empty>
     );
   }
-  const { boxes, lines, width, height } = drawing;
+  const { boxes, lines, showsRoot } = drawing;
   const parents = new Set(chart.states.map(({ parent }) => parent));
   const states = chart.states.flatMap((state) => {
     const box = boxes[state.id];
-    if (state.parent === null || !box) return [];
+    if (!box || (state.parent === null && !showsRoot)) return [];
     const parent = chart.states.find(({ id }) => id === state.parent);
-    const paint = painter.state(state, chart);
+    const paint = state.parent === null ? rootPaint(machine) : painter.state(state, chart);
     return [{ state, parent, box, paint, isOuter: parents.has(state.id) }];
   });
   // Highlighted arrows come last, so that no other arrow covers them.
   const painted = lines
-    .map((line, index) => ({ line, index, look: painter.line(line) }))
+    .map((line, index) => ({ line, index, look: painter.line(line, chart) }))
     .sort((a, b) => Number(a.look.includes('taken')) - Number(b.look.includes('taken')));
   const outer = states.filter(({ isOuter }) => isOuter);
-  // A tall chart shrinks too, so that its whole path is in the window.
-  const fitting = `calc((100vh - ${ABOVE_PX}px) * ${width / height})`;
-  const size = {
-    minWidth: `${width * MIN_SCALE}px`,
-    maxWidth: `clamp(${width * TALL_SCALE}px, ${fitting}, ${width * MAX_SCALE}px)`,
-  };
+  const draw = () => (
+    <>
+      {outer.map((each) => (
+        <StateBox key={each.state.id} {...each} />
+      ))}
+      {painted.map(({ line, index, look }) => (
+        <g key={index} class={`edge ${look}`}>
+          <path class="halo" d={linePath(line.points)} />
+          <path class="line" d={linePath(line.points)} />
+          {!line.isShort && <path class="head" d={headPath(line.points)} />}
+        </g>
+      ))}
+      {painter.overlay?.(lines)}
+      {painted.map(({ line, index, look }) => (
+        <Label key={index} chart={chart} line={line} look={look} painter={painter} />
+      ))}
+      {outer.map((each) => (
+        <Title key={each.state.id} {...each} />
+      ))}
+      {states.map((each) => !each.isOuter && <StateBox key={each.state.id} {...each} />)}
+    </>
+  );
   return (
-    <Scroller label={`Chart of ${titleOf(machine)}`}>
-      {/* biome-ignore lint/a11y/noSvgWithoutTitle: the region has the name, and a title is a tooltip */}
-      <svg class="drawing" ref={svg} viewBox={`0 0 ${width} ${height}`} style={size}>
-        {outer.map((each) => (
-          <StateBox key={each.state.id} {...each} />
-        ))}
-        {painted.map(({ line, index, look }) => (
-          <g key={index} class={`edge ${look}`}>
-            <path class="halo" d={linePath(line.points)} />
-            <path class="line" d={linePath(line.points)} />
-            {!line.isShort && <path class="head" d={headPath(line.points)} />}
-          </g>
-        ))}
-        {painter.overlay?.(lines)}
-        {painted.map(({ line, index, look }) => (
-          <Label key={index} chart={chart} line={line} look={look} painter={painter} />
-        ))}
-        {outer.map((each) => (
-          <Title key={each.state.id} {...each} />
-        ))}
-        {states.map((each) => !each.isOuter && <StateBox key={each.state.id} {...each} />)}
-      </svg>
-    </Scroller>
+    <Viewport label={`Chart of ${titleOf(machine)}`} size={drawing} focus={focus} draw={draw} />
   );
 }
 
-function scrollToFocus(svg: SVGSVGElement | null): void {
-  const frame = svg?.parentElement;
-  const target = ['.leaf.marked', '.chosen', '.leaf.current', '.stuck']
-    .map((selector) => svg?.querySelector(selector))
-    .find(Boolean);
-  if (!frame || !target) return;
-  const [outer, inner] = [frame.getBoundingClientRect(), target.getBoundingClientRect()];
-  if (inner.left < outer.left || inner.right > outer.right) {
-    frame.scrollLeft += inner.left - outer.left - (outer.width - inner.width) / 2;
-  }
-  if (inner.top < outer.top || inner.bottom > outer.bottom) {
-    frame.scrollTop += inner.top - outer.top - (outer.height - inner.height) / 2;
-  }
+/** The root is active as long as the instance lives, so it has nothing to show but its name. */
+function rootPaint(machine: string): StatePaint {
+  return { look: 'root', says: ', the whole machine', href: href({ machine }) };
 }
 
 interface StateProps {
@@ -227,7 +216,7 @@ function Title({ state, box: [x, y, width], paint }: StateProps) {
   return (
     <g class={`outer-title ${paint.look}`}>
       <text x={x + 12} y={y + 21}>
-        {state.name}
+        {state.parent === null ? 'in any state' : state.name}
       </text>
       <text class="count" x={x + width - 12} y={y + 21}>
         {paint.count}
@@ -251,17 +240,18 @@ function Label({ chart, line, look, painter }: LabelProps) {
   const texts = line.texts.flatMap(({ lines, delay, edge }, index) => {
     const countdown = delay === null ? undefined : painter.delay?.(delay);
     const shown = countdown === undefined ? lines : [`${index > 0 ? 'or ' : ''}${countdown}`];
-    const isOther = line.texts.length > 1 && painter.line({ ...line, edges: [edge] }) !== look;
-    return shown.map((text) => ({ text, isOther }));
+    const isOther =
+      line.texts.length > 1 && painter.line({ ...line, edges: [edge] }, chart) !== look;
+    return shown.map((text, row) => ({ key: `${edge} ${row}`, text, isOther }));
   });
   const says = `${nameOf(line.from)} to ${target}: ${texts.map(({ text }) => text).join(' ')}`;
-  if (line.isShort) texts.push({ text: `→ ${target}`, isOther: false });
+  if (line.isShort) texts.push({ key: 'target', text: `→ ${target}`, isOther: false });
   return (
     // biome-ignore lint/a11y/noInteractiveElementToNoninteractiveRole: a group is not interactive
     <g class={`label ${look}`} role="img" aria-label={says}>
       <rect x={x} y={y} width={width} height={height} rx="5" />
-      {texts.map(({ text, isOther }, index) => (
-        <text key={text} class={isOther ? 'other' : ''} x={x + width / 2} y={y + 12 + index * 14}>
+      {texts.map(({ key, text, isOther }, index) => (
+        <text key={key} class={isOther ? 'other' : ''} x={x + width / 2} y={y + 12 + index * 14}>
           {text}
         </text>
       ))}

@@ -33,13 +33,17 @@ export function PathChart({ view, transitions, marked }: Props) {
         return { look: `visited${mark}`, says, href: link, seq: visit.seq, time };
       }
       // A state that is left at once is in no transition's result, only on its edges.
-      const isPassed = [...edges].some((edge) => chart.edges[edge]?.from === id);
+      const isPassed = [...edges].some((index) => {
+        const edge = chart.edges[index];
+        return edge?.from === id || edge?.to.includes(id);
+      });
       return { look: isPassed ? 'visited' : 'unused', says: '', href: link };
     },
-    line: (line) => {
+    line: (line, chart) => {
       if (line.edges.some((edge) => marked?.edges.includes(edge))) return 'taken marked';
       if (line.edges.some((edge) => edges.has(edge))) return 'taken';
-      return status === 'active' && line.from in states ? 'possible' : 'unused';
+      const isActive = line.from === chart.id || line.from in states;
+      return status === 'active' && isActive ? 'possible' : 'unused';
     },
     delay: (event) => {
       const due = view.delays.find((each) => each.event === event)?.due;

@@ -7,6 +7,7 @@ import { get } from '../parts/requests.ts';
 import { useSession } from '../parts/session.ts';
 import { Preview, Tree } from '../parts/tree.tsx';
 import { day, messageOf, timeOfDay } from '../parts/words.ts';
+import { enteredText } from './state-change.ts';
 
 /** The transitions that are listed at first. The chart shows all that are loaded. */
 const FIRST_LISTED = 12;
@@ -78,7 +79,7 @@ export function TimelineCard({ view, timeline, mark }: Props) {
       <ol class="timeline" onPointerLeave={() => mark(opened)}>
         {shown.map((transition, index) => {
           const { seq, at, notes } = transition;
-          const before = shown[index - 1];
+          const before = transitions[transitions.length - shown.length + index - 1];
           const toggle = () => {
             setOpened(seq === opened ? undefined : seq);
             mark(seq === opened ? undefined : seq);
@@ -86,10 +87,10 @@ export function TimelineCard({ view, timeline, mark }: Props) {
           return (
             <Fragment key={seq}>
               <Notes notes={notes} />
-              {before && day(before.at) !== day(at) && <li class="day">{day(at)}</li>}
+              {index > 0 && before && day(before.at) !== day(at) && <li class="day">{day(at)}</li>}
               <TransitionItem
                 transition={transition}
-                isMoved={before?.state !== transition.state}
+                entered={enteredText(before?.state, transition.state)}
                 isOpen={seq === opened}
                 toggle={toggle}
                 point={() => mark(seq)}
@@ -105,13 +106,14 @@ export function TimelineCard({ view, timeline, mark }: Props) {
 
 interface ItemProps {
   transition: Transition;
-  isMoved: boolean;
+  /** The states that the transition entered. Regions that stayed as they were are left out. */
+  entered: string;
   isOpen: boolean;
   toggle(): void;
   point(): void;
 }
 
-function TransitionItem({ transition, isMoved, isOpen, toggle, point }: ItemProps) {
+function TransitionItem({ transition, entered, isOpen, toggle, point }: ItemProps) {
   const { seq, at, label, state, by, guards, data, omitted, isFailure } = transition;
   return (
     <li class={`${isOpen ? 'open' : ''} ${isFailure ? 'failure' : ''}`} onPointerEnter={point}>
@@ -120,7 +122,7 @@ function TransitionItem({ transition, isMoved, isOpen, toggle, point }: ItemProp
         <button type="button" aria-expanded={isOpen} onClick={toggle} onFocus={point}>
           <b>{label}</b>
           {guards.map((guard) => ` [${guard}]`).join('')}
-          {isMoved && <span class="soft"> → {state}</span>}
+          {entered !== '' && <span class="soft"> → {entered}</span>}
         </button>
         <p class="gist">
           <By by={by} /> {!isOpen && data !== undefined && <Preview value={data} />}
@@ -130,6 +132,7 @@ function TransitionItem({ transition, isMoved, isOpen, toggle, point }: ItemProp
       {isOpen && (
         <div class="detail">
           {data === undefined ? <p class="soft">The event has no data.</p> : <Tree value={data} />}
+          {state.includes(', ') && <p class="soft">Active afterwards: {state}</p>}
           {omitted && <p class="soft">Not stored: {omitted}</p>}
         </div>
       )}

@@ -1,6 +1,6 @@
 /**
- * Puts the errors of many entities together. Texts that differ only in keys, ids and numbers have
- * one cause. A status of HTTP looks like any number, but 401 and 503 need different remedies.
+ * Groups the errors of many entities by cause. Messages that differ only in keys, ids and numbers
+ * have one cause. HTTP statuses are the exception, because 401 and 503 need different remedies.
  */
 import { shortened } from '../errors/short-text.ts';
 
@@ -9,7 +9,7 @@ export interface Cause {
   readonly text: string;
   readonly isUnreadable: boolean;
   readonly count: number;
-  /** Some of the entities. */
+  /** The keys of some of the entities with this cause. */
   readonly keys: readonly string[];
 }
 
@@ -22,25 +22,30 @@ export interface Failed {
 }
 
 const MAX_KEYS = 5;
-/** With more statuses than these in the same words, the numbers are amounts or ids. */
+/** If one message occurs with more statuses than this, its numbers are amounts or ids. */
 const MAX_STATUSES = 6;
 
-/** Stands for the key. No stored text has this character. */
+/** The placeholder for an entity's key. No stored string has this character. */
 const KEY = '\0';
-/** Words, with the marks inside ids, addresses, paths and dates. `split` keeps them. */
+/**
+ * Matches a word, including the punctuation inside ids, addresses, paths and dates. The group makes
+ * `split` keep the words.
+ */
 const WORD = /([\p{L}\p{N}_\0]+(?:[-.,:@/+]+[\p{L}\p{N}_\0]+)*)/u;
 const LETTER = /[\p{L}\p{N}]/u;
-/** With a key, a digit or an address, or an id of letters alone, such as `ch_KqzTxWbn`. */
+/**
+ * Matches a word that varies: one with the key, a digit or an `@`, or an id such as `ch_KqzTxWbn`.
+ */
 const VARYING = /[\0\d@]|^[a-z]+_(?=.*[a-z])(?=.*[A-Z])[A-Za-z]{8,}$/;
 const STATUS = /^[45]\d\d$/;
 
 interface Member extends Failed {
-  /** The text in pieces, of which `varying` names some by their indexes. */
+  /** The message, split at its words. `varying` has the indexes of the pieces that may differ. */
   readonly pieces: readonly string[];
   readonly varying: readonly number[];
 }
 
-/** The largest first. */
+/** Returns the causes, the one with the most entities first. */
 export function causesOf(failed: readonly Failed[]): readonly Cause[] {
   return groupsBy(failed.map(memberOf), shapeOf)
     .flatMap(byStatus)
@@ -52,7 +57,7 @@ function memberOf(failed: Failed): Member {
   const { halted, key, count } = failed;
   const isAlone = (at: number) =>
     !LETTER.test(halted.charAt(at - 1)) && !LETTER.test(halted.charAt(at + key.length));
-  // The key in a text that several entities have is a mere word.
+  // If several entities have the same message, a key in it is a coincidence.
   const text =
     count > 1 ? halted : halted.replaceAll(key, (_, at: number) => (isAlone(at) ? KEY : key));
   const pieces = text.split(WORD);

@@ -1,5 +1,6 @@
 /**
- * A machine as plain data, for drawings and lists. All is read from XState's public state nodes.
+ * Describes a machine as plain data, for drawings and lists. It reads only XState's public state
+ * nodes.
  */
 import { createHash } from 'node:crypto';
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xstate';
@@ -8,10 +9,10 @@ import { delayOf, eventLabel, guardText, logicName } from './labels.ts';
 import { withInner } from './stuck-rule.ts';
 
 export interface ChartState {
-  /** As XState has it, such as `order.paying.authorizing`. */
+  /** XState's id of the state, such as `order.paying.authorizing`. */
   readonly id: string;
   readonly name: string;
-  /** Null for the root. */
+  /** The id of the parent state, or null for the root. */
   readonly parent: string | null;
   readonly type: AnyStateNode['type'];
   readonly initial: string | null;
@@ -21,21 +22,21 @@ export interface ChartState {
 
 export interface ChartEdge {
   readonly from: string;
-  /** Empty: the edge runs actions, and changes no state. Several: into parallel regions. */
+  /** The ids of the targets: none if the edge only runs actions, several for parallel regions. */
   readonly to: readonly string[];
-  /** The type as XState has it; empty for `always`. */
+  /** XState's event descriptor. It is empty for `always`. */
   readonly event: string;
-  /** The event for people: `pay`, `after 3 s`, `at once`, `charge done`. */
+  /** The event as it is displayed: `pay`, `after 3 s`, `at once`, `charge done`. */
   readonly label: string;
-  /** Milliseconds, or the name of the delay; null for other edges. */
+  /** The delay of an `after`, in milliseconds or by name. Null for other edges. */
   readonly delay: number | string | null;
   readonly guard: string | null;
 }
 
 export interface Chart {
-  /** Of the machine. */
+  /** The id of the machine, and of its root state. */
   readonly id: string;
-  /** The same for machines with equal states and edges. */
+  /** A hash of the states and edges, so equal charts have the same one. */
   readonly hash: string;
   /** The root comes first, and each parent before its children. */
   readonly states: readonly ChartState[];
@@ -47,7 +48,7 @@ export interface Chart {
 const charts = new WeakMap<AnyStateMachine, Chart>();
 const edgeIndexes = new WeakMap<AnyTransitionDefinition, number>();
 
-/** Reads each machine once. */
+/** Returns the chart of a machine, which is computed once. */
 export function chartOf(machine: AnyStateMachine): Chart {
   const known = charts.get(machine);
   if (known) return known;
@@ -71,7 +72,7 @@ export function chartOf(machine: AnyStateMachine): Chart {
   return chart;
 }
 
-/** The index of a transition in `Chart.edges`. Its machine has been read. */
+/** The index of a transition in `Chart.edges`, once `chartOf` has been called for its machine. */
 export function edgeIndexOf(transition: AnyTransitionDefinition): number | undefined {
   return edgeIndexes.get(transition);
 }
@@ -91,7 +92,7 @@ function stateOf(node: AnyStateNode): ChartState {
   };
 }
 
-/** XState looks the state up at the first entry, and throws for a wrong name only then. */
+/** XState resolves the initial state lazily, and throws then if its name is wrong. */
 function initialOf(node: AnyStateNode): string | null {
   try {
     return node.initial.target[0]?.id ?? null;

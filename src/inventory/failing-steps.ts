@@ -1,4 +1,4 @@
-/** The steps whose attempts fail and are retried on this node, for `doctor` and the page. */
+/** Tracks the steps that fail and are retried on this node, for `doctor` and the console. */
 
 /** The recent failures of one step of a kind. All times are in milliseconds since 1970. */
 export interface FailingStep {
@@ -6,7 +6,7 @@ export interface FailingStep {
   /** Failed attempts since `since`. */
   readonly attempts: number;
   readonly since: number;
-  /** When the last of them failed. */
+  /** When the latest attempt failed. */
   readonly at: number;
   /** The key of the entity of the last failure. */
   readonly key: string;
@@ -14,9 +14,9 @@ export interface FailingStep {
   readonly error: string;
 }
 
-/** A step is listed for so long after its retry is due: twice the default time limit of a step. */
+/** How long a step stays listed after its retry is due: twice the default timeout of a step. */
 const LISTED_MS = 120_000;
-/** The steps of one kind. Inline steps of spawned machines may have any number of names. */
+/** Bounds the steps of one kind, since spawned machines may have any number of inline steps. */
 const MAX_STEPS = 32;
 
 interface Listed {
@@ -25,7 +25,7 @@ interface Listed {
 }
 
 export class FailingSteps {
-  /** By step, the latest failure last. */
+  /** The failures by the name of their step. The step that failed last comes last. */
   readonly #listed = new Map<string, Listed>();
 
   add(failure: Pick<FailingStep, 'step' | 'at' | 'key' | 'error'>, retryAt: number): void {

@@ -1,4 +1,4 @@
-/** One running actor of a machine. An idle one takes some 130 bytes. */
+/** The inventory's record of one running actor. That of an idle actor takes about 130 bytes. */
 import type { AnyActorRef, AnyMachineSnapshot, AnyTransitionDefinition } from 'xstate';
 import { edgeIndexOf } from './chart.ts';
 import type { MachineRecord, Position } from './machine-record.ts';
@@ -6,18 +6,20 @@ import { RecentTransitions, type Taken } from './recent-transitions.ts';
 import type { Recorder } from './tap.ts';
 import { Visit } from './visits.ts';
 
-/** Kept of a transition: a loop of `always` may take many thousands of edges. */
+/** The edges that are kept for one transition. A loop of `always` may take many thousands. */
 const MAX_EDGES = 32;
 
-/** Times of an instance that goes on from a record, by the clock that does not jump. */
+/** The times of an instance that was restored from a record, on the monotonic clock. */
 export interface Restored {
-  /** When it came into its state. Null for a machine inside another one: records do not tell. */
+  /** When the instance entered its state. Null for a child machine, whose time is not stored. */
   readonly since: number | null;
   /** When the record was written. The machine has not moved since then. */
   readonly recordedAt: number;
 }
 
-/** In nested and parallel machines an instance is in several states. */
+/**
+ * A visit beyond the first, since an instance of a nested or parallel machine is in several states.
+ */
 class FurtherVisit extends Visit {
   readonly instance: Instance;
 
@@ -33,16 +35,16 @@ export class Instance extends Visit implements Recorder {
   readonly actor: AnyActorRef;
   readonly machine: MachineRecord;
   readonly key: string | number;
-  /** Null before the start and after the end. */
+  /** The active states. Null before the start and after the end. */
   position: Position | null = null;
-  /** Null until the first transition. */
+  /** The recent transitions. Null until the first one. */
   transitions: RecentTransitions | null = null;
   #further: readonly FurtherVisit[] = NONE;
-  /** In the present transition. */
+  /** The edges that the current transition has taken so far. */
   #taken: Taken | null = null;
   readonly #restored: Restored | null;
 
-  /** `restored`: null for an instance that begins now. */
+  /** `restored` is null for a new instance. */
   constructor(
     actor: AnyActorRef,
     machine: MachineRecord,
@@ -56,7 +58,7 @@ export class Instance extends Visit implements Recorder {
     this.#restored = restored;
   }
 
-  /** `transitions` begins with the start of the instance. */
+  /** Whether `transitions` reaches back to the start of the instance. */
   get hasAllSteps(): boolean {
     return this.#restored === null && this.transitions?.isCut !== true;
   }
@@ -74,7 +76,10 @@ export class Instance extends Visit implements Recorder {
     }
   }
 
-  /** One edge is a number. An edge for all events does not tell which event has come. */
+  /**
+   * Adds an edge to `#taken`. A lone edge is stored as its index, unless it is a wildcard, which
+   * does not identify the event.
+   */
   #withEdge(edge: number, event: string): Taken {
     const { edges } = this.machine.chart;
     const taken = this.#taken;
@@ -103,7 +108,10 @@ export class Instance extends Visit implements Recorder {
     this.#taken = null;
   }
 
-  /** Begins with the way into the first state. Created late, since many instances never move. */
+  /**
+   * Creates the list of transitions, with the entry into the first state. It is created lazily,
+   * since many instances never move.
+   */
   #begun(first: Position): RecentTransitions {
     const transitions = new RecentTransitions();
     if (this.#restored?.since !== null) transitions.add(this.since, null, first);
@@ -121,7 +129,7 @@ export class Instance extends Visit implements Recorder {
   forChild(child: AnyActorRef, snapshot: AnyMachineSnapshot): Recorder | null {
     const { machine, key } = this;
     const inner = machine.inner(child, snapshot);
-    // The children in a record start before their parent rests.
+    // Restored children start before their parent's first snapshot, while it has no position.
     const restored = this.position === null ? this.#restored : null;
     const times = restored && { since: null, recordedAt: restored.recordedAt };
     return inner && new Instance(child, inner, machine.innerKey(key, child), times);
@@ -135,7 +143,7 @@ export class Instance extends Visit implements Recorder {
     this.machine.running -= 1;
     const { index } = this.machine;
     const name = String(this.key);
-    // The next instance of the key may have begun.
+    // A new instance with the same key may have started already.
     if (index?.get(name) === this) index.delete(name);
     return true;
   }
@@ -176,7 +184,7 @@ export function instanceOf(visit: Visit): Instance | null {
   return visit instanceof FurtherVisit ? visit.instance : null;
 }
 
-/** Only the first request about a machine looks at all its instances. */
+/** Finds an instance by key. The first call for a machine builds an index of all its instances. */
 export function findInstance(machine: MachineRecord, key: string): Instance | null {
   machine.index ??= indexOf(machine);
   const found = machine.index.get(key);

@@ -1,17 +1,19 @@
-/** Pages of instances, those first that are in their state for longest. */
+/**
+ * Lists the running instances of a machine in pages, ordered by how long they are in their state.
+ */
 import { plannedBy } from '../xstate/systems.ts';
 import { type Instance, instanceOf } from './instance.ts';
 import type { MachineRecord } from './machine-record.ts';
 import type { StateRecord, Visit } from './visits.ts';
 
 export interface InstanceFilter {
-  /** The id of a state, or the end of it; null: any. */
+  /** The id of a state, or its last segments. Null matches any state. */
   readonly state: string | null;
   readonly olderThanMs: number;
-  /** A part of the key. */
+  /** A substring of the key. */
   readonly text: string | null;
   readonly isHalted: boolean;
-  /** `next` of the page before. */
+  /** The cursor `next` of the previous page. */
   readonly after: string | null;
   readonly limit: number;
 }
@@ -20,11 +22,11 @@ export interface InstanceRow {
   readonly key: string;
   /** The node that runs the instance, or would wake it. */
   readonly node: string | null;
-  /** `paying.authorizing`; parallel states follow each other. */
+  /** The innermost states, such as `paying.authorizing`. Commas separate parallel regions. */
   readonly state: string;
-  /** When it came into the state, in milliseconds since 1970. */
+  /** When the instance entered the state, in milliseconds since 1970. */
   readonly since: number;
-  /** The next delay, or null. */
+  /** When the next delay is due, or null without one. */
   readonly due: number | null;
   /** Why an entity has halted, or null. */
   readonly halted: string | null;
@@ -33,7 +35,7 @@ export interface InstanceRow {
 }
 
 export interface InstanceRows {
-  /** Each with the `after` of a page that begins behind it. */
+  /** Each row has the cursor at which a page after it begins. */
   readonly rows: readonly (readonly [row: InstanceRow, cursor: string])[];
   /** Null after the last page. */
   readonly next: string | null;
@@ -41,15 +43,15 @@ export interface InstanceRows {
 
 /** A full page of the longest keys fits into a message. */
 export const MAX_ROWS = 200;
-/** Looked at for one page, so that a search for a rare key does not hold up the service. */
+/** The instances that one page examines, so that a search for a rare key cannot block the node. */
 const MAX_LOOKS = 20_000;
 
-/** Whether the id of a state is meant. */
+/** Whether `wanted` names the state with this id: in full, or by its last segments. */
 export function isMeant(id: string, wanted: string): boolean {
   return id === wanted || id.endsWith(`.${wanted}`);
 }
 
-/** `offset`: from the clock of the record to the date. */
+/** Returns one page. `offset` converts the record's monotonic times to wall-clock time. */
 export function listInstances(
   record: MachineRecord,
   node: string,
@@ -63,7 +65,7 @@ export function listInstances(
   const from = Number(after ?? 0);
   const before = olderThanMs > 0 ? record.now() - olderThanMs : Number.POSITIVE_INFINITY;
   let looks = 0;
-  // Only entities halt, and their store knows which.
+  // Only entities halt, and those are listed from their store.
   for (const visit of isHalted ? [] : byAge(wanted, from)) {
     if (visit.since > before) break;
     if (visit.number <= from) continue;

@@ -1,4 +1,4 @@
-/** Texts for the parts of a machine that have no name of their own. */
+/** Labels for the parts of a machine that have no name of their own. */
 
 import type { AnyStateNode } from 'xstate';
 import { fieldsOf } from '../fields.ts';
@@ -27,7 +27,7 @@ export function eventLabel(node: AnyStateNode, type: string): string {
   return type.startsWith('xstate.done.state.') ? 'done' : type;
 }
 
-/** Milliseconds, or the name of the delay; null for an event without one. */
+/** The delay of an `after` event, in milliseconds or by name. Null for other events. */
 export function delayOf(node: AnyStateNode, type: string): number | string | null {
   const delayed =
     type.startsWith(AFTER_PREFIX) && node.after.find(({ eventType }) => eventType === type);
@@ -35,13 +35,15 @@ export function delayOf(node: AnyStateNode, type: string): number | string | nul
   return typeof delayed.delay === 'function' ? 'a while' : delayed.delay;
 }
 
-/** Logic that is written into the state has the id of the invocation, unless XState has made it. */
+/**
+ * The name of invoked logic. Inline logic takes the invocation's id, unless XState generated it.
+ */
 export function logicName(src: unknown, id: string): string {
   if (typeof src === 'string' && !src.startsWith(INLINE_PREFIX)) return src;
   return /^\d+\./.test(id) ? 'task' : id;
 }
 
-/** `guard` for a function without a name. */
+/** The name of a guard, or `guard` for an anonymous function. */
 export function guardText(guard: unknown): string {
   if (typeof guard === 'string') return guard;
   const { type, name } = fieldsOf(guard);

@@ -1,11 +1,12 @@
 /**
- * `entity:orders`, `actor:cart`, `node:peer`: where a machine comes from, the same on all nodes.
+ * A machine's id says where it comes from, and is the same on all nodes: `entity:orders`,
+ * `actor:cart` or `node:peer`.
  */
 
-/** The chart of the node itself; those of its peers and seeds run inside it. */
+/** The id of the node's own machine. Those of its peers and seeds are its children. */
 export const OWN = 'node:cluster';
 
-/** Whether a store has all instances. Machines inside an entity are stored with it. */
+/** Whether the machine is a kind's root machine, all of whose instances a store can list. */
 export function isStored(machine: string): boolean {
   return machine.startsWith('entity:') && !machine.includes('/');
 }

@@ -7,22 +7,22 @@ import { OWN } from './machine-id.ts';
 import { stuckRuleOf } from './stuck-rule.ts';
 import { StateRecord, type Visit } from './visits.ts';
 
-/** States that are active together. All instances in them share the object. */
+/** A set of states that are active together. All instances in these states share one object. */
 export interface Position {
-  /** `paying.authorizing`; parallel states follow each other. */
+  /** The innermost states, such as `paying.authorizing`. Commas separate parallel regions. */
   readonly text: string;
-  /** Never empty, and without the root if there is another state. */
+  /** The active states. The root is among them only if the machine has no other state. */
   readonly states: readonly StateRecord[];
 }
 
 export interface RecordHost {
-  /** Whole milliseconds of the clock that does not jump. */
+  /** The monotonic time, in whole milliseconds. */
   now(): number;
-  /** Null when there are too many. */
+  /** Finds or creates the record of a machine. Returns null if the inventory is full. */
   machineOf(id: string, machine: AnyStateMachine): MachineRecord | null;
 }
 
-/** Of parallel states there may be many combinations. */
+/** Bounds the cache of positions, since parallel regions may have very many combinations. */
 const MAX_POSITIONS = 10_000;
 
 export class MachineRecord {
@@ -31,7 +31,7 @@ export class MachineRecord {
   readonly id: string;
   readonly chart: Chart;
   readonly states = new Map<string, StateRecord>();
-  /** By the index of the edge in the chart. */
+  /** How often each edge was taken, by its index in the chart. */
   readonly taken: number[];
   running = 0;
   ended = 0;
@@ -61,9 +61,9 @@ export class MachineRecord {
     this.taken[edge] = (this.taken[edge] ?? 0) + 1;
   }
 
-  /** A machine that runs inside this one. */
+  /** Returns the record of a child machine. */
   inner({ src }: AnyActorRef, { machine }: AnyMachineSnapshot): MachineRecord | null {
-    // Ids of actors may be new for each of them.
+    // The record is named after the logic, since each child may have another id.
     const name = logicName(src, machine.id);
     return this.#host.machineOf(this.id === OWN ? `node:${name}` : `${this.id}/${name}`, machine);
   }
@@ -106,7 +106,7 @@ function nodesAt({ states }: Node, value: StateValue): readonly Node[] {
   });
 }
 
-/** Quicker than JSON; no state has a name with these characters. */
+/** A cache key for a state value. It is faster than JSON, and state names lack these separators. */
 function nameOf(value: StateValue): string {
   if (typeof value === 'string') return value;
   let name = '';
@@ -114,7 +114,7 @@ function nameOf(value: StateValue): string {
   return name;
 }
 
-/** A value of XState for people: `paying.authorizing`, or `basket.picking, rider.coming`. */
+/** Formats a state value, as in `paying.authorizing` or `basket.picking, rider.coming`. */
 export function positionText(value: StateValue): string {
   return pathsIn(value).join(', ');
 }

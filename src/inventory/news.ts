@@ -1,18 +1,18 @@
-/** An event of a node, for people. */
+/** An event of a node, as the console and the commands show it. */
 export interface NewsItem {
-  /** In milliseconds since 1970. */
+  /** When the event happened, in milliseconds since 1970. */
   readonly at: number;
-  /** The type in `events$`. */
+  /** The event's type in `events$`. */
   readonly type: string;
   /** The node, address, seed, entity or store that the event is about. */
   readonly about: string | null;
-  /** As in the log. */
+  /** The event's message, as the log has it. */
   readonly text: string;
-  /** Equal events before this one are counted, and not kept. */
+  /** How often the event has occurred. Only the latest of equal events is kept. */
   readonly times: number;
 }
 
 export interface NewsSource {
-  /** The newest first. */
+  /** Returns the recent events, newest first. */
   latest(isSecret?: (name: string) => boolean): readonly NewsItem[];
 }

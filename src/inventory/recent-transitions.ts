@@ -1,7 +1,7 @@
 /** The last transitions of an instance, in one small array. */
 import type { Position } from './machine-record.ts';
 
-/** The edges of a transition. A number alone: one edge, whose event is that of the transition. */
+/** The edges of a transition. A number is the index of a lone edge, which also gives the event. */
 export type Taken = number | { readonly event: string; readonly edges: readonly number[] };
 
 export interface RecentTransition {
@@ -14,12 +14,12 @@ const MOST = 8;
 const FIELDS = 3;
 
 export class RecentTransitions {
-  /** Time, edges and states of each transition. Grows to its full length, then the oldest go. */
+  /** A ring buffer with three items for each transition: its time, its edges and its position. */
   #fields: RecentTransition[keyof RecentTransition][] = [];
   #next = 0;
   #isCut = false;
 
-  /** The oldest transitions are gone. */
+  /** Whether older transitions have been overwritten. */
   get isCut(): boolean {
     return this.#isCut;
   }
@@ -27,7 +27,7 @@ export class RecentTransitions {
   add(at: number, taken: Taken | null, position: Position): void {
     const fields = this.#fields;
     if (fields.length < MOST * FIELDS) {
-      // `push` would reserve room for sixteen more.
+      // `push` would make V8 reserve room for sixteen more items.
       this.#fields = [...fields, at, taken, position];
       return;
     }
@@ -38,7 +38,7 @@ export class RecentTransitions {
     this.#next = (this.#next + FIELDS) % fields.length;
   }
 
-  /** The oldest comes first. */
+  /** The transitions, oldest first. */
   get all(): readonly RecentTransition[] {
     const fields = [...this.#fields.slice(this.#next), ...this.#fields.slice(0, this.#next)];
     const transitions: RecentTransition[] = [];

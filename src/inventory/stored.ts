@@ -1,4 +1,6 @@
-/** Instances that a store keeps, asleep or awake. */
+/**
+ * What the inventory reads from a store about a kind's entities, whether they are loaded or not.
+ */
 import type { Cause } from './causes.ts';
 import type { Chart } from './chart.ts';
 import type { InstanceFilter, InstanceRows } from './instances.ts';
@@ -6,11 +8,11 @@ import type { PendingShortening } from './shortening.ts';
 import type { InstanceView } from './view.ts';
 
 export interface StoredTotals {
-  /** All of them, in any state. It is a lower bound if a state has `isCapped`. */
+  /** The number of entities. It is a lower bound if a state has `isCapped`. */
   readonly total: number;
-  /** Those that stand still: halted or unreadable. */
+  /** The number of halted or unreadable entities. */
   readonly halted: number;
-  /** By the id of each active state. */
+  /** The counts by state id, for the states that have entities. */
   readonly states: Readonly<Record<string, StoredState>>;
   /** How many shards each node serves. */
   readonly shards: Readonly<Record<string, number>>;
@@ -22,21 +24,24 @@ export interface StoredTotals {
   readonly sorts?: readonly { readonly name: string; readonly within: string | null }[] | undefined;
 }
 
-/** In `states`, for all entities of whose state the store counts only the beginning. */
+/** The key in `states` for entities whose state value is too long for the store to group by. */
 export const LONG_STATE = '(too long)';
 
-/** A statement about trouble looks at so many entities, which stops SQLite for up to 0.3 s. */
+/** The entities that a diagnostic query examines. This many block SQLite for up to 0.3 s. */
 export const MAX_COUNTED = 100_000;
-/** A statement about trouble looks at so many waiting messages, which takes up to 0.1 s. */
+/** The waiting messages that a diagnostic query examines. This many take up to 0.1 s. */
 export const MAX_MESSAGES = 10_000;
 
 /** What is wrong with a kind, as its store has it. */
 export interface StoredTrouble {
-  /** Their own work has thrown, and they wait for `retry`. */
+  /** Entities whose own work has thrown, and that wait for `retry`. */
   readonly halted: number;
-  /** A node has tried to wake them, and their record does not fit its machine. */
+  /** Entities that a node failed to load, because their record does not fit its machine. */
   readonly unreadable: number;
-  /** Of both, the largest first. With very many entities or texts, their counts add up to less. */
+  /**
+   * The causes of halted and unreadable entities, the most frequent first. With very many entities
+   * or messages, their counts add up to less.
+   */
   readonly causes: readonly Cause[];
   readonly deadLetters: number;
   /**
@@ -58,13 +63,13 @@ export interface StoredTrouble {
 /** A kind that has entities or messages in a store, and no node. */
 export interface Unserved {
   readonly kind: string;
-  /** Of its entities. With 0, only messages wait for the kind. */
+  /** The number of the kind's entities. If it is 0, only messages wait for the kind. */
   readonly count: number;
   /** As in `StoredState`. */
   readonly isCapped?: boolean | undefined;
 }
 
-/** Each kind once, though all served kinds of its store report it. */
+/** Lists each unserved kind once, although every served kind of its store reports it. */
 export function unservedAmong(
   troubles: readonly (Pick<StoredTrouble, 'unserved'> | null | undefined)[],
 ): readonly Unserved[] {
@@ -72,18 +77,18 @@ export function unservedAmong(
   return [...new Map(all.map((each) => [each.kind, each])).values()];
 }
 
-/** A consumer that keeps up is never so far behind. */
+/** The lag at which a feed is reported. A consumer that keeps up is never this far behind. */
 export const LAGGING_MS = 60_000;
 
-/** The steps that the consumer of a feed has yet to take. */
+/** The entries that the consumer of a feed has yet to handle. */
 export interface FeedLag {
   readonly name: string;
   readonly waiting: number;
-  /** Entities with a step that has failed, and waits for its next attempt. */
+  /** Entities with an entry that has failed and waits for its next attempt. */
   readonly heldUp: number;
   /** The keys of some of these entities. Missing if there are none, and from nodes up to 0.3.0. */
   readonly keys?: readonly string[] | undefined;
-  /** When the oldest of them was stored, in milliseconds since 1970; null without any. */
+  /** When the oldest waiting entry was stored, in milliseconds since 1970. Null without any. */
   readonly since: number | null;
 }
 
@@ -91,7 +96,7 @@ export interface StoredState {
   readonly count: number;
   /** Set if there are more than `count`: finished entities are counted only up to a cap. */
   readonly isCapped?: boolean | undefined;
-  /** Milliseconds since 1970. */
+  /** When the longest-waiting entity entered the state, in milliseconds since 1970. */
   readonly oldest: number;
   /** In the state for longer than `declaredMs`. Nodes up to 0.3.0 also count without that. */
   readonly stuck: number;
@@ -103,25 +108,25 @@ export interface StoredState {
   readonly usualMs?: number | null | undefined;
 }
 
-/** Each method rejects when the store does not answer in time. */
+/** Reads a kind's entities. Each method rejects if the store does not answer in time. */
 export interface StoredInstances {
   /** The kind's `version` on this node. */
   readonly version: number;
   totals(): Promise<StoredTotals>;
   /** A part of `totals` that needs no count of the healthy entities. */
   trouble(): Promise<StoredTrouble>;
-  /** By the id of each state that declares its time: the entities that are there for longer. */
+  /** The number of entities beyond `stuckAfterMs`, by the id of each state that declares it. */
   overdue(): Promise<Readonly<Record<string, number>>>;
   list(filter: InstanceFilter): Promise<InstanceRows>;
   /** The first entities, by their keys, with this value in an indexed field, as people type it. */
   where(field: string, typed: string): Promise<InstanceRows>;
-  /** Null when another node has the instance, or none. Rejects while that is unknown. */
+  /** Returns null if the entity is missing or on another node. Rejects while that is unknown. */
   show(key: string): Promise<InstanceView | null>;
 }
 
 const plainState = { initial: null, invokes: [] } as const;
 
-/** Of logic without states, such as `fromTransition`: its status is stored in their place. */
+/** The chart of logic without states, such as `fromTransition`. Its status serves as its state. */
 export const PLAIN_CHART: Chart = {
   id: 'plain',
   hash: 'plain',

@@ -1,4 +1,4 @@
-/** Hears of each step of the actors in a system. */
+/** Observes the transitions of all actors in an XState system, through its inspection events. */
 import {
   type ActorRefLike,
   type AnyActorRef,
@@ -14,26 +14,26 @@ import {
   replaceInspector,
 } from '../xstate/inspection.ts';
 
-/** Notes the steps of one actor. */
+/** Records the transitions of one actor. */
 export interface Recorder {
-  /** Makes the events for inspectors. Only the recorder of a root has it. */
+  /** XState's own function, which notifies inspectors. Only the recorder of a root actor has it. */
   forward: Inspector | null;
   took(transitions: readonly AnyTransitionDefinition[], event: string): void;
-  /** A step is over. The first one is the start. */
+  /** Called when the actor has finished a macrostep, or has started. */
   rested(snapshot: AnyMachineSnapshot): void;
   ended(): void;
-  /** The actor goes on elsewhere, or later. */
+  /** Called when the actor stops here, but will continue later or on another node. */
   left(): void;
-  /** Null when there are too many machines. */
+  /** Creates the recorder of a child machine. Returns null if the inventory is full. */
   forChild(child: AnyActorRef, snapshot: AnyMachineSnapshot): Recorder | null;
 }
 
-/** Names a hidden property of each actor, as a `WeakMap` would take more memory and time. */
+/** The key of an actor's recorder. A `WeakMap` would take more memory and time than a property. */
 const RECORDER = Symbol('chartmesh.recorder');
 
 type Recorded = ActorRefLike & { readonly [RECORDER]?: Recorder | undefined };
 
-/** Call this before the start of the root actor. */
+/** Attaches a recorder to a root actor. Call it before the actor starts. */
 export function tap(root: AnyActorRef, recorder: Recorder): void {
   attach(root, recorder);
   recorder.forward = replaceInspector(root.system, receive);
@@ -43,12 +43,12 @@ function attach(actor: ActorRefLike, recorder: Recorder): void {
   Object.defineProperty(actor, RECORDER, { value: recorder });
 }
 
-/** XState does not report a root actor that ends with an error. */
+/** Records that a root actor has ended with an error, which XState does not report. */
 export function failed(actor: AnyActorRef): void {
   recorderOf(actor)?.ended();
 }
 
-/** Call this before the stop of an actor that goes on elsewhere, or later. */
+/** Call this before stopping an actor that will continue later or on another node. */
 export function left(actor: AnyActorRef): void {
   const recorder = recorderOf(actor);
   if (recorder === undefined) return;
@@ -57,25 +57,28 @@ export function left(actor: AnyActorRef): void {
   for (const child of Object.values<AnyActorRef | undefined>(children)) if (child) left(child);
 }
 
-/** All systems share this function. */
+/** The inspector of all systems. A closure for each one would take memory. */
 function receive(inspection: Inspection): void {
   try {
     pass(inspection);
   } catch {
-    // What is noted for people must not stop an actor.
+    // A failure of the inventory must not stop the actor.
   }
   let root = inspection.sourceRef ?? inspection.actorRef;
   for (let parent = parentOf(root); parent; parent = parentOf(root)) root = parent;
   recorderOf(root)?.forward?.(inspection);
 }
 
-/** Undefined for logic without states. */
+/** Returns an actor's recorder. Logic without states has none. */
 export function recorderOf(actor: ActorRefLike): Recorder | undefined {
   const { [RECORDER]: recorder }: Recorded = actor;
   return recorder;
 }
 
-/** Reads only the fields of each type, as V8 is slow with objects of so many shapes. */
+/**
+ * Passes an event to its recorder. Each branch reads only its own fields, because V8 is slow on
+ * objects of many shapes.
+ */
 function pass(inspection: Inspection): void {
   const { type } = inspection;
   if (type === '@xstate.microstep') {
@@ -103,7 +106,10 @@ function known(actor: ActorRefLike, snapshot: AnyMachineSnapshot): Recorder | un
   return created ?? undefined;
 }
 
-/** A machine may send a value without a type, such as an answer. */
+/**
+ * Whether the event reports a failed child. A machine may send a value without a type, such as a
+ * reply.
+ */
 function isFailure(type: unknown): boolean {
   return typeof type === 'string' && type.startsWith('xstate.error.actor.');
 }

@@ -1,8 +1,8 @@
 /** Estimates the usual duration of visits to a state, in a constant few hundred bytes. */
 
-/** Four steps double the length, so that the answer is at most a fifth too high. */
+/** The histogram has four buckets for each doubling, so an estimate is at most a fifth too high. */
 const STEPS_PER_DOUBLE = 4;
-/** Up to 35 years. */
+/** The number of buckets, which cover durations of up to 35 years. */
 const STEPS = 40 * STEPS_PER_DOUBLE;
 const LEAST = 20;
 const SHARE = 0.9;

@@ -1,4 +1,4 @@
-/** One instance as a whole. */
+/** The detailed view of one instance, for `show` and the console. */
 
 import { type AnyActorRef, isMachineSnapshot } from 'xstate';
 import { fieldsOf } from '../fields.ts';
@@ -15,9 +15,9 @@ import { recorderOf } from './tap.ts';
 
 export interface Invocation {
   readonly id: string;
-  /** Of the logic. */
+  /** The name of the invoked logic. */
   readonly name: string;
-  /** Null for a promise, a callback or an observable. */
+  /** The id of the invoked machine. Null for a promise, a callback or an observable. */
   readonly machine: string | null;
   readonly key: string | null;
   /** The state of an entity's child machine. Missing from nodes up to 0.2.0. */
@@ -41,7 +41,7 @@ export interface InvocationView {
   readonly isChild?: true;
   /** The entity that is asked, or the child. */
   readonly entity: string | null;
-  /** The last one that has begun. */
+  /** The number of the latest attempt that has started. */
   readonly attempt: number;
   readonly lastError: string | null;
   readonly retryAt: number | null;
@@ -51,7 +51,7 @@ export interface InvocationView {
 
 export interface PastTransition {
   readonly at: number;
-  /** Empty for the unknown step into a state that was stored. */
+  /** The event's type. It is empty for the entry into a restored state, whose event is unknown. */
   readonly event: string;
   /** The innermost states after the step. */
   readonly state: string;
@@ -65,9 +65,9 @@ export interface StoredTransition extends PastTransition {
 }
 
 export interface StoredHistory {
-  /** The last ones; the oldest of them comes first. */
+  /** The latest transitions, oldest first. */
   readonly steps: readonly StoredTransition[];
-  /** The number of steps before these. */
+  /** The number of transitions before `steps`. */
   readonly earlier: number;
 }
 
@@ -88,36 +88,36 @@ export interface InstanceView extends InstanceRow {
   readonly status: string;
   /** Set if the entity has work, and its node knows why that does not run. */
   readonly holder?: Holder | undefined;
-  /** The record of the entity does not fit the machine, as `halted` says. */
+  /** Whether the entity's record does not fit the machine. `halted` has the reason. */
   readonly isUnreadable?: boolean | undefined;
-  /** Of the record of an entity, if the node has a later version. */
+  /** The version of the entity's record, if the node has a later one. */
   readonly oldVersion?: number | undefined;
   /** False for an entity that its store keeps until the next event or delay. */
   readonly isAwake: boolean;
   /** The active states by their ids, with the times at which they began. */
   readonly states: Readonly<Record<string, number>>;
-  /** Short, and without secrets. */
+  /** The context, truncated and redacted. */
   readonly context: unknown;
-  /** The next one first. */
+  /** The pending delays, the earliest first. */
   readonly delays: readonly Planned[];
   /** The events that an entity has deferred, oldest first. Missing if there are none. */
   readonly deferred?: readonly { readonly event: string; readonly at: number }[] | undefined;
   /** How many further deferred events wait in the store, by type. Missing if there are none. */
   readonly overflow?: Readonly<Record<string, number>> | undefined;
   readonly invocations: readonly Invocation[];
-  /** What it waits for: the events with an edge from the active states. */
+  /** The events for which an active state has a transition. */
   readonly events: readonly string[];
-  /** The last ones; the oldest of them comes first. */
+  /** The latest transitions, oldest first. */
   readonly steps: readonly PastTransition[];
-  /** There were no others before `steps`. */
+  /** Whether `steps` reaches back to the start of the instance. */
   readonly hasAllSteps: boolean;
-  /** Of an entity whose kind keeps a history. */
+  /** The latest history entries, if the entity's kind keeps a history. */
   readonly history?: StoredHistory | undefined;
 }
 
 export interface ViewHost {
   readonly node: string;
-  /** From the clock of the record to the date. */
+  /** Milliseconds to add to a monotonic time to get wall-clock time. */
   readonly offset: number;
   isSecret(name: string): boolean;
 }
@@ -162,7 +162,7 @@ export function stepsOf(instance: Instance, offset: number): readonly PastTransi
   return (transitions?.all ?? []).map(past);
 }
 
-/** Events for people: none of XState's own. */
+/** The events that the active states accept, without XState's internal ones. */
 export function eventsFrom({ edges, states }: Chart, active: readonly string[]): readonly string[] {
   const sources = [...active, states[0]?.id];
   const types = edges.filter(({ from }) => sources.includes(from)).map(({ event }) => event);

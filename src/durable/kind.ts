@@ -191,8 +191,9 @@ export interface KindOptions<
    *
    * Each transition adds one row to `chartmesh_history`, and no extra statement. The nodes delete
    * expired rows every minute, in batches of 1,000, so a history may start above `seq` 1. A changed
-   * `keepMs` also applies to existing entries. While nodes have different values, the shorter one
-   * wins.
+   * `keepMs` also applies to existing entries, and the longest among the running nodes counts. A
+   * shorter value has the grace period of `forgetAfterMs`, measured by the kind's oldest entry.
+   * Until that ends, the former value applies to all entries.
    *
    * Adding the option needs no new `version`. An existing entity's history then starts with its
    * next transition, which has `seq` 1 and a `from` that is not null. If the kind has had a feed,

@@ -41,13 +41,21 @@ export interface Tuning {
    * never.
    *
    * The present value also applies to entities that finished earlier, whether you add, shorten,
-   * lengthen or remove it. `check` says how many a new value will delete. While the nodes of the
-   * kind differ, as in a rolling deploy, the longest value applies, and a node without the option
-   * prevents all deletions. Nodes learn of each other's values within about a second.
+   * lengthen or remove it. `check` says how many a new value will delete. The longest value among
+   * the running nodes counts, and a node without the option prevents all deletions. Nodes learn of
+   * each other's values within about a second.
    *
-   * An entity is deleted on time if this value was in force when it finished. Older ones are
-   * deleted in paced batches, oldest first. That begins about ten seconds after the value changes,
-   * and an entity may be 65 seconds late even without a backlog. It waits while a node of release
+   * A longer value applies at once. A shorter or added one reaches an entity that finished earlier
+   * only after it has been in force for as long as that entity was old at the change, and at most
+   * for 24 hours. Meanwhile each node warns with `CHARTMESH_RETENTION`, and `doctor` and the console
+   * list the change. A node with the former value cancels it. The time starts again if the value
+   * changes once more, or if a node of release 0.3.0 or earlier has served the kind since. Such a
+   * node deletes by its own value, without a grace period.
+   *
+   * The store's clock decides, to within a second, and the nodes report the deletions as
+   * `data.expired`. An entity is deleted on time if this value was in force when it finished. Older
+   * ones are deleted in paced batches. That begins about ten seconds after the value changes, and
+   * an entity may be 65 seconds late even without a backlog. It waits while a node of release
    * 0.2.0 or earlier serves the kind, since such a node does not announce its value. It also waits
    * while one of the kind's feeds has a backlog of 2,000 entries.
    *

@@ -70,7 +70,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
       const { option, problem, remedy } = describeShortening(finding);
       const title = `A shorter ${option} will delete data of ${name}`;
       return {
-        kind: 'store',
+        kind: 'retention',
         title,
         detail: `${problem} ${remedy}`,
         since: finding.since,

@@ -67,6 +67,7 @@ export interface Problem {
   readonly kind:
     | ('halted' | 'unreadable' | 'unserved' | 'dead' | 'failing' | 'late' | 'feed' | 'pile')
     | (
+        | 'retention'
         | 'paused'
         | 'silent'
         | 'lost'

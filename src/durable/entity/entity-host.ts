@@ -4,23 +4,18 @@ import type { Inspect } from '../../actors/running/launch.ts';
 import type { FailedAttempt } from '../../inspect/events.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import type { NodeId } from '../../membership/node-id.ts';
-import type { Clock, Counters, Random } from '../../ports.ts';
+import type { Counters, Random } from '../../ports.ts';
 import type { MachineObserver } from '../executor/logic/effects.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { RunningAttempts } from '../machine/running-attempts.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
-import type {
-  LeaseId,
-  LeaseRow,
-  SentRow,
-  SimulationHooks,
-  StoreSession,
-} from '../store/entity-store.ts';
+import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../store/entity-store.ts';
 import type { CrashIsolation } from './crash-isolation.ts';
 import type { IdleCache } from './idle-cache.ts';
 import type { EntityKind } from './kind.ts';
 import type { Refusals } from './refusals.ts';
+import type { ExpiryHost } from './retention.ts';
 
 /**
  * An entity's identity, and the lease and fencing token (`epoch`) under which this node owns the
@@ -36,12 +31,11 @@ export interface EntityAssignment {
   readonly since: number;
 }
 
-export interface EntityHost {
+export interface EntityHost extends ExpiryHost {
   readonly node: NodeId;
   readonly store: StoreSession;
   readonly simulation: SimulationHooks | undefined;
   readonly observer?: MachineObserver;
-  readonly clock: Clock;
   readonly random: Random;
   readonly counters: Counters;
   readonly form: RecordForm;
@@ -56,8 +50,6 @@ export interface EntityHost {
   /** Receives the XState inspection events of entities. Undefined without the option `inspect`. */
   readonly inspect?: Inspect | undefined;
   refTo(kind: string, key: string): EntityRef;
-  /** The active leases, which announce each node's retention. Absent where there is no cluster. */
-  leases?(): readonly LeaseRow[];
   /**
    * Called after a write has inserted messages into the inbox, to notify their receivers. It is
    * also called if the write's outcome is unknown, since the messages may have been stored.

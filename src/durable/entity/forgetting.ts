@@ -8,13 +8,14 @@ import { purge, purgeDeferred } from './purge.ts';
 import { isGivenUp } from './queue.ts';
 import { DUPLICATE_WINDOW_MS, needsRead } from './receipt-lookup.ts';
 import { recordIn, removalOf } from './removal.ts';
-import { hasOutlived, isSettled, retentionOf } from './retention.ts';
+import { isPastRetention, isSettled, lacksDeadline } from './retention.ts';
 
 /** Whether a finished entity has reached the end of its `forgetAfterMs`, and must be deleted. */
 export function isExpired(parts: EntityParts): boolean {
-  const { record, host } = parts;
+  const { record, assignment, host } = parts;
   const [envelope, body] = [record.readableEnvelope, record.row?.body];
-  if (!envelope || !body || !isOverdue(parts) || record.isStopped) return false;
+  if (!envelope || !body || record.isStopped) return false;
+  if (!isPastRetention(assignment, envelope, host)) return false;
   // Formats 3 and 4 mark deferred events, in the record or in the inbox, and an owed output or
   // cancellation. A due time before `since` marks pending effects.
   if (host.envelopes.formatOf(body) > 2 || (envelope.due ?? Infinity) < envelope.since)
@@ -25,14 +26,9 @@ export function isExpired(parts: EntityParts): boolean {
   return stored !== null && ((envelope.due ?? Infinity) <= now || isSettled(stored, now));
 }
 
-/** Whether the entity's retention is over, whatever it has yet to settle. */
+/** Whether the entity is too old, and needs a write that gives it a deadline. */
 export function isOverdue({ record, assignment, host }: EntityParts): boolean {
-  const envelope = record.readableEnvelope;
-  if (!envelope?.isOver) return false;
-  const { keepMs, isAgreed } = retentionOf(assignment.kind, host.leases?.());
-  const now = host.clock.wallNow();
-  const mayExpire = isAgreed || (envelope.due ?? Infinity) <= now;
-  return mayExpire && hasOutlived(assignment, envelope, keepMs, now);
+  return lacksDeadline(assignment, record.readableEnvelope, host);
 }
 
 /** Only a record of format 4 can have deferred events in the store. */
@@ -70,6 +66,7 @@ export async function forget(
       const isDone = await purge(record, form, { removal, receipts, isWanted });
       if (!isDone) first.settle(failed('timeout', 'maybe', undefined));
     } else await record.remove({ ...removal, receipts: [...removal.receipts, ...receipts] });
+    if (!isRequested) host.retentions?.expired(assignment.kind.name);
     onDeleted();
     queue.settleOpen(failed('forgotten', 'yes', undefined));
   }

@@ -30,8 +30,8 @@ export interface RowChange {
   readonly kept: Kept | undefined;
   /** The time of the write, in milliseconds since 1970. */
   readonly now: number;
-  /** How long the entity is kept if it has finished. Null means forever. */
-  readonly keepMs: number | null;
+  /** When an entity that finished at `since` expires. Null means never. */
+  expiryOf(since: number): number | null;
   readonly inputHash: string | null;
   /** All notes for the history, or undefined to keep the stored ones. */
   readonly notes: readonly StoredNote[] | undefined;
@@ -51,7 +51,7 @@ export function nextRow(
   envelopes: EnvelopeCodec,
   change: RowChange,
 ): NextRow {
-  const { written, before, columns: stored, kept, keepMs } = change;
+  const { written, before, columns: stored, kept } = change;
   const { body, due, awaitedUntil, snapshot } = written;
   const { version } = entity.kind;
   const state = textOf(snapshot);
@@ -67,8 +67,8 @@ export function nextRow(
   // Do not let a finished entity expire while it still has deferred events (events kept for a
   // later state). They become dead letters by passing through its inbox. If the entity were
   // deleted first, such an inbox row would create it again.
-  const expires = isOver && !written.hasDeferred && keepMs !== null;
-  const forgetAt = expires ? Math.max(since + keepMs, awaitedUntil) : null;
+  const expiry = isOver && !written.hasDeferred ? change.expiryOf(since) : null;
+  const forgetAt = expiry === null ? null : Math.max(expiry, awaitedUntil);
   const feeds = feedsOf(entity.kind, stored?.feeds);
   const notes = change.notes ?? before?.notes;
   const transitions = written.transitions

@@ -30,7 +30,7 @@ import { fieldsFrom, indexChanges, leasesWithSignature } from './indexed-fields.
 import { withKeptAwake } from './kept-awake.ts';
 import { type Kept, nextRow, type Row } from './next-row.ts';
 import type { RefusedCall } from './refusals.ts';
-import { retentionOf } from './retention.ts';
+import { deadlineOf, expiryNow } from './retention.ts';
 import { shardOf } from './shard-of.ts';
 
 /**
@@ -83,7 +83,7 @@ export type RowHost = Pick<
   | 'form'
   | 'envelopes'
   | 'refusals'
-  | 'leases'
+  | 'retentions'
   | 'posted'
   | 'refused'
   | 'rewound'
@@ -207,7 +207,7 @@ export class StoredEntity {
   /** The stored receipt of a request. Null if there is none; undefined if it was not looked up. */
   answerTo(id: string): StoredReceipt | null | undefined {
     const answer = this.#answers?.get(storedId(id));
-    const isOver = answer && isOnce(id) && answer.until <= this.#host.clock.wallNow();
+    const isOver = answer && isOnce(id) && answer.until <= expiryNow(this.#host);
     return isOver ? null : answer;
   }
 
@@ -276,7 +276,6 @@ export class StoredEntity {
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = parts.erases === undefined ? this.envelope : null;
     const columns = this.row?.columns;
-    const isOver = snapshot.status === 'done';
     const { row, envelope, transitions } = nextRow(this.#assignment, this.#host.envelopes, {
       written,
       before,
@@ -285,7 +284,7 @@ export class StoredEntity {
       attempts,
       kept,
       now: this.#host.clock.wallNow(),
-      keepMs: isOver ? retentionOf(kind, this.#host.leases?.()).keepMs : null,
+      expiryOf: (since) => deadlineOf(kind, this.#host, since),
       inputHash: parts.inputHash ?? null,
       notes: this.#notesWith(parts),
       fields: this.#fieldsFrom(snapshot.context, before ? columns?.fields : undefined),

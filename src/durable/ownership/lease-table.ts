@@ -152,9 +152,11 @@ function isSame(known: Watched | undefined, row: LeaseRow): boolean {
 /** True if both lists have the same kinds with the same versions, retentions and feeds. */
 export function servesSameKinds(some: LeaseRow['serves'], others: LeaseRow['serves']): boolean {
   if (some.length !== others.length) return false;
-  return some.every(({ kind, version, forgetAfterMs, feeds }) => {
+  return some.every(({ kind, version, forgetAfterMs, keepHistoryMs, feeds }) => {
     const other = others.find((each) => each.kind === kind);
     const hasSameFeeds = other?.feeds?.join('/') === feeds?.join('/');
-    return other?.version === version && other.forgetAfterMs === forgetAfterMs && hasSameFeeds;
+    const keepsSame =
+      other?.forgetAfterMs === forgetAfterMs && other?.keepHistoryMs === keepHistoryMs;
+    return other?.version === version && keepsSame && hasSameFeeds;
   });
 }

@@ -9,7 +9,7 @@
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
-import type { LeaseId, LeaseRow, Renewal, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow, Renewal, Served, StoreSession } from '../store/entity-store.ts';
 import { ByKind } from '../support/by-kind.ts';
 import { Balancer } from './balancer.ts';
 import { ClonedStoreDetector } from './cloned-store.ts';
@@ -64,6 +64,8 @@ export interface OwnershipOptions {
   readonly stalled?: (stall: Stall, leaseMs: number) => void;
   /** Called after this node has taken a lease, or changed the kinds that the lease lists. */
   readonly registered?: () => void;
+  /** Called with the active leases after each renewal. */
+  readonly renewed?: (leases: readonly LeaseRow[]) => void;
 }
 
 export interface ShardOwner {
@@ -202,11 +204,6 @@ export class Ownership {
     return this.#leases.rows;
   }
 
-  /** False if the last renewal is so long ago that `leases` may lack a node. */
-  get areLeasesFresh(): boolean {
-    return this.#leases.isFresh(this.#options.clock.now());
-  }
-
   get reach(): StoreReach {
     return this.#reach.reach;
   }
@@ -233,17 +230,22 @@ export class Ownership {
   /**
    * Declares that this node serves a kind, at this machine version. It may be called before or
    * after `start`. `gracePeriodMs` is how long running promises may continue when a shard of the
-   * kind moves to another node. `forgetAfterMs` and `feeds` are announced to the other nodes.
+   * kind moves to another node. The `settings` are announced to the other nodes.
    */
   serve(
     kind: string,
     version: number,
     gracePeriodMs = this.#timing.gracePeriodMs,
-    forgetAfterMs: number | null = null,
-    feeds: readonly string[] = [],
+    settings: Pick<Served, 'forgetAfterMs' | 'keepHistoryMs' | 'feeds'> = {},
   ): void {
+    const { forgetAfterMs = null, keepHistoryMs = null, feeds = [] } = settings;
     this.#handOver.setGracePeriod(gracePeriodMs, kind);
-    this.#registration.serve(kind, { version, forgetAfterMs, ...(feeds.length > 0 && { feeds }) });
+    this.#registration.serve(kind, {
+      version,
+      forgetAfterMs,
+      keepHistoryMs,
+      ...(feeds.length > 0 && { feeds }),
+    });
     void this.#register();
   }
 
@@ -367,6 +369,7 @@ export class Ownership {
       return this.#sendToChart({ type: 'ended' });
     }
     const isChanged = this.#leases.read(leases, clock.now());
+    this.#options.renewed?.(this.#leases.rows);
     this.#applyLease();
     this.#reach.confirm(sentAtMs);
     this.#suspicion.watch();

@@ -6,7 +6,7 @@ import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
 
-type Announced = Pick<Served, 'version' | 'forgetAfterMs' | 'feeds'>;
+type Announced = Pick<Served, 'version' | 'forgetAfterMs' | 'keepHistoryMs' | 'feeds'>;
 
 export interface RegistrationNeeds {
   readonly node: string;

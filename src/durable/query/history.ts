@@ -6,10 +6,10 @@ import { unknownName } from '../../errors/unknown-name.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { HISTORY } from '../../limits/transitions.ts';
-import type { Clock } from '../../ports.ts';
 import { checkKey } from '../entity/checked-strings.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { type HistoryEntry, readEntry } from '../record/transition-entry.ts';
+import type { Retentions } from '../retention/retentions.ts';
 import type { HistoryQuery, StoreSession } from '../store/entity-store.ts';
 
 type CheckedPage = Pick<HistoryQuery, 'after' | 'limit' | 'descending'>;
@@ -60,13 +60,13 @@ function isWhole(value: unknown, min: number, max: number): value is number {
 interface Served {
   readonly kind: EntityKind;
   readonly store: StoreSession;
-  readonly clock: Clock;
+  readonly retentions: Pick<Retentions, 'historySince'>;
   readonly maxBytes: number;
 }
 
 /** The query behind `history()`. It returns the stored bytes, which the caller decodes. */
 export async function historyRows(
-  { kind, store, clock, maxBytes }: Served,
+  { kind, store, retentions, maxBytes }: Served,
   args: unknown,
 ): Promise<readonly Uint8Array[]> {
   const { key, page } = fieldsOf(args);
@@ -80,7 +80,7 @@ export async function historyRows(
     key: checkKey(key),
     ...checkHistoryPage(page),
     // Filter out expired rows, because the store deletes them only once a minute.
-    since: Math.floor(clock.wallNow()) - kind.keepHistoryMs,
+    since: retentions.historySince(kind.name),
     // The rows may take up at most half of a message between nodes (`maxBytes`), which leaves room
     // for the overhead of encoding that message.
     maxBytes: Math.min(HISTORY.pageBytes, Math.floor(maxBytes / 2)),

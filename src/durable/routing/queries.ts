@@ -18,6 +18,7 @@ import { answerForwarded } from '../query/forwarded.ts';
 import { historyRows } from '../query/history.ts';
 import { countEntities, listEntities } from '../query/listing.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
+import type { Retentions } from '../retention/retentions.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import type { StoreAddress } from '../store/letters.ts';
 import type { EntityAnswer, QueryRequest } from './frames.ts';
@@ -34,6 +35,7 @@ export interface ServedKind extends Pick<BackfillHost, 'troubled' | 'leases' | '
    */
   readonly address: StoreAddress | null;
   readonly limits: LimitHost;
+  readonly retentions: Pick<Retentions, 'historySince' | 'shortenings'>;
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly clock: Clock;

@@ -12,7 +12,6 @@ import type { EntityAssignment, EntityHost } from '../entity/entity-host.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import type { Row } from '../entity/next-row.ts';
 import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
-import { retentionOf } from '../entity/retention.ts';
 import { shardOf } from '../entity/shard-of.ts';
 import { type ShownState, shownState } from '../entity/shown-state.ts';
 import { MovedError, StoredEntity } from '../entity/stored-entity.ts';
@@ -22,8 +21,10 @@ import type { Ticket } from '../machine/permits.ts';
 import type { Ownership } from '../ownership/ownership.ts';
 import type { ShardHost, StoreReach } from '../ownership/shard-host.ts';
 import { OWNERSHIP_TIMING } from '../ownership/timing.ts';
+import { statePathsOf } from '../query/stored-states.ts';
+import type { Retentions } from '../retention/retentions.ts';
 import type { ShardClaim } from '../store/entity-store.ts';
-import { Alarm, atMost, pause } from '../support/timers.ts';
+import { atMost, pause } from '../support/timers.ts';
 import { Alarms } from './alarms.ts';
 import { AwakeSlots } from './awake-slots.ts';
 import { BacklogScan } from './backlog-scan.ts';
@@ -32,7 +33,7 @@ import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
 import { InboxPoll } from './inbox-poll.ts';
 import type { Callers } from './load-window.ts';
-import { RetentionSweep } from './retention-sweep.ts';
+import { RetentionSweep, type SweptKind } from './retention-sweep.ts';
 import { ShardGates } from './shard-gates.ts';
 import { Sleepers } from './sleepers.ts';
 import { storedQueueOf } from './stored-queue.ts';
@@ -41,11 +42,10 @@ import { Watchers } from './watchers.ts';
 
 /** While a kind is stopping, how often to check whether its entities still run promises. */
 const QUIET_POLL_MS = 50;
-/** The interval between deletions of expired rows from the store. */
-const CLEAN_MS = 60_000;
 
 export interface TableHost extends EntityHost {
   readonly callers: Callers;
+  readonly retentions?: Retentions;
   /** Called when the shard has a new owner, which may be this node. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
@@ -81,13 +81,6 @@ export class EntityTable implements ShardHost, EntityOwner {
   /** This node's shards. `since` is when it acquired each, in milliseconds since 1970. */
   readonly #owned = new Map<string, ShardClaim & { readonly since: number }>();
   readonly #duePoll: DuePoll;
-  readonly #cleaning: Alarm;
-  /**
-   * The kinds for which saving `keepHistoryMs` in the store has failed. The next cleanup tries
-   * again.
-   */
-  readonly #unsavedRetention = new Set<string>();
-  #cleanups = 0;
   #isStopped = false;
 
   /**
@@ -116,17 +109,14 @@ export class EntityTable implements ShardHost, EntityOwner {
       found: host.waiting,
     });
     this.#duePoll = new DuePoll(store, clock, this.#wakers);
-    this.#cleaning = new Alarm(clock, () => void this.#clean());
-    this.#cleaning.set(CLEAN_MS);
   }
 
   serve(kind: EntityKind): void {
     const { name } = kind;
     this.#kinds.set(name, kind);
     this.#gates.start(name);
-    // Save the option `keepHistoryMs` in the store. A failure is harmless, since the periodic
-    // cleanup (`#clean`) tries again.
-    this.#keepHistory(kind).catch(() => {});
+    const retained = { ...kind, statePaths: statePathsOf(kind) };
+    this.#host.retentions?.serve(retained);
     if (!this.#wakers.has(name)) {
       const { store, clock } = this.#host;
       const waking = new Waking(
@@ -150,29 +140,25 @@ export class EntityTable implements ShardHost, EntityOwner {
         this.#host.troubled(`${name}/${entity.assignment.key}`, new NoPlaceError(kind.maxAwake));
       this.#slots.set(kind, new AwakeSlots(kind.maxAwake, this.#host.clock, report));
     }
-    this.#startSweep(kind);
-    this.#ownership().serve(name, kind.version, kind.handOverMs, kind.forgetAfterMs, kind.feeds);
+    this.#startSweep(retained);
+    this.#ownership().serve(name, kind.version, kind.handOverMs, kind);
     // This node may still own shards of the kind, if it served the kind earlier and then stopped
     // (`withdraw`). Resume their entities.
     for (const shard of this.shardsOf(kind.name)) this.kept(kind.name, shard);
   }
 
-  #startSweep(kind: EntityKind): void {
+  #startSweep(kind: SweptKind): void {
     const { name } = kind;
     const { waking } = this.#wakers.get(name) ?? {};
     this.#sweeps.get(name)?.stop();
-    if (kind.forgetAfterMs === null || !waking) return;
-    const { store, clock, envelopes, troubled } = this.#host;
+    const { store, clock, envelopes, retentions, troubled } = this.#host;
+    if (kind.forgetAfterMs === null || !waking || !retentions) return;
     const sweep = new RetentionSweep(kind, {
       store,
       clock,
       envelopes,
       waking,
-      keepMs: () => {
-        const { leases, areLeasesFresh } = this.#ownership();
-        const { keepMs, isAgreed } = retentionOf(kind, leases);
-        return isAgreed && areLeasesFresh ? keepMs : null;
-      },
+      retentions,
       isMine: (key) => this.#ownership().isMine(name, shardOf(key)),
       failed: (error) => troubled(name, error),
     });
@@ -215,6 +201,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     while (!isQuiet() && clock.now() < until) await pause(clock, QUIET_POLL_MS);
     const shards = this.shardsOf(kind);
     this.#kinds.delete(kind);
+    this.#host.retentions?.withdraw(kind);
     await atMost(clock, OWNERSHIP_TIMING.finishMs, this.finish(kind, shards));
     for (const shard of shards) this.#endLeaving(kind, shard);
     for (const each of this.#slots.keys()) {
@@ -539,7 +526,7 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   stop(): void {
     this.#isStopped = true;
-    this.#cleaning.stop();
+    this.#host.retentions?.stop();
     this.#duePoll.stop();
     this.poll.stop();
     this.#sleepers.stop();
@@ -551,40 +538,6 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
     for (const entity of this.#entities.all()) entity.drop();
     this.watchers.stop();
-  }
-
-  /**
-   * Saves the kind's `keepHistoryMs` in the store, whose cleanup uses it to delete old history
-   * entries. The saved value remains if the application later turns the history off, so the
-   * existing entries still expire.
-   */
-  async #keepHistory({ name, keepHistoryMs }: EntityKind): Promise<void> {
-    if (keepHistoryMs === null) return;
-    this.#unsavedRetention.add(name);
-    await this.#host.store.keepHistory(name, keepHistoryMs);
-    this.#unsavedRetention.delete(name);
-  }
-
-  async #clean(): Promise<void> {
-    const { clock, store } = this.#host;
-    try {
-      let isFull = this.#owned.size > 0;
-      // Save `keepHistoryMs` in the store again, since a database restore or a node with an older
-      // definition of the kind may have replaced the value. The kinds take turns, one per cleanup,
-      // so that the traffic of an idle node does not grow with the number of kinds.
-      const kinds = [...this.#kinds.values()].filter(({ keepHistoryMs }) => keepHistoryMs !== null);
-      this.#cleanups += 1;
-      for (const [index, kind] of kinds.entries()) {
-        const isNext = index === this.#cleanups % kinds.length;
-        if (isNext || this.#unsavedRetention.has(kind.name)) await this.#keepHistory(kind);
-      }
-      while (isFull && !this.#isStopped) {
-        isFull = (await store.clean(clock.wallNow())) >= DURABLE.maxCleaned;
-      }
-    } catch {
-      // The next cleanup deletes the rest. The store's health monitor reports lasting failures.
-    }
-    if (!this.#isStopped) this.#cleaning.set(CLEAN_MS);
   }
 }
 

@@ -6,6 +6,9 @@
  * whether it may be deleted (`entity/forgetting.ts`), without restoring its machine. So the
  * deletion is fenced, and ordered with the entity's calls.
  *
+ * Entities that a pending shortening has not reached are left untouched, so a rollback finds them
+ * as they were.
+ *
  * A cursor follows the column `since`, so a row that cannot be deleted is passed once, and blocks
  * nothing. The write that settles such an entity also gives it a deadline.
  */
@@ -13,8 +16,11 @@ import { BACKFILLS } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { readOf } from '../entity/read-of.ts';
-import { statePathsOf } from '../query/stored-states.ts';
 import type { EnvelopeCodec } from '../record/envelope.ts';
+import type { RetainedKind } from '../retention/announced.ts';
+import { pageByAge } from '../retention/oldest-finished.ts';
+import type { Retentions } from '../retention/retentions.ts';
+import { reachedBack, type Schedule } from '../retention/schedule.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import type { FeedLag } from '../store/feed-session.ts';
 import type { FoundRow, SinceSearch } from '../store/search.ts';
@@ -30,47 +36,48 @@ const CHECK_MS = 5_000;
 const REST_MS = 60_000;
 /** How often the cursor returns to the start, for rows that changed behind it. */
 const REWIND_MS = 86_400_000;
-/** The maximum number of rows that one statement returns. */
-const PAGE = 500;
 /** How many entities are woken together. Other due entities wait behind at most that many. */
 const BATCH = 100;
 const PAUSE_MS = 10;
 /** Delay between looks at a feed that is behind. */
 const FEED_POLL_MS = 1_000;
-/** The column `state` of the rows that deleted entities leave behind. */
-const TOMBSTONE = 'forgotten';
+
+export type SweptKind = RetainedKind & Pick<EntityKind, 'feeds'>;
 
 export interface SweepHost {
   readonly store: Pick<StoreSession, 'find' | 'read' | 'feedLag'>;
   readonly clock: Clock;
   readonly envelopes: EnvelopeCodec;
   readonly waking: Pick<Waking, 'add' | 'isQueued'>;
-  /** The retention to sweep by. Null unless all nodes of the kind are known to have one. */
-  keepMs(): number | null;
+  readonly retentions: Pick<Retentions, 'of' | 'now'>;
   isMine(key: string): boolean;
   /** Reports a failed pass. It is not called again until a pass has succeeded. */
   failed(error: unknown): void;
 }
 
-/** The progress under one retention and one set of shards. */
+/** The progress under one schedule and one set of shards. Times are in milliseconds since 1970. */
 interface Cursor {
   readonly keepMs: number;
-  /** When the cursor was at the start, in milliseconds since 1970. */
+  /** When the pending shortening began; null if there is none. */
+  shortenedAt: number | null;
+  /** When the cursor was at the start. */
   readonly startedAt: number;
+  /** The cursor has covered the entities from this `since` up to `after`. Null if it has none. */
+  from: number | null;
   after: SinceSearch['after'];
-  /** When the next pass is due, in milliseconds since 1970. */
+  /** When the next pass is due. */
   nextAt: number;
 }
 
 export class RetentionSweep {
-  readonly #kind: EntityKind;
+  readonly #kind: SweptKind;
   readonly #host: SweepHost;
   readonly #alarm: Alarm;
   #cursor: Cursor | null = null;
   #isFailing = false;
   #isStopped = false;
 
-  constructor(kind: EntityKind, host: SweepHost) {
+  constructor(kind: SweptKind, host: SweepHost) {
     this.#kind = kind;
     this.#host = host;
     this.#alarm = new Alarm(host.clock, () => void this.#check());
@@ -89,12 +96,16 @@ export class RetentionSweep {
   }
 
   async #check(): Promise<void> {
-    const [cursor, keepMs, now] = [this.#cursor, this.#host.keepMs(), this.#host.clock.wallNow()];
-    if (cursor?.keepMs !== keepMs || now - cursor.startedAt >= REWIND_MS) {
-      this.#cursor = keepMs === null ? null : { keepMs, startedAt: now, after: null, nextAt: 0 };
-    } else if (cursor.nextAt <= now) {
+    const [cursor, schedule, now] = [this.#cursor, this.#schedule, this.#host.retentions.now()];
+    const shortenedAt = schedule?.shortening?.since ?? null;
+    const start = { shortenedAt, from: null, after: null, nextAt: 0 };
+    if (!schedule || schedule.keepMs === null) this.#cursor = null;
+    else if (cursor?.keepMs !== schedule.keepMs || now - cursor.startedAt >= REWIND_MS) {
+      this.#cursor = { ...start, keepMs: schedule.keepMs, startedAt: now };
+    } else {
+      if (cursor.shortenedAt !== shortenedAt) Object.assign(cursor, start);
       try {
-        await this.#pass(cursor, now - keepMs);
+        if (cursor.nextAt <= now) await this.#pass(cursor, reachedBack(schedule, now), now);
         this.#isFailing = false;
       } catch (error) {
         if (!this.#isFailing && !this.#isStopped) this.#host.failed(error);
@@ -104,27 +115,45 @@ export class RetentionSweep {
     if (!this.#isStopped) this.#alarm.set(CHECK_MS);
   }
 
-  /** Wakes the entities behind the cursor that had finished by the wall-clock time `cutoff`. */
-  async #pass(cursor: Cursor, cutoff: number): Promise<void> {
-    const { clock } = this.#host;
+  /** The schedule to sweep by. Null unless the retention of all nodes of the kind is known. */
+  get #schedule(): Schedule | null {
+    const remembered = this.#host.retentions.of(this.#kind.name);
+    return remembered?.announced.isAgreed ? remembered.entities : null;
+  }
+
+  /**
+   * Wakes the entities that finished from `from` on, and have expired by `now`. While a shortening
+   * is pending, that range grows at both ends. Each pass reads only what the range has gained.
+   */
+  async #pass(cursor: Cursor, from: number, now: number): Promise<void> {
+    const cutoff = now - cursor.keepMs;
+    if (from > cutoff) return;
+    const start = () => (Number.isFinite(from) ? { since: Math.ceil(from), key: '' } : null);
+    if (cursor.from === null) cursor.after = start();
+    else if (from < cursor.from) await this.#wakeUpTo(cursor, { after: start() }, cursor.from);
+    cursor.from = from;
+    const nextSince = await this.#wakeUpTo(cursor, cursor, cutoff);
+    const endedAt = this.#host.retentions.now();
+    cursor.nextAt =
+      cursor.shortenedAt === null
+        ? Math.max(endedAt + REST_MS, (nextSince ?? now) + cursor.keepMs)
+        : endedAt + Math.min(REST_MS, endedAt - cursor.shortenedAt);
+  }
+
+  /**
+   * Moves `position` over the entities that had finished by `cutoff`, and wakes them. Returns the
+   * `since` of the next entity, or null if there is none.
+   */
+  async #wakeUpTo(cursor: Cursor, position: Pick<Cursor, 'after'>, cutoff: number) {
+    const { store, clock } = this.#host;
     while (this.#holds(cursor)) {
-      // Read a page of any status first, and search for finished entities only within its range. A
-      // search by status alone would read all old active entities again for each page.
-      const page = await this.#find(cursor, null, null);
-      const old = page.filter(({ since }) => since <= cutoff);
-      const last = old.at(-1);
-      if (last) {
-        const finished = await this.#find(cursor, 'done', Math.floor(last.since) + 1);
-        await this.#wakeAll(cursor, finished);
-        cursor.after = finished[PAGE - 1] ?? last;
-      }
-      if (old.length < PAGE) {
-        const oldestSince = page[old.length]?.since ?? cutoff + cursor.keepMs;
-        cursor.nextAt = Math.max(clock.wallNow() + REST_MS, oldestSince + cursor.keepMs);
-        return;
-      }
+      const found = await pageByAge(store, this.#kind, position.after, cutoff);
+      await this.#wakeAll(cursor, found.finished);
+      position.after = found.last ?? position.after;
+      if (!found.hasMore) return found.page.find(({ since }) => since > cutoff)?.since ?? null;
       await pause(clock, PAUSE_MS);
     }
+    return null;
   }
 
   async #wakeAll(cursor: Cursor, rows: readonly FoundRow[]): Promise<void> {
@@ -176,25 +205,10 @@ export class RetentionSweep {
 
   /** Whether the cursor still applies. If the retention has changed, it is dropped. */
   #holds(cursor: Cursor): boolean {
-    if (this.#host.keepMs() !== cursor.keepMs) this.#cursor = null;
-    return this.#cursor === cursor;
-  }
-
-  async #find({ after }: Cursor, status: 'done' | null, before: number | null) {
-    const kind = this.#kind;
-    const { rows = [] } = await this.#host.store.find({
-      kind: kind.name,
-      order: 'since',
-      // The store would read every tombstone only to leave it out.
-      skippedStates: statePathsOf(kind).includes(TOMBSTONE) ? [] : [TOMBSTONE],
-      skippedSorts: [],
-      fields: [],
-      text: '',
-      status,
-      before,
-      after,
-      limit: PAGE,
-    });
-    return rows;
+    const schedule = this.#schedule;
+    if (schedule?.keepMs !== cursor.keepMs) this.#cursor = null;
+    // The entities that the pass has reached are protected again if a shortening has started over.
+    const shortenedAt = schedule?.shortening?.since ?? cursor.shortenedAt;
+    return this.#cursor === cursor && shortenedAt === cursor.shortenedAt;
   }
 }

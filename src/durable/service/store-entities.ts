@@ -10,6 +10,7 @@ import { preview } from '../../errors.ts';
 import { kindOf } from '../../inspect/dead-letter.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import type { Warning } from '../../node/charts/node-config.ts';
 import type { BlockReports } from '../admin/block-reports.ts';
 import { StoreHealth } from '../admin/store-health.ts';
 import { StoredKind, type StoredKindHost } from '../admin/stored-kind.ts';
@@ -44,6 +45,8 @@ import { EnvelopeCodec } from '../record/envelope.ts';
 import { eventHash } from '../record/event-hash.ts';
 import { isOnce } from '../record/request-id.ts';
 import { storedReferences } from '../record/stored-references.ts';
+import { Retentions } from '../retention/retentions.ts';
+import { unrememberedRetention } from '../retention/unremembered.ts';
 import { Arrivals } from '../routing/arrivals.ts';
 import type { EntityMesh, Response } from '../routing/entity-mesh.ts';
 import {
@@ -183,6 +186,20 @@ export class StoreEntities {
       troubled,
     };
     this.permits = new StorePermits(host.nodePermits, limitHost);
+    const timing = timingFor(nodeRun.leaseMs);
+    const warn = (warning: Warning) => nodeRun.warn?.([warning]);
+    const remembering = Reflect.has(opened, 'swapRetention')
+      ? store
+      : unrememberedRetention(store, { clock, warn, leases: () => this.ownership.leases });
+    const retentions = new Retentions({
+      store: { ...store, ...remembering },
+      clock,
+      gapMs: timing.gapMs,
+      hasShards: () => this.table.shards.length > 0,
+      warn,
+      deleted: (kind, data, count) => reporter.dataExpired(kind, data, count),
+      troubled,
+    });
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -202,7 +219,7 @@ export class StoreEntities {
         inventory: node.inventory,
         inspect: node.inspect ? redactingInspector(node.inspect, isSecret) : undefined,
         refTo,
-        leases: () => this.ownership.leases,
+        retentions,
         troubled,
         halted: (entity, error) => reporter.entityHalted(entity, error),
         attemptFailed: (entity, failure) => reporter.attemptFailed(entity, failure),
@@ -224,7 +241,6 @@ export class StoreEntities {
       ownership,
     );
     this.moves = hasMoveMarks(opened) ? new MoveGuard(name, opened, clock) : null;
-    const timing = timingFor(nodeRun.leaseMs);
     this.ownership = new Ownership({
       node: nodeId,
       store,
@@ -237,6 +253,7 @@ export class StoreEntities {
       mesh: { send: host.say, probe: host.probe },
       unmet: (other) => nodeRun.warn?.([missingLinkWarning(nodeId, other, name)]),
       overridden: (other) => nodeRun.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      renewed: (leases) => retentions.renewed(leases),
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
       registered: () => void this.moves?.recheck(() => this.table.kinds, host.taken),
     });
@@ -251,6 +268,7 @@ export class StoreEntities {
       clock,
       random,
       limits: limitHost,
+      retentions,
       address: home.addressOf?.(nodeRun.clusterName) ?? null,
       maxBytes: limits.maxMessageBytes,
       isSecret,

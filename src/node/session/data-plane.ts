@@ -84,6 +84,7 @@ export interface DataPlaneHost {
     | 'storeFailed'
     | 'storeRecovered'
     | 'storeRewound'
+    | 'dataExpired'
     | 'threw'
   >;
   /** Reports a warning as an event, and as a warning of the process. */

@@ -198,3 +198,20 @@ test('a refused program is detected from the log message', () => {
     { title: 'A program at 10.0.0.9 was refused', detail: '2 times: the proof is wrong' },
   ]);
 });
+
+test('a pending shortening says what will be deleted, and when', () => {
+  const times = { since: 0, until: 86_400_000 };
+  const shortenings = [{ data: 'history', keepMs: 90, formerMs: 7_200_000, ...times }] as const;
+  const orders = machine(
+    'entity:orders',
+    {},
+    { trouble: { ...WELL, oldVersions: 0, shortenings } },
+  );
+  expect(findings([], [orders])).toMatchObject([
+    {
+      title: 'A shorter history.keepMs will delete data of orders',
+      detail:
+        'history.keepMs is shortened from 7200000 ms (2 hours) to 90 ms. It deletes all history entries that are older from 1970-01-02T00:00:00.000Z on. If that is a mistake, roll back: a node with the longer value cancels it.',
+    },
+  ]);
+});

@@ -39,7 +39,14 @@ test('an idle cluster costs the store little more than a statement per node and 
   tags: 'slow',
 }, async () => {
   const counts = await statementsWith(200);
-  expect(counts).toEqual({ renew: 360, shards: 12, due: 6, clean: 6, waitingKinds: 24 });
+  expect(counts).toEqual({
+    renew: 360,
+    shards: 12,
+    due: 6,
+    clean: 6,
+    readRetention: 6,
+    waitingKinds: 24,
+  });
   expect(await statementsWith(1)).toEqual(counts);
 });
 
@@ -74,7 +81,7 @@ test('the statements of an idle node do not grow with its kinds and feeds', {
     shards: 2,
     due: 1,
     clean: 1,
-    keepHistory: 1,
+    readRetention: 1,
     waitingKinds: 124,
   });
   expect(await statementsOfKinds(5)).toEqual(counts);

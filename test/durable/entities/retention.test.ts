@@ -90,8 +90,11 @@ test.each([
   await ask('touch', 'active');
   await sim.advance(2 * MINUTE_MS);
   await ask('close', 'young');
-  await deploy({ forgetAfterMs: 2 * MINUTE_MS });
-  await sim.advance(15_000);
+  // The grace period of `old` takes the first two minutes.
+  await deploy({ forgetAfterMs: 4 * MINUTE_MS });
+  await sim.advance(115_000);
+  expect(await stored()).toEqual(['active', 'old', 'young']);
+  await sim.advance(20_000);
   expect(await stored()).toEqual(['active', 'young']);
   await sim.advance(100_000);
   expect(await stored()).toEqual(['active', 'young']);
@@ -113,7 +116,7 @@ test.each([
   expect(await stored()).toHaveLength(20);
   expect(counts.write).toBe(0);
   await deploy(short, 'n2');
-  await sim.advance(25_000);
+  await sim.advance(75_000);
   expect(await stored()).toEqual([]);
 });
 
@@ -126,7 +129,7 @@ test('a node that has stopped serving the kind no longer counts', slow, async ()
   await sim.advance(20_000);
   expect(await stored()).toHaveLength(20);
   await sim.settle(entities(cluster, { name: 'orders', machine: order, store }).stop());
-  await sim.advance(15_000);
+  await sim.advance(35_000);
   expect(await stored()).toEqual([]);
 });
 
@@ -383,7 +386,7 @@ test('a failing sweep is reported once, and resumes', slow, async () => {
   await sim.advance(30_000);
   failing.clear();
   expect([troubled, await stored()]).toEqual([['orders'], ['a']]);
-  await sim.advance(6_000);
+  await sim.advance(45_000);
   expect(await stored()).toEqual([]);
 });
 

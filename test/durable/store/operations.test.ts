@@ -88,3 +88,16 @@ test("only failures of a node's background operations count for health", async (
     'nodes',
   ]);
 });
+
+test('entities expire on a store with only the released methods, and the node warns', async () => {
+  const memory = memoryStore();
+  const open = async (name: string, clock: Clock) => sessionOfUser(await memory.open(name, clock));
+  const { cluster } = await LocalNode.start({ nodeName: 'a', store: { name: 'custom', open } });
+  const warnings: string[] = [];
+  cluster.events$.subscribe((event) => event.type === 'warning' && warnings.push(event.message));
+  const machine = createMachine({ initial: 'paid', states: { paid: { type: 'final' } } });
+  const bills = entities(cluster, defineKind({ name: 'bills', machine, forgetAfterMs: 50 }));
+  await bills.create('b-1');
+  await expect.poll(() => bills.count()).toBe(0);
+  expect(warnings).toEqual([expect.stringContaining('lacks readRetention and swapRetention')]);
+});

@@ -5,11 +5,12 @@ import { RetryAllDialog } from '../actions/bulk-actions.tsx';
 import { Age, Icon } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 
-/** Work has stopped, and does not resume by itself. */
+/** Work has stopped and does not resume by itself, or data is about to be deleted. */
 const SEVERE: readonly Problem['kind'][] = [
   'halted',
   'unreadable',
   'unserved',
+  'retention',
   'lost',
   'cut',
   'store',

@@ -1,0 +1,77 @@
+/** What the leases say about the retention of a kind. */
+import type { LeaseRow, Served } from '../store/entity-store.ts';
+import { longer } from './schedule.ts';
+
+/** The options of a kind that concern its retention. */
+export interface RetainedKind {
+  readonly name: string;
+  readonly forgetAfterMs: number | null;
+  /** Null if the kind has no history. */
+  readonly keepHistoryMs: number | null;
+  readonly keepAwake: ReadonlySet<string>;
+  /** The paths of the states of its machine. */
+  readonly statePaths: readonly string[];
+}
+
+export interface Announced {
+  /** The longest `forgetAfterMs`. Null if a node keeps finished entities. */
+  readonly entitiesMs: number | null;
+  /** The longest `history.keepMs`. Null if no node has a history. */
+  readonly historyMs: number | null;
+  /**
+   * False while a node of 0.2.0 or earlier serves the kind. Its `forgetAfterMs` is unknown, so an
+   * entity then expires only if its stored deadline has passed too.
+   */
+  readonly isAgreed: boolean;
+  /** True while a node of 0.3.0 or earlier serves the kind. */
+  readonly hasOlder: boolean;
+}
+
+/** Releases up to 0.3.0 remember no retention, and do not announce that of the history. */
+const isOlder = ({ keepHistoryMs }: Served) => keepHistoryMs === undefined;
+
+/** Combines this node's definition of a kind with what the active `leases` announce. */
+export function announcedFor(
+  kind: RetainedKind,
+  leases: readonly Pick<LeaseRow, 'serves'>[],
+): Announced {
+  // A node that has stopped serving a kind lists it with version 0.
+  const all = leases
+    .flatMap(({ serves }) => serves)
+    .filter((each) => each.kind === kind.name && each.version !== 0);
+  const forEntities = all.map((each) => each.forgetAfterMs).filter((ms) => ms !== undefined);
+  const forHistory = [kind, ...all].flatMap(({ keepHistoryMs }) => keepHistoryMs ?? []);
+  return {
+    entitiesMs: forEntities.reduce(longer, kind.forgetAfterMs),
+    historyMs: forHistory.length === 0 ? null : Math.max(...forHistory),
+    isAgreed: forEntities.length === all.length,
+    hasOlder: all.some(isOlder),
+  };
+}
+
+/** Whether a node of an older release, running or not, has announced a longer `forgetAfterMs`. */
+export function keptLongerByOlder(
+  kind: string,
+  keepMs: number,
+  leases: readonly Pick<LeaseRow, 'serves'>[],
+): boolean {
+  return leases
+    .flatMap(({ serves }) => serves)
+    .filter((each) => each.kind === kind && each.version !== 0 && isOlder(each))
+    .some(({ forgetAfterMs = 0 }) => forgetAfterMs === null || forgetAfterMs > keepMs);
+}
+
+/**
+ * One string for each lease of an older release that lists the kind. The string changes for as long
+ * as that node serves the kind. An ended lease stays in the store while it owns shards, so the next
+ * node of the kind finds it, however much later it starts.
+ */
+export function olderLeasesOf(
+  kind: string,
+  leases: readonly Pick<LeaseRow, 'life' | 'beat' | 'serves'>[],
+): readonly string[] {
+  return leases.flatMap(({ life, beat, serves }) => {
+    const served = serves.find((each) => each.kind === kind);
+    return served && isOlder(served) ? `${life}:${served.version === 0 ? 0 : beat}` : [];
+  });
+}

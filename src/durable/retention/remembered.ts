@@ -1,0 +1,123 @@
+/** Brings the retention that the store remembers for a kind into line with the running nodes. */
+import * as v from 'valibot';
+import type { StoreSession } from '../store/entity-store.ts';
+import type { RetentionRow, RetentionSession, StoredLease } from '../store/retention-session.ts';
+import {
+  type Announced,
+  announcedFor,
+  keptLongerByOlder,
+  olderLeasesOf,
+  type RetainedKind,
+} from './announced.ts';
+import { oldestFinished } from './oldest-finished.ts';
+import { fullyInForce, nextSchedule, type Schedule } from './schedule.ts';
+
+const DURATION = v.nullable(v.number());
+const SCHEDULE = v.object({
+  keepMs: DURATION,
+  shortening: v.optional(
+    v.object({
+      formerMs: DURATION,
+      since: v.number(),
+      until: v.number(),
+      agreedMs: v.optional(v.number()),
+    }),
+  ),
+});
+const BODY = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ entities: SCHEDULE, history: SCHEDULE, older: v.array(v.string()) }),
+);
+
+const FOREVER: Schedule = { keepMs: null };
+
+export interface Remembered {
+  readonly entities: Schedule;
+  readonly history: Schedule;
+  /** The settings of the nodes from which the schedules follow. */
+  readonly announced: Announced;
+}
+
+export interface Reading {
+  readonly row: RetentionRow;
+  readonly leases: readonly StoredLease[];
+  readonly now: number;
+}
+
+/**
+ * Computes the kind's schedules, and stores them if they have changed. Returns null if another node
+ * has written the row since the reading.
+ *
+ * @throws StoreError
+ */
+export async function remember(
+  store: Pick<StoreSession, 'find'> & RetentionSession,
+  kind: RetainedKind,
+  reading: Reading,
+): Promise<Remembered | null> {
+  const { row, leases, now } = reading;
+  // A damaged row counts as missing, which deletes nothing early.
+  const parsed = v.safeParse(BODY, row.body);
+  const stored = parsed.success ? parsed.output : null;
+  const older = olderLeasesOf(kind.name, leases);
+  // An older release may have served the kind with any retention, without noting it in the row.
+  const trusted = older.every((lease) => stored?.older.includes(lease)) ? stored : null;
+  const active = leases.filter(({ hasEnded }) => !hasEnded);
+  const announced = announcedFor(kind, active);
+  const entities = await nextForEntities(
+    store,
+    kind,
+    trusted?.entities,
+    announced.entitiesMs,
+    reading,
+  );
+  const history = await nextForHistory(row, trusted?.history, announced.historyMs, now);
+
+  const body = JSON.stringify({ entities, history, older });
+  const historyMs = fullyInForce(history);
+  const isNeedless = row.body === null && entities.keepMs === null && history.keepMs === null;
+  const isStored = isNeedless || (body === row.body && historyMs === row.historyMs);
+  const swap = { kind: kind.name, was: row.tag, body, historyMs };
+  return isStored || (await store.swapRetention(swap)) ? { entities, history, announced } : null;
+}
+
+/** An unknown retention counts as forever, but raises no alarm if the stored deadlines agree. */
+async function nextForEntities(
+  store: Pick<StoreSession, 'find'>,
+  kind: RetainedKind,
+  stored: Schedule | undefined,
+  wantedMs: number | null,
+  { leases, now }: Reading,
+): Promise<Schedule> {
+  if (wantedMs === null) return FOREVER;
+  let doAgree = false;
+  const next = await nextSchedule(stored ?? FOREVER, {
+    wantedMs,
+    now,
+    async oldestAt() {
+      const oldest = await oldestFinished(store, kind, wantedMs, now);
+      doAgree = oldest?.doAgree ?? false;
+      return oldest?.at ?? null;
+    },
+  });
+  if (stored || !doAgree || !next.shortening) return next;
+  if (keptLongerByOlder(kind.name, wantedMs, leases)) return next;
+  return { ...next, shortening: { ...next.shortening, agreedMs: wantedMs } };
+}
+
+/**
+ * The value that `clean` applies is the truth, since all releases write and obey it. It changes
+ * only once a shortening has reached the oldest entry, so no history gets a hole in its middle. It
+ * also stays if no node has a history, so the existing entries still expire.
+ */
+function nextForHistory(
+  { historyMs, oldestEntryAt }: RetentionRow,
+  stored: Schedule | undefined,
+  wantedMs: number | null,
+  now: number,
+): Promise<Schedule> {
+  const before = stored && fullyInForce(stored) === historyMs ? stored : { keepMs: historyMs };
+  const oldestAt = async () => oldestEntryAt;
+  return nextSchedule(before, { wantedMs: wantedMs ?? historyMs, now, oldestAt });
+}

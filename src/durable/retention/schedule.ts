@@ -1,0 +1,91 @@
+/**
+ * The guarantee of retention, as pure functions: a shorter value reaches older data only after it
+ * has been in force for as long as that data was old at the change, and at most for `MAX_GRACE_MS`.
+ * All times are milliseconds since 1970, by the store's clock.
+ */
+
+/** A day is long enough to notice a warning and to roll back. */
+export const MAX_GRACE_MS = 86_400_000;
+
+/** The retention of a kind's entities or of its history. A duration of null means forever. */
+export interface Schedule {
+  readonly keepMs: number | null;
+  /** Set while `keepMs` has not reached all older data. */
+  readonly shortening?: Shortening | undefined;
+}
+
+export interface Shortening {
+  /** The longer retention, which still applies to the data that `keepMs` has not reached. */
+  readonly formerMs: number | null;
+  readonly since: number;
+  /** When `keepMs` reaches the oldest data. */
+  readonly until: number;
+  /**
+   * Set if the former retention is unknown, and the stored deadlines show that it was this value.
+   * That is the normal case after an upgrade from a release that remembers no retention.
+   */
+  readonly agreedMs?: number | undefined;
+}
+
+export function longer(one: number | null, other: number | null): number | null {
+  return one === null || other === null ? null : Math.max(one, other);
+}
+
+/** The retention that has reached all data. */
+export function fullyInForce({ keepMs, shortening }: Schedule): number | null {
+  return shortening ? shortening.formerMs : keepMs;
+}
+
+/** Whether a shortening is pending that the nodes must report. */
+export function isAlarming({ keepMs, shortening }: Schedule): boolean {
+  return shortening !== undefined && (keepMs ?? Infinity) < (shortening.agreedMs ?? Infinity);
+}
+
+export interface Change {
+  /** The longest retention among the running nodes. */
+  readonly wantedMs: number | null;
+  readonly now: number;
+  /** The time of the oldest data; null if there is none. Called only for a new shortening. */
+  oldestAt(): Promise<number | null>;
+}
+
+/** The schedule that follows `stored`. Any change of a pending value starts its time again. */
+export async function nextSchedule(stored: Schedule, change: Change): Promise<Schedule> {
+  const { wantedMs: keepMs, now } = change;
+  if (keepMs === stored.keepMs) {
+    return stored.shortening && now < stored.shortening.until ? stored : { keepMs };
+  }
+  const formerMs = fullyInForce(stored);
+  if (longer(keepMs, formerMs) === keepMs) return { keepMs };
+  const ageMs = now - ((await change.oldestAt()) ?? now);
+  if (ageMs <= 0) return { keepMs };
+  const until = now + Math.ceil(Math.min(ageMs, MAX_GRACE_MS));
+  const agreedMs = stored.shortening?.agreedMs;
+  return { keepMs, shortening: { formerMs, since: now, until, agreedMs } };
+}
+
+/**
+ * When an entity that finished at `finishedAt` may be deleted; null for never. `due` is the
+ * deadline that its record has.
+ */
+export function expiryOf(
+  schedule: Schedule,
+  finishedAt: number,
+  due: number | null,
+): number | null {
+  const { keepMs, shortening } = schedule;
+  if (keepMs === null) return null;
+  const plain = finishedAt + keepMs;
+  if (shortening === undefined) return plain;
+  // The record itself shows that this retention was in force when the entity finished.
+  if (!isAlarming(schedule) && due !== null && due > finishedAt && due <= plain) return plain;
+  const { formerMs, since } = shortening;
+  const reachedAt = since + Math.min(since - finishedAt, MAX_GRACE_MS);
+  return Math.max(plain, Math.min(reachedAt, finishedAt + (formerMs ?? Infinity)));
+}
+
+/** The finishing time of the oldest entities that `keepMs` has reached at `now`. */
+export function reachedBack({ shortening }: Schedule, now: number): number {
+  if (shortening === undefined || now >= shortening.until) return -Infinity;
+  return shortening.since - (now - shortening.since);
+}

@@ -1,0 +1,53 @@
+/** The store's time, as this node estimates it between two readings. */
+import type { Warning } from '../../node/charts/node-config.ts';
+import type { Clock } from '../../ports.ts';
+
+/** A smaller lead of the node's clock cannot be told from the latency of the reading. */
+const TOLERATED_LEAD_MS = 1_000;
+/** A lead that no synchronized clock has. */
+const ALARMING_LEAD_MS = 60_000;
+
+export class StoreClock {
+  readonly #clock: Clock;
+  readonly #warn: (warning: Warning) => void;
+  /** The store's time minus the monotonic time. Null before the first reading. */
+  #offsetMs: number | null = null;
+  #isAhead = false;
+
+  constructor(clock: Clock, warn: (warning: Warning) => void) {
+    this.#clock = clock;
+    this.#warn = warn;
+  }
+
+  /** Call it when a reply with the store's time arrives. `sentAt` is the node's at the request. */
+  read(storeNow: number, sentAt: number): void {
+    this.#offsetMs = storeNow - this.#clock.now();
+    const isAhead = sentAt - storeNow > ALARMING_LEAD_MS;
+    if (isAhead && !this.#isAhead) this.#warn(clockWarning(sentAt, storeNow));
+    this.#isAhead = isAhead;
+  }
+
+  /** How far the node's wall clock is ahead of the store's; 0 if it is not. */
+  get leadMs(): number {
+    if (this.#offsetMs === null) return 0;
+    const leadMs = this.#clock.wallNow() - this.#clock.now() - this.#offsetMs;
+    return leadMs > TOLERATED_LEAD_MS ? Math.ceil(leadMs) : 0;
+  }
+
+  /**
+   * The time by which data expires: the store's, or the node's if that is earlier. A node whose
+   * clock is behind dates its writes too early, and must not find them expired at once.
+   */
+  now(): number {
+    return this.#clock.wallNow() - this.leadMs;
+  }
+}
+
+function clockWarning(own: number, store: number): Warning {
+  const [ownTime, storeTime] = [own, store].map((at) => new Date(at).toISOString());
+  const message =
+    `the clock of this node (${ownTime}) is ahead of the store's (${storeTime}). Nothing is ` +
+    'deleted early, but delays fire early here, and what this node writes is dated and deleted ' +
+    'late. Synchronize both clocks';
+  return { code: 'CHARTMESH_CLOCK', message };
+}

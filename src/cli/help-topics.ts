@@ -74,9 +74,8 @@ history records the sender as chartmesh:USER, with the user name from the shell'
     title: 'Lists',
     commands: ['ls'],
     text: `
-\`ls\` counts the instances of each machine by state, and names their problems. It also counts
-an instance as stuck if it stays far longer than usual in a state without
-\`meta.stuckAfterMs\`. Set that on states that wait for people or webhooks.
+\`ls\` counts the instances of each machine by state, and names their problems. An instance
+is stuck if it stays in a state for longer than the \`meta.stuckAfterMs\` of that state.
 
 \`ls entities\` and \`ls actors\` start with the instance that is longest in its state.
 Instances of \`fromTransition\` are listed as active. \`ls names\` includes functions and
@@ -96,6 +95,9 @@ state, start with the machine's id, as in \`order.failed\`.
 
 --halted and --cause also select unreadable entities, but not those that only wait for a
 halted one. In --cause, … is a wildcard.
+
+--key-prefix selects entities by the beginning of their key, and lists them in key order.
+Case matters. It needs nodes of release 0.4.0 or later, or no node at all.
 
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
 sorted by key, and lacks the columns \`due\` and \`node\`.

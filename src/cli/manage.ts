@@ -83,6 +83,7 @@ export const forget: Command = {
     if (isMany(call)) {
       return actOnMany(call, {
         will,
+        warnsOfUnfinished: true,
         idle: 'did not exist',
         on: (handle, key) => handle.forget(key, options).then(() => true),
       });

@@ -1,5 +1,6 @@
 /** Acts on all entities that the filters select: counts them, asks, and reports what came of it. */
 import { ClusterError } from '../errors.ts';
+import { hasFinished } from '../inventory/finished-states.ts';
 import { Bulk } from '../operations/bulk.ts';
 import type { FailureGroup } from '../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../operations/handles.ts';
@@ -25,9 +26,14 @@ export interface Action {
   readonly again?: string;
   /** Leaves out the halted entities that the filters select. */
   readonly sparesHalted?: boolean;
+  /** The question says how many of the entities have not finished. */
+  readonly warnsOfUnfinished?: boolean;
   /** Resolves to whether it had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
+
+/** The selected entities, by kind and by state. */
+type StateCounts = Map<string, Map<string, number>>;
 
 class SomeFailedError extends ClusterError {
   readonly code = 'SOME_FAILED';
@@ -51,7 +57,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   const { guest, target: kind, printer, warn } = call;
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
-  const { ids: selected, hasQueued } = await idsOf(pagesFor(listing, action));
+  const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
   const bulk = new Bulk(selected, (await hiding(call)).text);
   if (selected.size === 0) {
     const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
@@ -61,6 +67,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   const kinds = new Set([...selected].map((id) => id.slice(0, id.indexOf('/'))));
   await confirm(call, [
     `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
+    ...(action.warnsOfUnfinished ? await unfinishedLines(listing, states) : []),
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
   const onProgress = () => line.show(tallyText(bulk.counts, action));
@@ -117,9 +124,13 @@ async function* onlyQueued(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
 
 async function idsOf(pages: AsyncIterable<Page>) {
   const ids = new Set<string>();
+  const states: StateCounts = new Map();
   let hasQueued = false;
   for await (const { kind, rows } of pages) {
     for (const { key } of rows) ids.add(`${kind}/${key}`);
+    const own = states.get(kind) ?? new Map<string, number>();
+    for (const { state } of rows) own.set(state, (own.get(state) ?? 0) + 1);
+    states.set(kind, own);
     hasQueued ||= rows.some(({ isQueued }) => isQueued);
     if (ids.size > MAX_SELECTED) {
       throw new UsageError(
@@ -128,7 +139,21 @@ async function idsOf(pages: AsyncIterable<Page>) {
       );
     }
   }
-  return { ids, hasQueued };
+  return { ids, hasQueued, states };
+}
+
+async function unfinishedLines({ reader, options }: Listing, states: StateCounts) {
+  const { machines } = await reader.running(options);
+  let unfinished = 0;
+  for (const [kind, counts] of states) {
+    const total = machines.find(({ machine }) => machine === `entity:${kind}`);
+    const chart = total && (await reader.chart(total, options));
+    if (!chart) return ['it is not known how many of them are unfinished'];
+    for (const [state, count] of counts) unfinished += hasFinished(chart, state) ? 0 : count;
+  }
+  return unfinished > 0
+    ? [counted(unfinished, 'of them is unfinished', 'of them are unfinished')]
+    : [];
 }
 
 function tallyText(counts: Bulk['counts'], { idle }: Action): string {

@@ -3,7 +3,9 @@
 import type { AskOptions } from '../actors/association/association.ts';
 import { isActorName } from '../actors/names/entry.ts';
 import { entities } from '../durable/entities.ts';
+import { limits } from '../durable/limits.ts';
 import { storedHistory } from '../durable/query/history.ts';
+import { fieldsOf } from '../fields.ts';
 import { blockersIn, followAwaited, type ReadEntity } from '../inventory/awaited.ts';
 import type { NodeId } from '../membership/node-id.ts';
 import { readNumbered } from '../operations/inventory/ids.ts';
@@ -51,7 +53,8 @@ export const show: Command = {
       const work = await followAwaited(target, view, entityReader(reader, machines, options));
       const hasHistory = view.history !== undefined;
       const letters = await lettersTo(call, view);
-      print(call, { view, work, chart, hasHistory, isFromStore: false }, letters);
+      const pausedLimits = view.holder?.type === 'permit' ? await pausedIn(call) : [];
+      print(call, { view, work, chart, hasHistory, pausedLimits, isFromStore: false }, letters);
     }
   },
   fromStore: async (call) => {
@@ -78,8 +81,19 @@ function notFound(target: string): NotFoundError {
   return new NotFoundError(`there is no ${target} with states`, hint);
 }
 
+/** Without an answer, `show` names the limit and says nothing of a pause. */
+async function pausedIn({ guest, options }: Call): Promise<readonly string[]> {
+  const all = await limits(guest)
+    .list(options)
+    .catch(() => []);
+  return all.flatMap(({ name, paused }) => (paused ? name : []));
+}
+
 /** 0 from nodes of earlier releases, whose stores keep none. */
-async function lettersTo({ guest, options }: Call, { machine, key }: FoundView): Promise<number> {
+async function lettersTo(
+  { guest, options, warn }: Call,
+  { machine, key }: FoundView,
+): Promise<number> {
   const kind = kindOfMachine(machine);
   if (kind === undefined) return 0;
   const handle = entities(guest, { name: kind });
@@ -87,7 +101,10 @@ async function lettersTo({ guest, options }: Call, { machine, key }: FoundView):
   const page = handle.deadLetters({ key, limit: MAX_LETTERS }, options);
   return page.then(
     ({ length }) => length,
-    () => 0,
+    (error: unknown) => {
+      if (fieldsOf(error).reason !== 'not_served') warn(new NotKnownError(null, [], [machine]));
+      return 0;
+    },
   );
 }
 

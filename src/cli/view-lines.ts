@@ -3,6 +3,7 @@ import { inspect } from 'node:util';
 import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
 import { type AwaitedEntity, blockersIn, type FollowedWork } from '../inventory/awaited.ts';
 import type { Chart } from '../inventory/chart.ts';
+import { holderText } from '../inventory/holder.ts';
 import { withPath } from '../inventory/path-words.ts';
 import type { InstanceView, NoteView } from '../inventory/view.ts';
 import { dueText, durationText } from './durations.ts';
@@ -18,6 +19,7 @@ export interface Shown {
   /** Names events and edges. Undefined if no node provides it. */
   readonly chart: Chart | undefined;
   readonly hasHistory: boolean;
+  readonly pausedLimits?: readonly string[];
   /** Whether it was read from a store, while no node runs. */
   readonly isFromStore: boolean;
   readonly now: number;
@@ -31,6 +33,7 @@ export function viewLines(shown: Shown): readonly string[] {
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
   lines.push(...blockerLines(work));
+  if (view.holder) lines.push(`held: ${holderText(view.holder, shown.pausedLimits ?? [])}`);
   if (view.parent !== undefined) lines.push(`parent: ${view.parent}`);
   if (view.oldVersion !== undefined) lines.push(`stored with the old version ${view.oldVersion}`);
   const planned = halted === null ? 'planned' : 'planned, but held up';

@@ -44,8 +44,11 @@ export type ConsoleHandler<TExtra = unknown> = (
  *
  * The handler keeps nothing about a browser, so any node or guest can serve any request. On a
  * guest, all actions but `send` need nodes with `guestsMayManage`. A visible tab polls once a
- * second, and wakes no entity. To draw the application's charts, the package `elkjs` must be
- * installed. It runs in a worker thread, so it does not block the node.
+ * second, and wakes no entity. A kind is counted again after 5 ms for each of its entities, at most
+ * after 15 s, and three times as often while its view is open.
+ *
+ * To draw the application's charts, the package `elkjs` must be installed. It runs in a worker
+ * thread, so it does not block the node.
  *
  * A table has 25 rows a page, and a search shows 10 matches for each indexed field. An action on
  * all that match takes up to 100,000 entities, and runs while its dialog is open. The path of an
@@ -183,6 +186,7 @@ export class ConsoleServer {
       const call = { ...this.#shared, user, place, query, scene: await world.sceneFor(user) };
       if (route.isView) return jsonIfChanged(await this.#live(route, call), request);
       const result = await route.run(call, use.body);
+      if (route.method === 'POST') world.expire();
       if (route.right !== null) this.#log.succeeded(use, result);
       return json(result);
     } catch (error) {

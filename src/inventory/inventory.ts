@@ -241,8 +241,7 @@ export class Inventory implements RecordHost {
   }
 
   #countsOf(state: StateRecord, { id, chart }: MachineRecord): StateCounts {
-    const { count, oldest, usualMs } = state;
-    const { declaredMs } = state.stuckRule;
+    const { count, oldest, usualMs, declaredMs } = state;
     const now = this.now();
     const counts = { count, oldest: Math.round((oldest?.since ?? now) + this.offset), usualMs };
     if (declaredMs === null) return { ...counts, stuck: 0 };

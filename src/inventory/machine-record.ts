@@ -4,7 +4,7 @@ import { type Chart, chartOf } from './chart.ts';
 import { FailingSteps } from './failing-steps.ts';
 import { logicName } from './labels.ts';
 import { OWN } from './machine-id.ts';
-import { stuckRuleOf } from './stuck-rule.ts';
+import { declaredMsOf } from './stuck-rule.ts';
 import { StateRecord, type Visit } from './visits.ts';
 
 /** A set of states that are active together. All instances in these states share one object. */
@@ -90,7 +90,7 @@ export class MachineRecord {
   #stateAt(node: Node): StateRecord {
     const { id, states } = node;
     const isInnermost = Object.keys(states).length === 0;
-    const state = this.states.get(id) ?? new StateRecord(id, isInnermost, stuckRuleOf(node));
+    const state = this.states.get(id) ?? new StateRecord(id, isInnermost, declaredMsOf(node));
     this.states.set(id, state);
     return state;
   }

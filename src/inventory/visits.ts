@@ -1,5 +1,4 @@
 /** Tracks which instances are in a state, and since when. */
-import type { StuckRule } from './stuck-rule.ts';
 import { UsualDuration } from './usual-duration.ts';
 
 /**
@@ -24,7 +23,8 @@ export class StateRecord {
   readonly id: string;
   /** Whether this is a leaf state. */
   readonly isInnermost: boolean;
-  readonly stuckRule: StuckRule;
+  /** `meta.stuckAfterMs` of the state, or null. */
+  readonly declaredMs: number | null;
   count = 0;
   #oldest: Visit | null = null;
   #newest: Visit | null = null;
@@ -34,10 +34,10 @@ export class StateRecord {
   #cursor: { visit: Visit | null; readonly passed: number } | null = null;
   #usual: UsualDuration | null = null;
 
-  constructor(id: string, isInnermost: boolean, stuckRule: StuckRule) {
+  constructor(id: string, isInnermost: boolean, declaredMs: number | null) {
     this.id = id;
     this.isInnermost = isInnermost;
-    this.stuckRule = stuckRule;
+    this.declaredMs = declaredMs;
   }
 
   get usualMs(): number | null {

@@ -109,6 +109,27 @@ test('each problem of a kind gets a line, and a feed that keeps up gets none', (
   expect(troublesIn([total], 0)[0]?.says).toBe('orders: 2 halted');
 });
 
+describeSqlite('--key-prefix', () => {
+  test('selects entities through the nodes, and from the store alone', {
+    tags: 'slow',
+  }, async () => {
+    const file = newFile();
+    const { cli, node, orders } = await shopOn(sqliteStore(file));
+    await orders.get('p-1').ask({ type: 'order:note' });
+    const ids = ({ stdout }: { stdout: string }) => facts(stdout).map(({ id }) => id);
+    const list = ['ls', 'entities', '--json', '--key-prefix', 'o-'];
+    expect(ids(await cli(...list))).toEqual(['orders/o-1', 'orders/o-2', 'orders/o-3']);
+    expect(ids(await cli(...list, '--halted'))).toEqual(['orders/o-1']);
+    expect((await cli('forget', 'orders', '--key-prefix', '')).stderr).toContain('is empty');
+    expect((await cli('forget', 'orders', '--key-prefix', 'p')).stderr).toMatch(
+      /^1 entity of orders will be erased.*\n1 of them is unfinished\n/,
+    );
+    await node.cluster.stop();
+    const stored = await callProgram([...list, '--store', file], {});
+    expect(ids(stored)).toEqual(['orders/o-1', 'orders/o-2', 'orders/o-3']);
+  });
+});
+
 test('`show` reports an old version, which does not fail `ls --strict`', {
   tags: 'slow',
 }, async () => {

@@ -180,9 +180,23 @@ describeBrowser('the console in a browser', () => {
     await page.getByLabel('Event type').fill('cancel');
     await confirm(page, 'Send event');
     await page.getByText('Finished').waitFor();
-    await click(page, 'Forget');
-    await confirm(page, 'Forget');
+    await click(page, 'Delete');
+    await confirm(page, 'Delete');
     await page.getByText('Not found').waitFor();
+  });
+
+  test('a deletion by the beginning of a key says how many are unfinished', async () => {
+    for (const key of ['test-1', 'test-2', 'test-3']) await shop.place(key);
+    await shop.orders.get('test-3').ask({ type: 'cancel' });
+    const page = await open('/entities/orders');
+    await page.getByLabel('Key begins with').fill('test-');
+    await click(page, 'Apply');
+    await page.getByText('3 matches').waitFor();
+    await click(page, 'Delete all');
+    await page.getByText('2 of them are unfinished').waitFor();
+    await confirm(page, 'Delete 3 entities');
+    await page.getByText('3 of 3 done').waitFor();
+    expect(await shop.orders.get(LONG_KEY).snapshot()).toBeDefined();
   });
 
   test('a repair shows its plan before it changes anything', async () => {
@@ -278,8 +292,8 @@ describeBrowser('the console in a browser', () => {
         location /ops { proxy_pass ${origin}; proxy_set_header Host shop.example; }
       }`);
       const page = await open('/entities/orders/eu%2F17', { at });
-      await click(page, 'Forget');
-      await confirm(page, 'Forget');
+      await click(page, 'Delete');
+      await confirm(page, 'Delete');
       await page.getByText('Not found').waitFor();
       expect(await shop.orders.get('eu/17').snapshot()).toBeUndefined();
     });

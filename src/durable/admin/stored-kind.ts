@@ -1,11 +1,14 @@
 /** The operator's view of a kind: all entities in the store, whether or not they are in memory. */
 import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
+import { isDone } from '../../inventory/finished-states.ts';
 import { pathOfEntry } from '../../inventory/history.ts';
 import { Instance } from '../../inventory/instance.ts';
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
 import type { Inventory } from '../../inventory/inventory.ts';
 import { type MachineRecord, positionText } from '../../inventory/machine-record.ts';
+import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
+import { unquotedView } from '../../inventory/redacted-errors.ts';
 import { shown } from '../../inventory/redaction.ts';
 import {
   LONG_STATE,
@@ -16,7 +19,7 @@ import {
   type StoredTrouble,
   type Unserved,
 } from '../../inventory/stored.ts';
-import { stuckAfterMs, stuckRuleOf, withInner } from '../../inventory/stuck-rule.ts';
+import { declaredMsOf, withInner } from '../../inventory/stuck-rule.ts';
 import { recorderOf } from '../../inventory/tap.ts';
 import {
   eventsFrom,
@@ -47,7 +50,7 @@ import type { EntityTable } from '../scheduler/entity-table.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
 import { CachedResult } from '../support/cached-result.ts';
-import { KindHealth, LATE_MS } from './kind-health.ts';
+import { KindHealth } from './kind-health.ts';
 import { MissingSingletons } from './missing-singletons.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
@@ -133,7 +136,7 @@ export class StoredKind implements StoredInstances {
     for (const [id, state] of Object.entries(states)) {
       const isAnyOld = mayBeStuck.has(id);
       const { count = 0, isCut: isStuckCut = false } = isAnyOld ? await this.#stuckIn(id) : {};
-      const declaredMs = this.#machine?.states.get(id)?.stuckRule.declaredMs ?? undefined;
+      const declaredMs = this.#machine?.states.get(id)?.declaredMs ?? undefined;
       states[id] = { ...state, stuck: count, isStuckCut, declaredMs };
     }
     const total = rows.reduce((sum, { count }) => sum + count, 0);
@@ -152,7 +155,7 @@ export class StoredKind implements StoredInstances {
     const { source } = this.#kind.machine;
     const counts: Record<string, number> = {};
     for (const node of isMachine(source) ? withInner(source.root) : []) {
-      if (stuckRuleOf(node).declaredMs === null) continue;
+      if (declaredMsOf(node) === null) continue;
       counts[node.id] = (await this.#stuckIn(node.id)).count;
     }
     return counts;
@@ -168,9 +171,8 @@ export class StoredKind implements StoredInstances {
 
   /** An entity counts as stuck if it entered the state `id` before this wall-clock time. */
   #stuckBefore(id: string): number {
-    const { usualMs = null, stuckRule } = this.#machine?.states.get(id) ?? {};
-    const { declaredMs = null, isTimed = false } = stuckRule ?? {};
-    return this.#host.clock.wallNow() - stuckAfterMs(isTimed ? null : usualMs, declaredMs);
+    const declaredMs = this.#machine?.states.get(id)?.declaredMs ?? Number.POSITIVE_INFINITY;
+    return this.#host.clock.wallNow() - declaredMs;
   }
 
   #stuckIn(id: string): Promise<StuckCount> {
@@ -184,10 +186,12 @@ export class StoredKind implements StoredInstances {
   async #countStuck(id: string): Promise<StuckCount> {
     const before = this.#stuckBefore(id);
     if (before < 0) return { count: 0, isCut: false };
-    const isDeclared = this.#machine?.states.get(id)?.stuckRule.declaredMs !== null;
-    const plannedAfter = isDeclared ? null : this.#host.clock.wallNow() - LATE_MS;
-    const isWanted = (value: StateValue) => this.#idsIn(value).includes(id);
-    return this.#states.stuck(isWanted, { before, plannedAfter, maxRows: MAX_COUNTED });
+    const isWanted = (value: StateValue) => {
+      const ids = this.#idsIn(value);
+      // A region that has finished waits only for the other regions.
+      return ids.includes(id) && !(this.#machine && isDone(this.#machine.chart, id, ids));
+    };
+    return this.#states.stuck(isWanted, { before, maxRows: MAX_COUNTED });
   }
 
   async list(filter: InstanceFilter): Promise<InstanceRows> {
@@ -242,7 +246,8 @@ export class StoredKind implements StoredInstances {
     const instance = awake && instanceOf(awake);
     const { offset, isSecret } = this.#inventory;
     const machine = `entity:${name}`;
-    return {
+    const secrets = secretsOfActor(root, isSecret);
+    const view = {
       key,
       since,
       due: delayIn(due),
@@ -254,10 +259,12 @@ export class StoredKind implements StoredInstances {
         ...Object.fromEntries(ids.map((id) => [id, since])),
         ...(instance && statesOf(instance, offset)),
       },
-      context: shown(root.context, isSecret),
+      context: shown(root.context, isSecret, secrets),
       delays: delays.map(({ event, due: at }) => ({ event: event.type, due: at })),
       ...deferredIn(record?.deferred),
-      invocations: invocationsIn(root, machine, key, halted !== null),
+      invocations: invocationsIn(root, machine, key, halted !== null).map((each) =>
+        this.#withInvoker(each, ids),
+      ),
       ...linksIn(record, envelope),
       events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
       steps: instance ? stepsOf(instance, offset) : [],
@@ -267,6 +274,15 @@ export class StoredKind implements StoredInstances {
       ...(columns.version < this.#kind.version && { oldVersion: columns.version }),
       history: await this.#history(key, envelope?.lastTransition?.seq ?? 0),
     };
+    return unquotedView(view, secrets);
+  }
+
+  #withInvoker(invocation: Invocation, active: readonly string[]): Invocation {
+    const { source } = this.#kind.machine;
+    const invoker = (isMachine(source) ? withInner(source.root) : []).find(
+      ({ id, invoke }) => active.includes(id) && invoke.some((each) => each.id === invocation.id),
+    );
+    return invoker ? { ...invocation, invokedBy: invoker.id } : invocation;
   }
 
   async #history(key: string, last: number): Promise<StoredHistory | undefined> {

@@ -146,7 +146,7 @@ export class StateTotals {
     state: string,
     names: readonly string[],
     isWanted: StateTest,
-    { before, plannedAfter, maxRows }: StuckRule,
+    { before, maxRows }: StuckRule,
   ): Promise<StuckCount> {
     const others = this.#versions.filter((version) => !isWanted(this.#valueOf(state, version)));
     if (others.length === this.#versions.length) return { count: 0, isCut: false };
@@ -164,8 +164,7 @@ export class StateTotals {
       const rows = await this.#oldest(conditions, after, LISTS.maxPageItems);
       for (const { state: found, version, due } of rows) {
         if (found !== state || !(takesUnknown || this.#versions.includes(version))) continue;
-        const isPlanned = plannedAfter !== null && due !== null && due > plannedAfter;
-        if (!isPlanned && !isExcused(due, before)) count += 1;
+        if (!isExcused(due, before)) count += 1;
       }
       after = rows[LISTS.maxPageItems - 1] ?? null;
       if (after === null) break;

@@ -78,11 +78,6 @@ export interface StuckQuery {
    * An entity counts as stuck if it entered its current state before this wall-clock time in ms.
    */
   readonly before: number;
-  /**
-   * An entity does not count as stuck if it is scheduled to run after this wall-clock time in ms.
-   * Null turns this exception off.
-   */
-  readonly plannedAfter: number | null;
   /** Maximum number of entities to examine. */
   readonly maxRows: number;
 }

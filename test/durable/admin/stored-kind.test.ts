@@ -1,6 +1,6 @@
 /** What guests see of entities, asleep or awake. */
 import { expect, onTestFinished, test } from 'vitest';
-import { assign, createActor, createMachine, fromPromise, fromTransition, setup } from 'xstate';
+import { assign, createMachine, fromPromise, fromTransition, setup } from 'xstate';
 import { StoredKind } from '../../../src/durable/admin/stored-kind.ts';
 import { entities, memoryStore } from '../../../src/durable/index.ts';
 import { createGuest } from '../../../src/index.ts';
@@ -227,14 +227,8 @@ test('an entity without states is listed when it has halted', async () => {
 test('an open page does not query the stuck entities on every count', async () => {
   const clock = new TestClock();
   const inventory = new Inventory(clock);
-  const busy = createActor(machine);
-  inventory.watch(busy, 'entity:orders', 'busy');
-  busy.start();
-  // Establishes the usual time in the state.
-  for (let round = 0; round < 60; round += 1) {
-    clock.advance(10);
-    busy.send({ type: round % 2 === 0 ? 'pay' : 'cancel' });
-  }
+  const states = { open: { meta: { stuckAfterMs: 1 } } };
+  const machine = createMachine({ id: 'order', initial: 'open', states });
   const asked: string[] = [];
   const answer = (name: string, value: unknown) => async () => {
     asked.push(name);

@@ -1730,9 +1730,8 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     test('counts stuck entities, with or without those whose wait is planned', async () => {
       const on = await fill();
       const query = { kind: KIND, states: ['open', 'x'], before: 2_000, maxRows: 99 };
-      expect(await on.stays({ ...query, plannedAfter: null })).toEqual({ count: 4, isCut: false });
-      expect(await on.stays({ ...query, plannedAfter: 99 })).toEqual({ count: 3, isCut: false });
-      const cut = { ...query, plannedAfter: null, maxRows: 3 };
+      expect(await on.stays(query)).toEqual({ count: 4, isCut: false });
+      const cut = { ...query, maxRows: 3 };
       expect(await on.stays(cut)).toEqual({ count: 0, isCut: true });
     });
 

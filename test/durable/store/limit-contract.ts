@@ -55,7 +55,7 @@ export function limitContract(session: () => Promise<StoreSession>, newRecord: N
     for (const [key, due] of Object.entries(dues)) await on.write(newRecord(7, key, { due }));
     const found = await on.due([{ kind, shard }], queuedDue(9_000), 10);
     expect(found.map(({ key }) => key)).toEqual(['old', 'young']);
-    const query = { kind, states: ['open'], before: 2_000, plannedAfter: null, maxRows: 99 };
+    const query = { kind, states: ['open'], before: 2_000, maxRows: 99 };
     expect(await on.stays(query)).toEqual({ count: 2, isCut: false });
   });
 }

@@ -32,10 +32,12 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
       >
         <span>{`${size} on ${counted(nodes, 'node')}`}</span>
         {halted > 0 && (
-          <a
-            class="link"
-            href={href({ machine, status: 'halted' })}
-          >{`${number(halted)} halted`}</a>
+          <span>
+            <a
+              class="link"
+              href={href({ machine, status: 'halted' })}
+            >{`${number(halted)} halted`}</a>
+          </span>
         )}
         {versions.map(({ version, nodes: names }) => (
           <span key={version}>
@@ -43,10 +45,12 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
           </span>
         ))}
         {oldVersions !== null && oldVersions > 0 && (
-          <a
-            class="link"
-            href={href({ machine, outdated: '1' })}
-          >{`${number(oldVersions)} of an older version`}</a>
+          <span>
+            <a
+              class="link"
+              href={href({ machine, outdated: '1' })}
+            >{`${number(oldVersions)} of an older version`}</a>
+          </span>
         )}
       </Heading>
       {owner && (

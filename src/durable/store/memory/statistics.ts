@@ -62,15 +62,12 @@ function groupsOf(rows: readonly Row[]): readonly HaltedGroup[] {
 }
 
 export function countStuck(rows: readonly Row[], query: StuckQuery): StuckCount {
-  const { states, before, plannedAfter, maxRows } = query;
+  const { states, before, maxRows } = query;
   const old = rows
     .filter(({ columns }) => states.includes(columns.state) && columns.since < before)
     .sort(byAge)
     .slice(0, maxRows);
-  const isPlanned = ({ due }: Row) => plannedAfter !== null && due !== null && due > plannedAfter;
-  const count = old.filter(
-    (row) => isActive(row) && !isPlanned(row) && !isExcused(row.due, before),
-  ).length;
+  const count = old.filter((row) => isActive(row) && !isExcused(row.due, before)).length;
   return { count, isCut: old.length === maxRows };
 }
 

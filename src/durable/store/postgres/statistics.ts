@@ -75,10 +75,9 @@ select halted, unreadable, count(*), min(key) from (
 const STAYS = `
 select count(*), count(*) filter (where stuck) from (
   select r.stuck from unnest($3::text[]) s (state) cross join lateral (
-    select ${IS_ACTIVE} and not coalesce(due > $5::bigint, false)
-      and not ${isExcusedSql('$4::bigint')} stuck from chartmesh_entity
-    where ${OF_KIND} and state = s.state and since < $4::bigint order by since limit $6::integer
-  ) r limit $6::integer
+    select ${IS_ACTIVE} and not ${isExcusedSql('$4::bigint')} stuck from chartmesh_entity
+    where ${OF_KIND} and state = s.state and since < $4::bigint order by since limit $5::integer
+  ) r limit $5::integer
 ) found`;
 
 const VERSIONS = `
@@ -106,9 +105,13 @@ export async function troubleOf(run: Run, query: TroubleQuery): Promise<KindTrou
 }
 
 export async function countStuck(run: Run, query: StuckQuery): Promise<StuckCount> {
-  const { kind, states, before, plannedAfter, maxRows } = query;
-  const times = [whole(before), plannedAfter === null ? null : whole(plannedAfter)];
-  const [[seen, count] = []] = await run(STAYS, [kind, textArray(states), ...times, `${maxRows}`]);
+  const { kind, states, before, maxRows } = query;
+  const [[seen, count] = []] = await run(STAYS, [
+    kind,
+    textArray(states),
+    whole(before),
+    `${maxRows}`,
+  ]);
   return { count: Number(count), isCut: Number(seen) === maxRows };
 }
 

@@ -73,8 +73,7 @@ from (select * from (${LATE_DELAYS}) union all ${LATE_MESSAGES})`;
 
 const STAYS = `
 select count(*) as seen, count(*) filter (where isStuck) as count from (
-  select ${IS_ACTIVE} and not coalesce(due > :plannedAfter, false)
-    and not ${isExcusedSql(':before')} as isStuck
+  select ${IS_ACTIVE} and not ${isExcusedSql(':before')} as isStuck
   from chartmesh_entity indexed by chartmesh_entity_state
   where ${OF_KIND} and state in (select value from json_each(:states)) and since < :before
   limit :maxRows

@@ -140,7 +140,7 @@ test.each(BATCHES)(
       const user = { id: `user-${seed}`, may: [] };
       const { timeline } = await ops.view<InstanceView>('instance', place, user);
       expect(
-        timeline.transitions.map(({ edges }) => edges),
+        timeline.transitions.map(({ edges, hasGap }) => (hasGap ? 'a gap' : edges)),
         `seed ${seed}`,
       ).toEqual(steps.map(({ edges }) => edges));
     });

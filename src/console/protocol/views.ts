@@ -234,6 +234,8 @@ export interface Transition {
   readonly active: readonly string[];
   /** Indexes in the chart's edges. */
   readonly edges: readonly number[];
+  /** Set if `edges` may lack some that were taken. */
+  readonly hasGap?: true;
   readonly guards: readonly string[];
   /** The event's fields, and what the machine emitted. Missing if there are none. */
   readonly data?: unknown;

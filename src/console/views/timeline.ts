@@ -33,7 +33,7 @@ export async function history(call: Call): Promise<Timeline> {
 
 function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transition {
   const { seq, at, by, event, to, emitted, omitted, notes = [] } = entry;
-  const { edges } = pathOfEntry(chart, entry);
+  const { edges, hasGap } = pathOfEntry(chart, entry);
   const past = { at: at.getTime(), event: event.type, state: positionText(to), edges };
   // XState's own fields repeat the label, and `replyTo` names the asker, whose kind may be hidden.
   const { type: _, actorId: _id, replyTo: _to, ...fields } = fieldsOf(event);
@@ -43,6 +43,7 @@ function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transi
     ...transitionOf(chart, past, seq, idsAt(chart, to)),
     by: senderIn(call, by),
     ...(Object.keys(data).length > 0 && { data: shown(unwrapped(data), call.world.isSecret) }),
+    ...(hasGap && { hasGap }),
     omitted,
     notes: notes.map((note) => noteOf(call, { ...note, at: note.at.getTime() })),
   };

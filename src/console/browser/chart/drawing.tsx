@@ -168,7 +168,8 @@ function StateBox({ state, parent, box: [x, y, width, height], paint, isOuter }:
   });
   const right = x + width - 10;
   const seqWidth = 10 + 6.5 * String(paint.seq).length;
-  const hasSecondLine = invokes.length > 0 || paint.time !== undefined;
+  const detail = type === 'history' ? 'history state' : invokes.join(', ');
+  const hasSecondLine = detail !== '' || paint.time !== undefined;
   const baseline = y + (hasSecondLine ? 18 : 25.5);
   const fullName = parent?.parent ? `${parent.name} › ${name}` : name;
   return (
@@ -192,7 +193,7 @@ function StateBox({ state, parent, box: [x, y, width, height], paint, isOuter }:
             {paint.count}
           </text>
           <text class="calls" x={x + 10} y={y + 33}>
-            {invokes.join(', ')}
+            {detail}
           </text>
           <text class="time" x={right} y={y + 33}>
             {paint.time}

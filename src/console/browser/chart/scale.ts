@@ -12,7 +12,7 @@ const MIN_SCALE = 0.5;
 
 /** A chart shrinks to this scale, if that avoids scrolling sideways. */
 const NARROWEST = 0.7;
-/** A tall chart shrinks to this scale, so that more of its path is visible. */
+/** A tall chart shrinks to this scale, if most of it is then visible. */
 const SHORTEST = 0.85;
 /** A chart that scrolls sideways anyway gains nothing from small letters. */
 const SCROLLING = 0.9;
@@ -28,7 +28,8 @@ export function fittingScale(chart: Size, room: Size): number {
 export function initialScale(chart: Size, room: Size): number {
   const across = room.width / chart.width;
   if (across < NARROWEST) return SCROLLING;
-  return Math.min(across, Math.max(SHORTEST, fittingScale(chart, room)));
+  const fitting = fittingScale(chart, room);
+  return Math.min(across, fitting < MIN_SCALE ? 1 : Math.max(SHORTEST, fitting));
 }
 
 export function zoomed(scale: number, steps: number, fitting: number): number {

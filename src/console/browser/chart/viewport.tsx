@@ -130,7 +130,8 @@ function useRoom(scroller: { readonly current: HTMLElement | null }): Size {
       // The gutter of the scroll bar is always reserved, so a new scale cannot change the room.
       const outerHeight = px(style.maxHeight) || innerHeight;
       const width = element.clientWidth - px(style.paddingLeft) - px(style.paddingRight);
-      const height = outerHeight - px(style.paddingTop) - px(style.paddingBottom);
+      const height =
+        outerHeight - px(style.paddingTop) - px(style.paddingBottom) - element.clientTop;
       setRoom((last) =>
         last.width === width && last.height === height ? last : { width, height },
       );

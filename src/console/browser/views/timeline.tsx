@@ -114,7 +114,7 @@ interface ItemProps {
 }
 
 function TransitionItem({ transition, entered, isOpen, toggle, point }: ItemProps) {
-  const { seq, at, label, state, by, guards, data, omitted, isFailure } = transition;
+  const { seq, at, label, state, by, guards, data, omitted, isFailure, hasGap } = transition;
   return (
     <li class={`${isOpen ? 'open' : ''} ${isFailure ? 'failure' : ''}`} onPointerEnter={point}>
       <span class="seq">{seq}</span>
@@ -125,6 +125,7 @@ function TransitionItem({ transition, entered, isOpen, toggle, point }: ItemProp
           {entered !== '' && <span class="soft"> → {entered}</span>}
         </button>
         <p class="gist">
+          {hasGap && <span class="soft">path not fully known </span>}
           <By by={by} /> {!isOpen && data !== undefined && <Preview value={data} />}
         </p>
       </div>
@@ -132,6 +133,12 @@ function TransitionItem({ transition, entered, isOpen, toggle, point }: ItemProp
       {isOpen && (
         <div class="detail">
           {data === undefined ? <p class="soft">The event has no data.</p> : <Tree value={data} />}
+          {hasGap && (
+            <p class="soft">
+              The chart may lack a part of this transition: it was recorded without its path, or the
+              machine has changed since.
+            </p>
+          )}
           {state.includes(', ') && <p class="soft">Active afterwards: {state}</p>}
           {omitted && <p class="soft">Not stored: {omitted}</p>}
         </div>

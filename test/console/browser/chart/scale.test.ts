@@ -6,6 +6,7 @@ const room = { width: 600, height: 600 };
 test.each([
   ['small', 200, 200, 1.15, 1.15],
   ['tall', 400, 1_200, 0.85, 0.5],
+  ['very tall', 400, 2_400, 1, 0.25],
   ['slightly too wide', 800, 400, 0.75, 0.75],
   ['large', 1_200, 2_400, 0.9, 0.25],
 ])('a %s chart of %i by %i starts at %d, and fits at %d', (_, width, height, initial, fitting) => {

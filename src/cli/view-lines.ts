@@ -107,7 +107,7 @@ function pathOf({ name, id = name }: FollowedWork): string {
 function statusText(awaited: AwaitedEntity, { now, isFromStore }: Shown): string {
   switch (awaited.status) {
     case 'missing':
-      return 'does not exist; the message to it may still be waiting';
+      return 'does not exist: its message has not arrived yet, or it was deleted or lost in a restore';
     case 'unserved':
       return isFromStore ? 'is of a kind that this store lacks' : 'no node serves its kind';
     case 'cycle':

@@ -11,7 +11,11 @@ const view: InstanceView = {
 const ASKING = { name: 'hold', status: 'asking', attempt: 1, lastError: null, retryAt: null };
 
 test.each<[string, AwaitedEntity, boolean]>([
-  ['does not exist; the message to it may still be waiting', { status: 'missing' }, false],
+  [
+    'does not exist: its message has not arrived yet, or it was deleted or lost in a restore',
+    { status: 'missing' },
+    false,
+  ],
   ['no node serves its kind', { status: 'unserved' }, false],
   ['is of a kind that this store lacks', { status: 'unserved' }, true],
   ['see above: these entities wait for each other', { status: 'cycle' }, false],

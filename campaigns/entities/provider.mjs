@@ -1,8 +1,6 @@
-// An HTTP service outside the nodes, which counts its calls and answers each after a second.
+// An HTTP service outside the nodes, which counts its calls.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-
-const ANSWER_MS = 1_000;
 
 export class Provider {
   /** For each path, the labels of its calls. */
@@ -12,6 +10,12 @@ export class Provider {
   /** The calls that wait for their answer. */
   running = 0;
   #server = createServer((request, response) => this.#answer(request, response));
+  #answerTo;
+
+  /** `answerTo` decides when and how a path is answered. Default: with 200, after a second. */
+  constructor(answerTo = () => ({ afterMs: 1_000, status: 200 })) {
+    this.#answerTo = answerTo;
+  }
 
   /** Resolves to the URL of the service. */
   async listen() {
@@ -26,9 +30,10 @@ export class Provider {
   #answer({ url }, response) {
     this.calls.set(url, [...(this.calls.get(url) ?? []), this.label]);
     this.running += 1;
+    const { afterMs, status } = this.#answerTo(url);
     setTimeout(() => {
       this.running -= 1;
-      response.end('done');
-    }, ANSWER_MS);
+      response.writeHead(status).end('done');
+    }, afterMs);
   }
 }

@@ -4,25 +4,20 @@
 import pg from 'pg';
 import { entities, postgresStore } from '../../dist/durable/index.js';
 import { createCluster } from '../../dist/index.js';
-import { timeNow, withProcesses } from '../support/fleet.mjs';
+import { withProcesses } from '../support/fleet.mjs';
 import { freePort } from '../support/free-port.mjs';
 import { atLeast, exactly } from '../support/goals.mjs';
 import { flag, readOptions, whole } from '../support/options.mjs';
 import { PostgresServer } from '../support/postgres-server.mjs';
 import { report } from '../support/report.mjs';
+import { createSteadily, PATIENCE_MS, until } from './pacing.mjs';
 import { Provider } from './provider.mjs';
 import { pause } from './service.mjs';
 
 const PROGRAM = new URL('steps-node.mjs', import.meta.url);
 const LOCK_SECONDS = 2;
-/** Jobs are created at this rate at most, which two cores can serve beside the database. */
-const JOBS_PER_SECOND = 125;
-/** However few jobs a phase has, their creation takes this long. */
-const MIN_PHASE_MS = 1_500;
 /** From the first running call of a phase to its disturbance. */
 const LEAD_MS = 300;
-/** For a creation, and for the end of all jobs, however busy the machine is. */
-const PATIENCE_MS = 40_000;
 
 const options = readOptions({
   steps: whole(5_000, { min: 100, max: 1_000_000 }),
@@ -115,21 +110,4 @@ async function start(node) {
 function lockTable() {
   return pool.query(`begin; lock table chartmesh_entity in access exclusive mode;
     select pg_sleep(${LOCK_SECONDS}); commit`);
-}
-
-/** A slow creation delays no other. */
-async function createSteadily(create, from, to) {
-  const gapMs = Math.max(1_000 / JOBS_PER_SECOND, MIN_PHASE_MS / (to - from));
-  const creations = [];
-  for (let number = from; number < to; number += 1) {
-    creations.push(create(number));
-    await pause(gapMs);
-  }
-  await Promise.all(creations);
-}
-
-/** Gives up silently, since the report then shows what is missing. */
-async function until(isReached, everyMs = 10) {
-  const deadline = timeNow() + PATIENCE_MS;
-  while (!(await isReached()) && timeNow() < deadline) await pause(everyMs);
 }

@@ -8,6 +8,7 @@ export const COMMANDS = {
     'endurance-cycles': '--expose-gc --no-opt --no-sparkplug campaigns/endurance/cycles.mjs',
     'endurance-virtual': 'campaigns/endurance/virtual.mjs',
     entities: 'campaigns/entities/run.mjs',
+    'entities-at-most-once': 'campaigns/entities/at-most-once.mjs',
     'entities-children': 'campaigns/entities/children.mjs',
     'entities-database': 'campaigns/entities/database.mjs',
     'entities-frozen': 'campaigns/entities/frozen.mjs',

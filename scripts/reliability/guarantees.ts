@@ -115,6 +115,10 @@ so the latency includes waiting for a CPU.`,
         about: 'Steps run through table locks, a scale-up and a rolling deploy',
         shown: [['repeated steps', 'steps that called it more than once']],
       },
+      'entities-at-most-once': {
+        about: 'Steps with `atMostOnce` run through `kill -9`, a long pause and a rolling deploy',
+        shown: [['repeated calls', 'calls that were made twice']],
+      },
       'entities-limits': {
         about: 'Nodes are killed under a limit of 50 calls a second, and during a pause',
         shown: [['most calls in any second', 'calls in any second']],

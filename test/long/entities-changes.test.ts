@@ -15,6 +15,13 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
   test('children give their output or are cancelled, through a kill and a deploy', async () => {
     await expectGoals('entities/children.mjs', ['--orders', '40', '--nodes', '1']);
   });
+
+  test('no atMostOnce call is made twice, through a kill, a long pause and a deploy', {
+    tags: 'full',
+    timeout: 300_000,
+  }, async () => {
+    await expectGoals('entities/at-most-once.mjs', ['--calls', '400'], 280_000);
+  });
 });
 
 describeSqlite('entities of real processes, on SQLite', () => {

@@ -24,8 +24,12 @@ function isAboutSpeed({ what, goal }: Row): boolean {
  * Expects a campaign to meet its goals. Those for speed are passed on to the campaign `timing`,
  * unless `--busy` has chosen limits that hold on a busy machine.
  */
-export async function expectGoals(path: string, args: readonly string[] = []): Promise<void> {
-  const { rows, code, log } = await run(path, args);
+export async function expectGoals(
+  path: string,
+  args: readonly string[] = [],
+  timeoutMs = EXIT_TIMEOUT_MS,
+): Promise<void> {
+  const { rows, code, log } = await run(path, args, timeoutMs);
   const speeds = args.includes('--busy') ? [] : rows.filter(isAboutSpeed);
   for (const row of speeds) writeFigure({ ...row, what: `${path}: ${row.what}` });
   const missed = rows.filter(({ ok }) => ok !== true);
@@ -36,10 +40,10 @@ export async function expectGoals(path: string, args: readonly string[] = []): P
   expect(code, log).toBe(missed.every(isFigure) ? 0 : 1);
 }
 
-async function run(path: string, args: readonly string[]) {
+async function run(path: string, args: readonly string[], timeoutMs: number) {
   const program = new Program([...flagsOf(path), `${FOLDER}${path}`, ...args]);
   try {
-    const code = await program.exit(EXIT_TIMEOUT_MS);
+    const code = await program.exit(timeoutMs);
     const [, report] = /^(\{"name":.*\})$/m.exec(program.stdout) ?? [];
     const { rows = [], command }: { rows?: readonly Row[]; command?: string } = JSON.parse(
       report ?? '{}',

@@ -1,4 +1,5 @@
 /** The shipment of one extra: a child entity of an order. */
+import { hasNoAttempt } from 'chartmesh/machine';
 import { assign, setup } from 'xstate';
 import { EXTRAS, type Extra } from './extras.ts';
 import { calling } from './services.ts';
@@ -30,10 +31,13 @@ export const shipment = setup({
   states: {
     preparing: { after: { ready: 'dispatching' }, on: { cancel: 'cancelled' } },
     // The parcel may have left as soon as the call has begun, so `cancel` must not interrupt it.
+    // Only a call that still waits for its turn is cancelled at once.
     // After the last attempt the shipment halts, and its order waits until staff have resolved it.
     dispatching: {
       meta: { defer: ['cancel'] },
+      on: { cancel: { guard: hasNoAttempt('dispatch'), target: 'cancelled' } },
       invoke: {
+        id: 'dispatch',
         src: 'dispatch',
         input: ({ context: { order, extra } }) => ({ order, extra }),
         onDone: 'shipped',

@@ -155,6 +155,37 @@ describe('steps', () => {
     expect(paths).toEqual(['/a', '/b', '/b', '/c']);
   });
 
+  test.each([
+    [[429, 200], 'published'],
+    [[400], 'refused'],
+    [[504], 'unconfirmed'],
+  ])('a post that gets the statuses %j is %s', async (statuses, value) => {
+    let calls = 0;
+    const NETWORK_URL = await serve((_, response) => {
+      response.writeHead(statuses[calls++] ?? 200).end();
+    });
+    const main = `
+      import { createActor, toPromise } from 'xstate';
+      import { postKind } from './post.ts';
+      const actor = createActor(postKind.machine, { input: { text: 'Hello' } }).start();
+      await toPromise(actor);
+      console.log(actor.getSnapshot().value);`;
+    expect([await output(main, { NETWORK_URL }), calls]).toEqual([`${value}\n`, statuses.length]);
+  });
+
+  test('cancel ends the queued mail, and waits for the running one', async () => {
+    const main = `
+      import { withDeferred } from 'chartmesh/machine';
+      import { createActor, waitFor } from 'xstate';
+      import { mail } from './mail.ts';
+      const actors = [1, 2].map(() => createActor(withDeferred(mail)).start());
+      for (const actor of actors) actor.send({ type: 'cancel' });
+      for (const actor of actors) {
+        console.log((await waitFor(actor, (state) => !state.matches('sending'))).value);
+      }`;
+    expect(await output(main, {})).toBe('sent\nsent\ncancelled\n');
+  });
+
   test('the page names the defaults', () => {
     expect(sourceOf('docs/entities/steps.md').replace(/\s+/g, ' ')).toContain(
       'ten retries, a minute for each attempt, and a backoff that doubles from one second to five',

@@ -21,7 +21,7 @@ export const unattempted = new WeakSet<object>();
  *
  * `id` is that of an `invoke` or a `spawnChild` of the same machine. The guard does not pass during
  * a backoff, for a step that was stored as a promise, or if no step with this id is active. `check`
- * warns of an id that it cannot find.
+ * warns of an id that it cannot find. A page's `can` sees no steps, and takes the guard as false.
  *
  * @example
  * ```ts

@@ -339,8 +339,9 @@ export class EntityError extends ReasonError<EntityErrorReason> {
   ) {
     // Copy the node, record or step that the cause names into the message: many logs print nothing
     // else.
-    const isNamed = reason === 'outdated' || reason === 'unexpected';
-    const named = isNamed ? fieldsOf(options?.cause).message : undefined;
+    const { message: told } = fieldsOf(options?.cause);
+    const isOlder = reason === 'not_served' && String(told).endsWith('its release may be older');
+    const named = isOlder || reason === 'outdated' || reason === 'unexpected' ? told : undefined;
     const isTaken = options?.isCreation === true && reason === 'exists';
     const why = typeof named === 'string' ? named : isTaken ? TAKEN_KEY.text : TEXTS[reason];
     const call = options?.isCreation

@@ -10,6 +10,7 @@ import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { ActorPath, StoredActor, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
+import type { HaltWatch } from './halt-watch.ts';
 
 /**
  * The events that `effectFailed` has created, each of which makes an actor fail. They are
@@ -92,6 +93,7 @@ export interface EffectHost {
   readonly isRestoring: boolean;
   /** True if the record from which the entity is restored is marked as halted or unreadable. */
   readonly wasHalted: boolean;
+  readonly halts: HaltWatch;
   readonly clock: Clock;
   readonly permitSource: PermitSource;
   readonly gate: AttemptGate;

@@ -55,9 +55,3 @@ export class HaltWatch {
     this.haltingStep ??= { path: failure.path, hadNoEffect: hadNoEffect(error) };
   }
 }
-
-declare module './effects.ts' {
-  interface EffectHost {
-    readonly halts: HaltWatch;
-  }
-}

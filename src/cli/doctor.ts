@@ -12,7 +12,11 @@ import { ClusterError, ConnectError } from '../errors.ts';
 import { LISTING } from '../limits.ts';
 import type { Seed } from '../membership/address.ts';
 import type { NodeId } from '../membership/node-id.ts';
-import { type LimitListing, limitFindingsIn } from '../operations/diagnosis/limit-findings.ts';
+import {
+  type LimitListing,
+  LONG_PAUSE_ADVICE,
+  limitFindingsIn,
+} from '../operations/diagnosis/limit-findings.ts';
 import { isFault, machineFindingsIn } from '../operations/diagnosis/machine-findings.ts';
 import { nodeFindingsIn } from '../operations/diagnosis/node-findings.ts';
 import { type Examined, examine } from '../operations/inventory/examined.ts';
@@ -94,9 +98,13 @@ export const doctor: Examination = {
       const details = [...causeLines(each), ...remedyLines(each)];
       printer.say([each.says, ...details.map((line) => `  ${line}`)], each);
     }
-    const ofLimits = limitFindingsIn(listing);
+    const ofLimits = limitFindingsIn({ ...listing, now: systemClock.wallNow() });
     for (const each of ofLimits) {
       if (each.type === 'paused') printer.say(pauseLines(each.limit), { limit: each.limit });
+      else if (each.type === 'long_pause') {
+        const lines = [...pauseLines(each.limit), `  ${LONG_PAUSE_ADVICE}.`];
+        printer.say(lines, { limit: each.limit, trouble: each.type });
+      }
       // A silent node or store is reported above, and is also the cause of this.
       else if (found.length === 0) {
         const cause = textOf(each.error);
@@ -121,7 +129,9 @@ export const doctor: Examination = {
       printer.say([first, advice], { lost });
     }
     if (!guest) return 3;
-    const hasFault = troubles.some(({ trouble }) => isFault(trouble));
+    const hasFault =
+      troubles.some(({ trouble }) => isFault(trouble)) ||
+      ofLimits.some(({ type }) => type === 'long_pause');
     return found.length > 0 || (flags.strict && hasFault) ? 1 : 0;
   },
 };

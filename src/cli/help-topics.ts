@@ -424,6 +424,7 @@ minutes after the last attempt.
   late              a delay is 10 s overdue, or a message has waited for a minute
   stuck             in a state for longer than its meta.stuckAfterMs
   feed              the oldest entry of a feed has waited for over a minute
+  long_pause        a retryAfterMs has paused a limit for over 15 minutes; only in \`doctor\`
   long_states       the state value is too long to be counted
   old_versions      records that are yet to be migrated
 

@@ -237,6 +237,17 @@ export type ClusterEvent =
       readonly data: 'entities' | 'history' | 'deadLetters';
       readonly count: number;
     }
+  /**
+   * An error's `retryAfterMs` has paused a limit with `pauseOnRetryAfter`, on all nodes. `until` is
+   * in milliseconds since 1970. A pause of more than 15 minutes has `isLong`, and is logged as a
+   * warning.
+   */
+  | {
+      readonly type: 'limit.paused';
+      readonly limit: string;
+      readonly until: number;
+      readonly isLong: boolean;
+    }
   /** A message reached no actor. `cluster.actors.deadLetters$` reports each of them. */
   | DeadLetterEvent
   /** This process was paused or busy. The lost time does not count towards any peer's timeout. */

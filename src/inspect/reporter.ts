@@ -171,6 +171,10 @@ export class Reporter {
     this.#emit({ type: 'step.failed', entity, ...failure });
   }
 
+  limitPaused(limit: string, until: number, isLong: boolean): void {
+    this.#emit({ type: 'limit.paused', limit, until, isLong });
+  }
+
   storeFailed(store: string, error: unknown): void {
     this.#emit({ type: 'store.failed', store, error });
   }

@@ -71,6 +71,11 @@ export const PERMITS = {
   maxGroupWindowMs: 10_000,
   maxRatedGroups: 256,
   maxPriority: 9,
+  /**
+   * A longer pause after a `retryAfterMs` is reported as a problem, since it may come from a date
+   * that was taken for a duration. It is not shortened: a daily quota can really ask for hours.
+   */
+  longRetryAfterMs: 900_000,
   /** How often `pause` or `resume` may lose the compare-and-swap before the call is retried. */
   maxPauseConflicts: 20,
   /** The most permits of a node whose attempts have yet to start. Each loads an entity. */

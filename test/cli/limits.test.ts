@@ -50,6 +50,28 @@ test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes'
   await expect.poll(() => sent).toEqual(['mail']);
 });
 
+test('`doctor` tells a long automatic pause from that of an operator', async () => {
+  const mail = limit('mail', { concurrency: 2, pauseOnRetryAfter: true });
+  const send = step(() => Promise.reject({ retryAfterMs: Date.now() }), {
+    limit: mail,
+    retries: 0,
+  });
+  const machine = setup({ actors: { send } }).createMachine({
+    invoke: { src: 'send', onError: {} },
+  });
+  const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore() });
+  await entities(node.cluster, defineKind({ name: 'news', machine })).create('a');
+  const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
+  const found = async () => (await cli('doctor', '--json')).stdout;
+  await expect.poll(found, { timeout: 20_000 }).toContain('"trouble":"long_pause"');
+  expect(await cli('doctor', '--strict')).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/mail is paused for 24 d.*chartmesh resume mail.*not a date/s),
+  });
+  await cli('pause', 'mail', '--for', '2h');
+  expect(await found()).not.toContain('long_pause');
+});
+
 test('`pause --for` takes a time', async () => {
   const { cli } = await mailer();
   expect((await cli('pause', 'mail', '--for', '90m')).stdout).toBe(

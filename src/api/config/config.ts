@@ -316,6 +316,7 @@ export interface ClusterConfig {
    * - `LAST_ATTEMPT_FAILED`: the attempt with which a step gives up, even if `onError` handles it.
    * - `STORE_FAILED_*` and `STORE_RECOVERED`: the start and the end of an outage.
    * - `STORE_REWOUND`: a store that has lost commits.
+   * - `LIMIT_PAUSED` and `LIMIT_PAUSED_LONG`: a `retryAfterMs` that has paused a limit.
    * - `NODE_DOWN`: a lost node.
    *
    * A logger replaces the default log, and is called as `(event, text)`, also for every failed

@@ -128,6 +128,10 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
       const code = event.data === 'deadLetters' ? 'DEAD_LETTERS_EXPIRED' : 'DATA_EXPIRED';
       return { code, scope: event.kind, subject: `${event.data} ${event.count}` };
     }
+    case 'limit.paused': {
+      const code = event.isLong ? 'LIMIT_PAUSED_LONG' : 'LIMIT_PAUSED';
+      return { code, scope: event.limit, subject: '' };
+    }
     case 'node.down':
       if (!hasStore || event.reason === 'graceful_shutdown') return null;
       return { code: 'NODE_DOWN', scope: 'nodes', subject: event.nodeId, remedy: LOST_NODE_REMEDY };

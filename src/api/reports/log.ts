@@ -35,6 +35,7 @@ export function levelOf(event: ClusterEvent): Level {
   const isGracefulShutdown = event.type === 'node.down' && event.reason === 'graceful_shutdown';
   // A dead letter is an acknowledged event that never ran, so its expiry is more than routine.
   const isRoutine = event.type === 'data.expired' && event.data !== 'deadLetters';
+  if (event.type === 'limit.paused') return event.isLong ? 'warn' : 'info';
   return isGracefulShutdown || isRoutine ? 'info' : (LEVELS[event.type] ?? 'warn');
 }
 
@@ -102,6 +103,7 @@ const TEXTS: Texts = {
   'store.rewound': ({ store }) =>
     `the ${store} store has lost commits, as after a restore or a fail-over: acknowledged events may be missing, and steps may run again. Reconcile recently changed entities with your other systems.`,
   'data.expired': describeExpired,
+  'limit.paused': describePause,
   'letter.dead': describeLetter,
   'timer.late': ({ lagMs }) => `this process was paused or busy for ${Math.round(lagMs)} ms`,
   'observer.failed': ({ observer, error }, redact) => `${observer} threw: ${redact(textOf(error))}`,
@@ -137,6 +139,12 @@ function describeExpired({ kind, data, count }: Extract<ClusterEvent, { type: 'd
     return `forgetAfterMs has deleted ${counted('finished entity', 'finished entities')}`;
   if (data === 'history') return `history.keepMs has deleted ${counted('entry', 'entries')}`;
   return `deleted ${counted('dead letter', 'dead letters')} after two weeks: these events never ran. See the others with \`chartmesh ls dead-letters\`, and resend or discard them in time.`;
+}
+
+function describePause({ limit, until, isLong }: Extract<ClusterEvent, { type: 'limit.paused' }>) {
+  const text = `the limit ${limit} is paused until ${dateText(until)}, by an error's retryAfterMs`;
+  if (!isLong) return text;
+  return `${text}. Check that the step passes a duration in milliseconds, and not a date. To end the pause, run \`chartmesh resume ${limit}\`.`;
 }
 
 function describeAttempt(

@@ -54,6 +54,7 @@ export class News {
 function mergeKeyOf(event: ClusterEvent): string {
   // Merge by kind and step: in an outage, the attempts of many entities would evict all else.
   if (event.type === 'step.failed') return `${event.entity.split('/', 1)[0]} ${event.step}`;
+  if (event.type === 'limit.paused') return `${event.limit} ${event.isLong}`;
   const subject = subjectOf(event);
   if (subject === null) return describe(event);
   // Ignore the port, which differs for each connection from the same host.

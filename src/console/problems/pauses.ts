@@ -1,5 +1,5 @@
 /** The console's wording of the findings in limits. */
-import type { LimitFinding } from '../../operations/diagnosis/limit-findings.ts';
+import { type LimitFinding, LONG_PAUSE_ADVICE } from '../../operations/diagnosis/limit-findings.ts';
 import type { LimitRow, Problem } from '../protocol/views.ts';
 import { several } from './sentences.ts';
 
@@ -10,12 +10,14 @@ export function limitProblem(finding: LimitFinding<LimitRow>): Problem {
       const detail = 'A kind does not answer, so paused limits may be hidden';
       return { kind: 'mute', title: 'The limits cannot be read', detail, ...rest };
     }
+    case 'long_pause':
     case 'paused': {
       const { name, kinds, queued, paused } = finding.limit;
       const title = `The limit ${name} is paused${paused?.by ? ` by ${paused.by}` : ''}`;
       const waiting = `${several(queued, 'step')} ${queued === 1 ? 'waits' : 'wait'}`;
       const end = paused?.until ? 'the pause ends' : 'it is resumed';
-      const detail = `${waiting} until ${end}. It applies to ${kinds.join(', ')}`;
+      const advice = finding.type === 'long_pause' ? `. ${LONG_PAUSE_ADVICE}` : '';
+      const detail = `${waiting} until ${end}. It applies to ${kinds.join(', ')}${advice}`;
       return { kind: 'paused', title, detail, ...rest };
     }
   }

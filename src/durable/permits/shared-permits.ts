@@ -39,6 +39,8 @@ export interface LimitHost extends LedgerHost {
    * the compare-and-swap. If the request is lost, the next conflict sends it again.
    */
   requestPause(node: string, limit: string, pauseMs: number): void;
+  /** Reports a pause after a `retryAfterMs`. `until` is in milliseconds since 1970. */
+  paused?(limit: string, until: number, isLong: boolean): void;
   troubled(subject: string, error: unknown): void;
 }
 
@@ -257,6 +259,11 @@ export class SharedPermits extends Permits {
       const validMs = graceMsOf(report) * PERMITS.validShare - (time.latest - time.earliest);
       this.#validUntil = { now: now + validMs, wallNow: wallNow + validMs };
       if (this.#newPause === newPause) this.#newPause = null;
+      // An error whose pause ends within the present one has changed nothing.
+      if (pauseMs > 0 && ledger.pausedUntil !== old.pausedUntil) {
+        const isLong = pauseMs > PERMITS.longRetryAfterMs;
+        this.#host.paused?.(this.#name, Math.ceil(wallNow + pauseMs), isLong);
+      }
       // A new pause concerns all nodes, which may hold permits that they have not used yet.
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);
       for (const node of newPause === null ? entitled : others) notify(node, this.#name);

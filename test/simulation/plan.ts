@@ -87,8 +87,7 @@ const SEARCHES = 8;
 
 /** The longest time for a node to hand over its entities and then say goodbye to its peers. */
 export function goodbyeMs({ entities }: Pick<Plan, 'entities'>): number {
-  // The drain and the goodbye each have the leave timeout.
-  return 2 * 2_000 + (entities ? DURABLE.handOverMs : 0);
+  return 2_000 + (entities ? DURABLE.handOverMs : 0);
 }
 
 export function planOf(seed: number, options: PlanOptions = {}): Plan {

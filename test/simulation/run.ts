@@ -189,6 +189,9 @@ async function loseStore(world: World): Promise<void> {
   assertUnbroken(world);
 }
 
+/** The longest time that a stop waits for asks, before its hand-over and goodbye. */
+const DRAIN_MS = 2_000;
+
 /** I10: the nodes leave gracefully one by one, and leak nothing. */
 async function stopAll(world: World): Promise<void> {
   const { plan, present, witness, deeds, sim, traffic } = world;
@@ -196,7 +199,7 @@ async function stopAll(world: World): Promise<void> {
     const before = witness.goodbyes;
     const expected = witness.tellersOf(present, member.node.id);
     deeds.do({ type: 'leave', node: member.index });
-    await world.advanceTo(world.now() + goodbyeMs(plan));
+    await world.advanceTo(world.now() + DRAIN_MS + goodbyeMs(plan));
     assertOrdered(world);
     if (member.node.status !== 'stopped') throw new Broken('I10', 'still not stopped');
     const told = witness.goodbyes - before;

@@ -49,6 +49,7 @@ export const COMMANDS = {
     lists: 'bench/durable/lists.mjs',
     membership: 'bench/membership/run.mjs',
     messaging: 'bench/messaging/run.mjs',
+    move: 'bench/move/run.mjs',
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
     'round-trips': 'bench/round-trips/run.mjs',

@@ -1,6 +1,11 @@
 /** Parts of machines that XState does not document. */
 
-import type { AnyActorLogic, AnyActorRef, AnyStateMachine } from 'xstate';
+import {
+  type AnyActorLogic,
+  type AnyActorRef,
+  type AnyStateMachine,
+  isMachineSnapshot,
+} from 'xstate';
 import { parentOf } from './actors.ts';
 import { slotInSrc } from './ids.ts';
 import { isOfXState6 } from './unsupported.ts';
@@ -49,6 +54,16 @@ export function otherReleaseOf(logic: AnyActorLogic): string | null {
 export function statesOf(node: StateNode, path = ''): readonly (readonly [string, StateNode])[] {
   const children = Object.entries<StateNode>(node.states);
   return [[path, node], ...children.flatMap(([key, child]) => statesOf(child, `${path}.${key}`))];
+}
+
+/** The active states of a machine's snapshot. Any other value has none. */
+export function activeStatesOf(snapshot: unknown): readonly StateNode[] {
+  return isMachineSnapshot(snapshot) ? snapshot._nodes : [];
+}
+
+/** The states that the machine enters as it starts, before any `always` has left them. */
+export function initialStatesOf(machine: AnyStateMachine): readonly StateNode[] {
+  return activeStatesOf(coreOf(machine).resolveState({ value: {}, context: {} }));
 }
 
 /** The `src` of each `invoke` of a state as it is written: a name, or logic. */

@@ -47,7 +47,8 @@ describe('children with one id in one transition', () => {
     ['always', into({ entry: spawn, initial: 'x', states: { x: { always: 'y' }, y: invoking } })],
     ['two regions', into({ type: 'parallel', states: { x: invoking, y: invoking } })],
   ])('are reported for %s', async (_, config) => {
-    expect(await toldBy(config)).toEqual([expect.stringContaining('takes the id "mail" of one')]);
+    const ofEntity = (await toldBy(config)).filter((text) => text.includes('desks/a'));
+    expect(ofEntity).toEqual([expect.stringContaining('takes the id "mail" of one')]);
   });
 
   test('are reported when the stop of the old one removes the new one', async () => {

@@ -32,11 +32,13 @@ const actors = {
 };
 const input = { key: 'r' };
 const spawn = (src: string, more = {}) => spawnChild(src, { id: 'it', input, ...more });
+/** A state that is never entered. Its `invoke` must not be taken for the spawned child. */
+const other = { invoke: { id: 'it', src: 'detached', input } };
 const final = { type: 'final' };
 
 /** Creates an order that enters the state `last`, by an event or as it starts. */
 async function entered(last: object, initial = 'open') {
-  const states = { open: { on: { close: 'last' } }, last, over: final, idle: {} };
+  const states = { open: { on: { close: 'last' } }, last, over: final, idle: {}, other };
   const machine = machineWith(actors, { context: {}, initial, states } as never);
   const orders = defineKind({ name: 'orders', machine });
   const site = await KindSite.start([orders, receipts]);
@@ -64,6 +66,14 @@ describe.each(['open', 'last'])('from the initial state %s', { tags: 'slow' }, (
     expect([site.troubles, await site.letters()]).toEqual([[], []]);
   });
 
+  test('a guarded `always` skips a child entity, which is reported', async () => {
+    const always = { guard: () => true, target: 'over' };
+    const last = { invoke: { src: 'detached', input }, always };
+    const { site, children } = await entered(last, initial);
+    expect(children).toEqual([]);
+    expect(site.troubles).toEqual([expect.stringContaining('that child entity is not created')]);
+  });
+
   test.each(['attached', 'ask', 'promise', 'nested', 'mail'])(
     'the spawned actor %s is reported, and leaves no work',
     async (src) => {
@@ -88,13 +98,6 @@ describe('in the last transition', { tags: 'slow' }, () => {
     expect(site.troubles).toEqual([
       expect.stringMatching(/cannot create the child entity of 'detached'.*the key/),
     ]);
-  });
-
-  test('a guarded `always` skips a child entity, which is reported', async () => {
-    const always = { guard: () => true, target: 'over' };
-    const { site, children } = await entered({ invoke: { src: 'detached', input }, always });
-    expect(children).toEqual([]);
-    expect(site.troubles).toEqual([expect.stringContaining('that child entity is not created')]);
   });
 
   test.each([

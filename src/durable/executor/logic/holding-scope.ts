@@ -22,7 +22,13 @@ import {
   unnamedChild,
 } from '../../../xstate/actions.ts';
 import { hasSystemId, keepListeners, parentOf, phaseOf } from '../../../xstate/actors.ts';
-import { coreOf, ignoresEverywhere } from '../../../xstate/machines.ts';
+import {
+  activeStatesOf,
+  coreOf,
+  ignoresEverywhere,
+  initialStatesOf,
+  type StateNode,
+} from '../../../xstate/machines.ts';
 import { sendTo } from '../../../xstate/systems.ts';
 import type { ActionNames } from './action-names.ts';
 import { EntityReplyTo } from './entity-reply-to.ts';
@@ -51,6 +57,7 @@ export class HoldingScope {
   readonly #isWrapped: boolean;
   readonly #inside: AnyActorScope;
   #transition = 0;
+  #isInitial = false;
   /** The children that `spawnChild` has created without an id during this transition. */
   #unnamed: AnyActorRef[] = [];
   /** The children that this transition stops. */
@@ -95,7 +102,8 @@ export class HoldingScope {
    * may still refuse the event, for example if the transition throws. The calls on the scope are
    * then buffered, until `release` runs them or `discard` drops them.
    */
-  begin(mayBeRefused: boolean): AnyActorScope {
+  begin(mayBeRefused: boolean, isInitial: boolean): AnyActorScope {
+    this.#isInitial = isInitial;
     this.#transition = this.hosted.host.transition;
     this.#waiting = mayBeRefused ? [] : null;
     if (this.#stopped.length > 0) this.#stopped = [];
@@ -187,7 +195,7 @@ export class HoldingScope {
     // last snapshot (see `endedActor`). Do not stop it: it has no parent, so XState would throw.
     if (stopped && keptStateOf(stopped) !== undefined) return;
     const isUnstarted = stopped !== null && phaseOf(stopped) === 'unstarted';
-    const fate = isUnstarted ? fateOf(stopped, this.#machine) : null;
+    const fate = isUnstarted ? fateOf(stopped, this.#activeStates) : null;
     if (stopped) this.#stopped.push(stopped);
     if (stopped && fate === 'starts') return this.#stopOnceStarted(stopped, held);
     if (isUnstarted && stopped.getSnapshot().status === 'active') this.#dropped.push(stopped);
@@ -198,6 +206,13 @@ export class HoldingScope {
       this.hosted.noteEffect();
       this.#scope.actionExecutor(held);
     } else this.#inOrder(() => this.#scope.actionExecutor(held));
+  }
+
+  /** The states after the transition's latest microstep. XState does not report the initial one. */
+  get #activeStates(): readonly StateNode[] {
+    const { microstep } = this.hosted;
+    const isFirst = microstep === undefined && this.#isInitial;
+    return isFirst && this.#machine ? initialStatesOf(this.#machine) : activeStatesOf(microstep);
   }
 
   /** Postpones the stop of a detached `runEntity` until it has sent the request for its child. */

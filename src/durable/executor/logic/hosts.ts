@@ -44,6 +44,8 @@ export class HostedSystem {
    * not being collected.
    */
   #made: AnyActorRef[] | null = null;
+  /** The snapshot of `#self` after its latest microstep in this transition, if there was one. */
+  microstep: unknown;
   /**
    * The nesting depth of `follow`, which wraps each transition and the work that it causes. An
    * event that is sent at depth 0 is external: it comes from a caller, a delay or invoked code. An
@@ -91,6 +93,8 @@ export class HostedSystem {
     const outerSelf = this.#self;
     const outerLogic = this.#logic;
     const outerMade = this.#made;
+    const outerMicrostep = this.microstep;
+    this.microstep = undefined;
     this.#made = made ?? null;
     this.#self = self;
     this.#logic = logic;
@@ -100,6 +104,7 @@ export class HostedSystem {
       this.#self = outerSelf;
       this.#logic = outerLogic;
       this.#made = outerMade;
+      this.microstep = outerMicrostep;
     }
   }
 
@@ -131,6 +136,7 @@ export class HostedSystem {
   #receive(inspection: Inspection): void {
     const logic = this.#logic;
     if (inspection.type === '@xstate.microstep') {
+      if (inspection.actorRef === this.#self) this.microstep = inspection.snapshot;
       if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);
       const { transitions } = this.host;
       if (transitions && !parentOf(inspection.actorRef)) transitions.tookEdges(edgesIn(inspection));

@@ -96,7 +96,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     transitions?.begin();
     try {
       if (before === null || !computing.countsMicrosteps) hosted.countStep(computing, event);
-      const inside = held.begin(mayBeRefused);
+      const inside = held.begin(mayBeRefused, before === null);
       const made: AnyActorRef[] = [];
       snapshot = held.finish(hosted.compute(scope.self, computing, () => next(inside), made));
       // XState returns the error of an initial transition, instead of throwing it.

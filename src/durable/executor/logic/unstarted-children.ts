@@ -2,14 +2,16 @@
  * Decides what becomes of a child that one transition both creates and stops, as on the way to a
  * final state. XState never starts such a child, so its work would be lost without a trace.
  */
-import type { AnyActorRef, AnyStateMachine } from 'xstate';
+import type { AnyActorRef } from 'xstate';
 import { NotDurableError } from '../../../errors/machines.ts';
 import { explainedText } from '../../../errors/short-text.ts';
-import { coreOf, type StateNode, statesOf } from '../../../xstate/machines.ts';
+import type { StateNode } from '../../../xstate/machines.ts';
 import { awaitsResult } from './invoked-logic.ts';
 import { runOf } from './run-logic.ts';
 
 /**
+ * `states` are the active states of the parent, which tell an invoked child from a spawned one.
+ *
  * - `starts`: a `runEntity` with `cancel: null`, whose child entity outlives the invocation.
  * - `dropped`: other work, which would be cancelled before it could begin.
  * - `skipped`: a `runEntity` in a state that a guarded `always` has left at once.
@@ -17,11 +19,12 @@ import { runOf } from './run-logic.ts';
  */
 export function fateOf(
   child: AnyActorRef,
-  parent: AnyStateMachine | null,
+  states: readonly StateNode[],
 ): 'starts' | 'dropped' | 'skipped' | null {
   if (!hasWork(child)) return null;
   const run = runOf(child);
-  if (invokersOf(child, parent).some(mayLast)) return run ? 'skipped' : null;
+  const invoker = states.find(({ invoke }) => invoke.some(({ id }) => id === child.id));
+  if (invoker && mayLast(invoker)) return run ? 'skipped' : null;
   return run?.cancel === null ? 'starts' : 'dropped';
 }
 
@@ -29,11 +32,6 @@ function hasWork(actor: AnyActorRef): boolean {
   const { status, children = {} } = actor.getSnapshot();
   if (status === 'active' && awaitsResult(actor)) return true;
   return Object.values<AnyActorRef | undefined>(children).some((child) => child && hasWork(child));
-}
-
-function invokersOf({ id }: AnyActorRef, machine: AnyStateMachine | null): readonly StateNode[] {
-  const states = machine ? statesOf(coreOf(machine).root).map(([, state]) => state) : [];
-  return states.filter(({ invoke }) => invoke.some((each) => each.id === id));
 }
 
 /** Whether the machine can ever rest in the state. If not, its `invoke` was not meant as optional. */

@@ -198,8 +198,9 @@ export interface KindOptions<
    * Adding the option needs no new `version`. An existing entity's history then starts with its
    * next transition, which has `seq` 1 and a `from` that is not null. If the kind has had a feed,
    * the feed's numbering continues instead. If you remove the option, the existing entries expire
-   * after the last `keepMs`. An entity that has had a history keeps counting its transitions, so a
-   * gap in `seq` shows where it ran without one, as on an old node during a deploy.
+   * after the last `keepMs` whose grace period had ended. An entity that has had a history keeps
+   * counting its transitions, so a gap in `seq` shows where it ran without one, as on an old node
+   * during a deploy.
    *
    * The history and feed entries of one write may take 128 MiB in total, which only a large context
    * in many feeds approaches. Beyond that, an event is refused as `not_storable`, and the entity's

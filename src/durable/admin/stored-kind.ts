@@ -46,6 +46,7 @@ import { AT_ONCE, isQueuedDue } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { readEntry } from '../record/transition-entry.ts';
+import type { Retentions } from '../retention/retentions.ts';
 import type { EntityTable } from '../scheduler/entity-table.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
@@ -55,6 +56,7 @@ import { MissingSingletons } from './missing-singletons.ts';
 
 export interface StoredKindHost extends Omit<ListHost, 'kind'> {
   readonly table: Pick<EntityTable, 'inspect'>;
+  readonly retentions: Pick<Retentions, 'historySince' | 'shortenings'>;
   /** The node that serves the entity, as far as this node knows. */
   ownerOf(kind: string, key: string): string | null;
   /** Whether the owner of the entity is reachable from this node. */
@@ -148,7 +150,9 @@ export class StoredKind implements StoredInstances {
 
   async trouble(): Promise<StoredTrouble> {
     const [own, unserved] = await Promise.all([this.#health.get(), this.#host.unserved.get()]);
-    return this.#missingSingletons.addTo({ ...own, unserved });
+    const shortenings = this.#host.retentions.shortenings(this.#kind.name);
+    const pending = shortenings.length > 0 && { shortenings };
+    return this.#missingSingletons.addTo({ ...own, unserved, ...pending });
   }
 
   async overdue(): Promise<Readonly<Record<string, number>>> {
@@ -287,9 +291,9 @@ export class StoredKind implements StoredInstances {
 
   async #history(key: string, last: number): Promise<StoredHistory | undefined> {
     const { name: kind, keepHistoryMs } = this.#kind;
-    const { store, clock } = this.#host;
+    const { store, retentions } = this.#host;
     if (keepHistoryMs === null) return undefined;
-    const since = Math.floor(clock.wallNow()) - keepHistoryMs;
+    const since = retentions.historySince(kind);
     const steps: StoredTransition[] = [];
     // Read the latest history entries. A page has a byte limit, so large events may make several
     // reads necessary.

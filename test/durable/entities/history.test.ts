@@ -449,9 +449,11 @@ describe('a history', () => {
   }, async () => {
     const site = await start();
     await site.create();
-    await site.sim.advance(100_000);
-    await site.ask({ type: 'add' });
+    await site.sim.advance(50_000);
     await site.deploy(orders({ history: { keepMs: 100_000 } }));
+    // The grace period takes as long as the first entry was old.
+    await site.sim.advance(55_000);
+    await site.ask({ type: 'add' });
     expect(numbers(await site.history())).toEqual([2]);
     await site.deploy(orders({ history: undefined }));
     await site.sim.advance(61_000);

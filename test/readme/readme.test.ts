@@ -34,6 +34,20 @@ test('the cluster of the README prints what the README shows', { tags: 'slow' },
   expect([await a.exit(), a.stderr, b.stderr]).toEqual([0, '', '']);
 });
 
+test('the services of the README print what the README shows', { tags: 'slow' }, async () => {
+  const source = blockOf('README.md', '// greet.mjs');
+  const session = blockOf('README.md', '$ node greet.mjs')
+    .replaceAll(/\b4003\b/g, `${await freePort()}`)
+    .replaceAll(/\b4004\b/g, `${await freePort()}`);
+  const [first = '', second = ''] = session.match(/(?<=^\$ node greet\.mjs )[^&\n]*\d/gm) ?? [];
+  const env = { ...process.env, CLUSTER_SECRET: 'as long as a secret ought to be' };
+  const greeter = runProgram(source, { args: first.split(' '), env });
+  await greeter.until(/ready\n/);
+  const caller = runProgram(source, { args: second.split(' '), env });
+  expect(await caller.exit(), caller.log).toBe(0);
+  expect(greeter.stdout + caller.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
+});
+
 test('each arrow in the charts of the README is a transition of a node', () => {
   const pathOf = (node: AnyStateNode) => node.path;
   const arrowsOf = (node: AnyStateNode): string[] => {

@@ -96,7 +96,7 @@ describePostgres('copy', () => {
     expect(JSON.parse(stdout).tables).toMatchObject({
       chartmesh_entity: 1,
       chartmesh_inbox: 2,
-      chartmesh_history: 3,
+      chartmesh_history: 4,
       chartmesh_shard: 256,
     });
     expect(await rows(`select nextval(pg_get_serial_sequence('chartmesh_inbox', 'id'))`)).toEqual([

@@ -342,7 +342,7 @@ describePostgres('move', () => {
       chartmesh_dead: 1100,
       chartmesh_entity: 1101,
       chartmesh_field: 2,
-      chartmesh_history: 1103,
+      chartmesh_history: 1104,
       chartmesh_inbox: 3300,
       chartmesh_once: 2,
     });

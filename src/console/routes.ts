@@ -9,7 +9,7 @@ import { instance, reveal } from './views/instance.ts';
 import { deadLetters } from './views/letters.ts';
 import { machine } from './views/machine.ts';
 import { cluster, feeds, limits, overview } from './views/overview.ts';
-import { unquotedHistory } from './views/quoted.ts';
+import { notingSecrets, unquotedHistory } from './views/quoted.ts';
 import { search } from './views/search.ts';
 
 export interface RouteCall extends Call {
@@ -30,7 +30,11 @@ export interface Route {
 
 const read = (run: Route['run']): Route => ({ method: 'GET', right: null, run });
 const view = (run: Route['run']): Route => ({ ...read(run), isView: true });
-const action = (right: ConsoleRight, run: Route['run']): Route => ({ method: 'POST', right, run });
+const action = (right: ConsoleRight, run: Route['run']): Route => ({
+  method: 'POST',
+  right,
+  run: (call, body) => notingSecrets(call, call.place.key, run(call, body)),
+});
 
 export const ROUTES = {
   overview: view(overview),

@@ -1,6 +1,7 @@
 /** Acts on many entities that an operator has counted and confirmed. */
 import { EntityError } from '../errors/durable.ts';
 import { explainedText, textOf } from '../errors/short-text.ts';
+import { unquotedText } from '../inventory/quoted-secrets.ts';
 import { FailureTally } from './failure-tally.ts';
 
 /** Enough to share the writes of the store, and few enough to leave room for the service. */
@@ -44,7 +45,7 @@ export class Bulk {
         // Each further entity would fail in the same way.
         if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
         this.#counts.failed += 1;
-        this.#failures.add(kind, key, this.#hide(causeOf(error)));
+        this.#failures.add(kind, key, this.#hide(unquotedText(causeOf(error), error)));
       }
       onProgress?.();
     };

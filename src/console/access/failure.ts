@@ -4,6 +4,7 @@ import type { Reason } from '../../client/protocol.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
 import { explainedText } from '../../errors/short-text.ts';
+import { unquotedText } from '../../inventory/quoted-secrets.ts';
 import { Refusal } from '../../web/refusal.ts';
 import type { Failure } from '../protocol/views.ts';
 
@@ -40,7 +41,7 @@ export function failureOf(
     const field = v.getDotPath(error.issues[0]) ?? 'body';
     return { status: 400, error: { message: `the request has an invalid ${field}` } };
   }
-  const message = hide(explainedText(error));
+  const message = hide(unquotedText(explainedText(error), error));
   if (error instanceof InvalidEntityOptionError) return { status: 400, error: { message } };
   if (!(error instanceof EntityError || error instanceof RepairError)) {
     return { status: 503, error: { message } };

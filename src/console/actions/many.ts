@@ -9,6 +9,7 @@ import { Bulk } from '../../operations/bulk.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
 import type { Batch, BatchResult } from '../protocol/actions.ts';
 import { type Call, chartOf, kindIn, PATIENTLY } from '../views/call.ts';
+import { notingSecrets } from '../views/quoted.ts';
 import { listRows } from '../views/rows.ts';
 import { ForgetBody, RetryBody, SendBody } from './bodies.ts';
 
@@ -52,7 +53,11 @@ async function actOnBatch(
     }
   }
   const bulk = new Bulk(new Set(batch.keys.map((key) => `${kind}/${key}`)), call.world.hide);
-  await bulk.run({ kind, pages: pages(), act: (key) => act(handle, key) });
+  await bulk.run({
+    kind,
+    pages: pages(),
+    act: (key) => notingSecrets(call, key, act(handle, key)),
+  });
   bulk.finish();
   return bulk.result();
 }

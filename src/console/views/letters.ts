@@ -1,12 +1,16 @@
 /** The dead letters of a kind, or of one entity. */
 import type { DeadLetterPage } from '../../durable/dead-letters.ts';
 import { EntityError, isEntityErrorReason } from '../../errors/durable.ts';
+import { withoutQuoted } from '../../inventory/redaction.ts';
 import type { Handle } from '../../operations/handles.ts';
 import type { Letter, LettersView } from '../protocol/views.ts';
 import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
 import { gapsIn } from './gaps.ts';
+import { secretsOf } from './quoted.ts';
 
 const LISTED = 25;
+
+type Refused = Pick<Letter, 'id' | 'key' | 'reason' | 'error'>;
 
 export async function deadLetters(call: Call): Promise<LettersView> {
   const kinds = call.scene.counts.machines
@@ -15,8 +19,9 @@ export async function deadLetters(call: Call): Promise<LettersView> {
   const { machine = kinds[0]?.machine, after } = call.place;
   const failures = gapsIn(call.scene);
   if (machine === undefined) return { kinds, machine: null, letters: [], next: null, failures };
-  const { handle } = await kindIn({ ...call, place: { machine } });
-  const letters = await lettersOf(call, handle, { after, limit: LISTED });
+  const ofKind = { ...call, place: { machine } };
+  const { handle } = await kindIn(ofKind);
+  const letters = await lettersOf(ofKind, handle, { after, limit: LISTED });
   return { kinds, machine, letters, next: letters[LISTED - 1]?.id ?? null, failures };
 }
 
@@ -27,16 +32,28 @@ export async function lettersOf(
   page: DeadLetterPage,
 ): Promise<readonly Letter[]> {
   const letters = await handle.deadLetters(page, PATIENTLY);
-  return letters.map((letter) => ({
+  const shown = letters.map(async (letter) => ({
     ...letter,
     at: letter.at.getTime(),
-    error: call.world.hide(explained(letter)),
+    error: call.world.hide(await errorOf(call, handle, letter)),
     by: senderIn(call, letter.by),
   }));
+  return Promise.all(shown);
+}
+
+/** What a machine has thrown may also quote its context, which a dead letter does not have. */
+async function errorOf(call: Call, handle: Handle, letter: Refused): Promise<string> {
+  if (letter.reason !== 'threw') return explained(letter);
+  const id = `${call.place.machine} ${letter.id}`;
+  const { letterErrors } = call.world;
+  const error =
+    letterErrors.get(id) ?? withoutQuoted(letter.error, await secretsOf(call, handle, letter.key));
+  letterErrors.set(id, error);
+  return error;
 }
 
 /** A refusal without a cause is stored with its reason as its error, such as `not_found`. */
-function explained({ key, reason, error }: Pick<Letter, 'key' | 'reason' | 'error'>): string {
+function explained({ key, reason, error }: Refused): string {
   if (error !== reason || !isEntityErrorReason(reason)) return error;
   return new EntityError(key, reason, 'no', { subject: 'The delivery' }).message;
 }

@@ -35,6 +35,7 @@ const LIMITS_CACHE = { leastMs: 500, mostMs: 5_000 };
 
 /** The filters, of all open tabs together, whose results are kept. */
 const MAX_FILTERS = 200;
+const MAX_LETTERS = 1_000;
 
 /** The cluster as one user may see it. */
 export interface Scene extends Around {
@@ -51,6 +52,8 @@ export class World {
   readonly insights: Insights;
   readonly stored: StoredCounts;
   readonly clock: Clock;
+  /** The redacted errors of dead letters, by kind and id. Redacting one reads its entity. */
+  readonly letterErrors = new LRUCache<string, string>({ max: MAX_LETTERS });
   readonly #cluster: ConsoleCluster;
   readonly #reader: InventoryReader;
   readonly #reading: CachedResult<Reading>;

@@ -239,7 +239,7 @@ export class StoredKind implements StoredInstances {
       if (this.#host.isServed(name, key)) return null;
       throw new Error('the node of the entity is lost, and another one has yet to take over');
     }
-    const { body, due, columns, root: awake } = found;
+    const { body, due, columns, root: awake, holder } = found;
     const { envelope, record, incompatibility } = this.#read(key, body, awake !== null);
     const { state, since, version } = envelope ?? columns;
     const { root = NO_ROOT, delays = [] } = record ?? {};
@@ -269,6 +269,7 @@ export class StoredKind implements StoredInstances {
       invocations: invocationsIn(root, machine, key, halted !== null).map((each) =>
         this.#withInvoker(each, ids),
       ),
+      ...(holder && halted === null && { holder }),
       ...linksIn(record, envelope),
       events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
       steps: instance ? stepsOf(instance, offset) : [],

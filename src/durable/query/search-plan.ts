@@ -35,7 +35,9 @@ export async function search(
   const keys: Found['keys'][number][] = [];
   const totals: Found['totals'][number][] = [];
   let after = first;
-  for (let budget: number = LISTS.firstSteps; ; budget *= LISTS.growth) {
+  // Without further conditions nearly each entry matches, so a short page needs a short scan.
+  const needed = limit !== null && conditions.isUngrouped ? 2 * limit : LISTS.firstSteps;
+  for (let budget = Math.min(needed, LISTS.firstSteps); ; budget *= LISTS.growth) {
     for (const along of indexesFor(conditions)) {
       if (isWhole(along) && budget > LISTS.maxSorted) continue;
       const steps = isWhole(along) ? budget : Math.min(budget, LISTS.maxSteps);

@@ -6,6 +6,7 @@
 import type { AnyActorRef } from 'xstate';
 import { NoPlaceError } from '../../errors/durable.ts';
 import { StoreError } from '../../errors/stores.ts';
+import type { Holder } from '../../inventory/holder.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { Entity, type EntityOwner } from '../entity/entity.ts';
 import type { EntityAssignment, EntityHost } from '../entity/entity-host.ts';
@@ -31,6 +32,7 @@ import { BacklogScan } from './backlog-scan.ts';
 import { afterInbox } from './barrier.ts';
 import { ByShard, idOf } from './by-shard.ts';
 import { DuePoll } from './due-poll.ts';
+import { holderOf } from './holder.ts';
 import { InboxPoll } from './inbox-poll.ts';
 import type { Callers } from './load-window.ts';
 import { RetentionSweep, type SweptKind } from './retention-sweep.ts';
@@ -301,11 +303,21 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /** Reads the entity for an operator. Null if another node serves it or it does not exist. */
   async inspect(kind: string, key: string): Promise<InspectedRow | null> {
-    const { record } = (await this.#load(kind, key)) ?? {};
+    const { record, assignment } = (await this.#load(kind, key)) ?? {};
     const row = record?.row;
-    if (!row?.body) return null;
-    const root = this.#entities.get(kind, shardOf(key), key)?.root ?? null;
-    return { ...row, body: row.body, root };
+    if (!row?.body || !assignment) return null;
+    const { shard } = assignment;
+    const entity = this.#entities.get(kind, shard, key);
+    const holder = holderOf({
+      key,
+      isDue: row.due !== null && row.due <= this.#host.clock.wallNow(),
+      entity,
+      sleeper: this.#sleepers.get(kind, shard, key),
+      gate: this.#gates.of(kind, shard),
+      waking: this.#wakers.get(kind)?.waking,
+      slots: this.#slots.get(assignment.kind),
+    });
+    return { ...row, body: row.body, root: entity?.root ?? null, holder };
   }
 
   /**
@@ -545,4 +557,5 @@ interface InspectedRow extends Row {
   readonly body: Uint8Array;
   /** The entity's running root actor. Null while the entity is not in memory. */
   readonly root: AnyActorRef | null;
+  readonly holder: Holder | null;
 }

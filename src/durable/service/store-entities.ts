@@ -167,7 +167,8 @@ export class StoreEntities {
     };
     const isSecret = node.inventory?.isSecret ?? isSecretName;
     const isLocking = name === 'sqlite';
-    this.#feeds = new StoreFeeds(host.feeds, { store, clock, isLocking, troubled });
+    const { inventory } = node;
+    this.#feeds = new StoreFeeds(host.feeds, { store, clock, isLocking, inventory, troubled });
     this.#storeName = name;
     this.#store = store;
     this.#nodeRun = nodeRun;

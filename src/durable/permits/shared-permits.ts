@@ -40,7 +40,7 @@ export interface LimitHost extends LedgerHost {
    */
   requestPause(node: string, limit: string, pauseMs: number): void;
   /** Reports a pause after a `retryAfterMs`. `until` is in milliseconds since 1970. */
-  paused?(limit: string, until: number, isLong: boolean): void;
+  paused(limit: string, until: number, isLong: boolean): void;
   troubled(subject: string, error: unknown): void;
 }
 
@@ -262,7 +262,7 @@ export class SharedPermits extends Permits {
       // An error whose pause ends within the present one has changed nothing.
       if (pauseMs > 0 && ledger.pausedUntil !== old.pausedUntil) {
         const isLong = pauseMs > PERMITS.longRetryAfterMs;
-        this.#host.paused?.(this.#name, Math.ceil(wallNow + pauseMs), isLong);
+        this.#host.paused(this.#name, Math.ceil(wallNow + pauseMs), isLong);
       }
       // A new pause concerns all nodes, which may hold permits that they have not used yet.
       const others = ledger.members.filter(({ id }) => id !== this.#id).map(({ node }) => node);

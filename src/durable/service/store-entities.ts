@@ -184,6 +184,7 @@ export class StoreEntities {
       random,
       notify: (to, limit) => mesh.offerPermits(to, limit),
       requestPause: (to, limit, pauseMs) => mesh.requestPause(to, limit, pauseMs),
+      paused: (limit, until, isLong) => reporter.limitPaused(limit, until, isLong),
       troubled,
     };
     this.permits = new StorePermits(host.nodePermits, limitHost);

@@ -1,5 +1,6 @@
 /** A limit that a provider's Retry-After or an operator has paused. */
 import { describe, expect, test } from 'vitest';
+import { levelOf, describe as textOf } from '../../../src/api/reports/log.ts';
 import { limits } from '../../../src/durable/index.ts';
 import { limit } from '../../../src/machine.ts';
 import type { Simulation } from '../../../src/testing/index.ts';
@@ -97,4 +98,22 @@ describe('an operator', slow, () => {
     const { sim, all } = await started();
     await expect(sim.settle(all().pause(name, options as object))).rejects.toThrow(message);
   });
+});
+
+test.for([
+  [900_000, /^info the limit api is paused until \S+, by an error's retryAfterMs$/],
+  [901_000, /^warn the limit api is paused until .* not a date.* `chartmesh resume api`/],
+] as const)('a pause of %i ms is logged once', slow, async ([retryAfterMs, line]) => {
+  const api = limit('api', { concurrency: 2, pauseOnRetryAfter: true });
+  const errorOf = ({ key }: { key: string }) => ({
+    retryAfterMs: key === 'a-0' ? retryAfterMs : 5,
+  });
+  const { site, send } = await startProvider(() => ({ limit: api }), { errorOf });
+  const lines: string[] = [];
+  site.sim.node('n1').cluster.events$.subscribe((event) => {
+    if (event.type === 'limit.paused') lines.push(`${levelOf(event)} ${textOf(event)}`);
+  });
+  await send('go', keysOf('a', 2));
+  await site.sim.advance(10_000);
+  expect(lines).toEqual([expect.stringMatching(line)]);
 });

@@ -1,0 +1,57 @@
+/** `resolve` and `retry` for calls that must not be repeated. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import { step } from '../../src/machine.ts';
+import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+/** An order that Ann's payment has halted, while Bob's was under way. */
+async function haltedOrder() {
+  const calls: string[] = [];
+  const pay = step<void, string>(
+    async ({ input, attempt }) => {
+      calls.push(input);
+      if (input === 'bob') await new Promise(() => {});
+      if (attempt === 1) throw new Error('no response');
+    },
+    { atMostOnce: true, key: ({ input }) => `pay-${input}` },
+  );
+  const invoke = (id: string) => ({ id, src: 'pay', input: id, onDone: {} }) as const;
+  const machine = setup({ actors: { pay } }).createMachine({
+    invoke: [invoke('ann'), invoke('bob')],
+  });
+  const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore() });
+  const order = await entities(node.cluster, defineKind({ name: 'orders', machine })).create('o');
+  const halted = async () => (await order.snapshot())?.halted;
+  await expect.poll(halted).toBeDefined();
+  const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
+  const resolve = (...args: readonly string[]) =>
+    cli('resolve', 'orders/o', ...args, '--output', 'null', '--yes');
+  return { calls, cli, resolve, halted };
+}
+
+test('`resolve` compares the key, and names the step that keeps the entity halted', async () => {
+  const { calls, resolve, halted } = await haltedOrder();
+  expect(await resolve('ann', '--idempotency-key', 'pay-bob')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('has the idempotency key "pay-ann", and not "pay-bob"'),
+  });
+  expect(await resolve('ann', '--idempotency-key', '')).toMatchObject({ code: 2 });
+  expect(await resolve('ann', '--idempotency-key', 'pay-ann')).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(/is resolved\nThe entity stays halted, .* the step "bob"/),
+  });
+  expect((await resolve('bob')).stdout).toBe('the step bob of orders/o is resolved\n');
+  expect([calls, await halted()]).toEqual([['ann', 'bob'], undefined]);
+});
+
+test('only the retry of one entity repeats an atMostOnce step', async () => {
+  const { calls, cli, resolve } = await haltedOrder();
+  await resolve('bob');
+  expect(await cli('retry', 'orders', '--halted', '--yes')).toMatchObject({ code: 1 });
+  expect(calls).toEqual(['ann', 'bob']);
+  expect(await cli('retry', 'orders/o')).toMatchObject({ code: 0 });
+  expect(calls).toEqual(['ann', 'bob', 'ann']);
+});

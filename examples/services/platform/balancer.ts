@@ -24,7 +24,7 @@ export class Balancer {
     await once(server.listen(port, '127.0.0.1'), 'listening');
   }
 
-  /** Sends new requests to this port, and resolves when the previous target has answered its own. */
+  /** Sends new requests to this port, and resolves when the previous target is idle. */
   async switchTo(port: number): Promise<void> {
     const previous = this.#target;
     this.#target = new Target(port);

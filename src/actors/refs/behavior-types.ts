@@ -55,7 +55,7 @@ type OtherPrimitive<TValue, TKind = string | number | boolean | bigint> = TKind 
     ? TKind
     : never;
 
-/** Not a valid promise, so that the compiler reports the `await` of a `spawn` with a wrong input. */
+/** Not a valid promise, so the compiler reports the `await` of a `spawn` with a wrong input. */
 export interface WrongInput<TExpected> {
   then(expectedInput: { readonly input: TExpected }): never;
 }

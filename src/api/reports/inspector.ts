@@ -1,8 +1,8 @@
 /**
  * Connects XState inspection with the user's inspector. Errors of the inspector are caught, since
  * they would break the transition. Session ids get a prefix, to be unique across processes. The
- * inspector sees one tree for each node: the lifecycle chart, named `cluster@` and the node's id, is
- * the parent of the node's other charts and of the user's machines.
+ * inspector sees one tree for each node: the lifecycle chart, named `cluster@` and the node's id,
+ * is the parent of the node's other charts and of the user's machines.
  */
 import type { ActorRefLike, AnyActorRef, InspectionEvent, Subscription } from 'xstate';
 import { matchesState, type StateValue } from 'xstate';

@@ -96,14 +96,14 @@ export class Drain extends NodePart<DrainHost> implements ServicePart {
    */
   terminate(done: () => void): () => void {
     const { terminations } = this.node;
-    terminations.shutDownAll(this.#isLate);
+    const failedAsks = terminations.shutDownAll(this.#isLate);
     const isDone = () => {
       if (terminations.size > 0) return false;
       this.close();
       return this.#openAsks().length === 0;
     };
     return this.#wait(isDone, this.#leftMs, () => {
-      this.#warnOfCutOff();
+      this.#warnOfCutOff(failedAsks + this.#openAsks().length);
       done();
     });
   }
@@ -151,13 +151,12 @@ export class Drain extends NodePart<DrainHost> implements ServicePart {
     return () => clock.clearTimeout(timer);
   }
 
-  #warnOfCutOff(): void {
+  #warnOfCutOff(asks: number): void {
     const { host, terminations } = this.node;
-    const asks = this.#openAsks().length;
     if (asks + terminations.size === 0) return;
     const message =
       `this node stops with unfinished work (asks without a reply: ${asks}, servers whose ` +
-      `\`terminate\` has not finished: ${terminations.size}). The asks fail with \`node_down\`. ` +
+      `\`terminate\` has not finished: ${terminations.size}). ` +
       'Raise `leaveTimeoutMs`, or make the work shorter';
     host.warn?.([{ code: 'CHARTMESH_DRAIN_TIMEOUT', message }]);
   }

@@ -146,7 +146,19 @@ describe('terminate', () => {
     });
     const asked = outcomeOf(ref.ask(4_000));
     await sim.settle(stop(sim));
-    expect([isFlushed, await asked, warnings]).toEqual([true, 'stopped, yes', []]);
+    expect([isFlushed, await asked]).toEqual([true, 'stopped, yes']);
+    expect(warnings).toEqual([expect.stringContaining('asks without a reply: 1,')]);
+  });
+
+  it('does not wait for a server that it has spawned itself', async () => {
+    const { sim, actorsOf, warnings } = await services();
+    await spawnServer(sim, () =>
+      actorsOf('n2')
+        .spawn('server')
+        .catch(() => {}),
+    );
+    expect(await timeOf(sim, stop(sim))).toBeLessThan(50);
+    expect(warnings).toEqual([]);
   });
 
   it.each(['ref', 'node'])('may await the stop of its node, when the %s stops', async (first) => {
@@ -181,6 +193,20 @@ describe('terminate', () => {
 });
 
 describe('a stop with entities', () => {
+  it('lets terminate reach the entities that the node has handed over', {
+    tags: 'slow',
+  }, async () => {
+    const { sim } = await services({ nodes: 2 });
+    const kind = defineKind({ name: 'saves', machine: setup({}).createMachine({}) });
+    const serve = (name: string) => entities(sim.node(name).cluster, kind, { store: sim.store });
+    const [there, here] = [serve('n1'), serve('n2')];
+    await sim.advance(3_000);
+    const keys = [...'abcdef'];
+    await spawnServer(sim, () => Promise.all(keys.map((key) => here.create(key))));
+    await sim.settle(stop(sim));
+    expect(await sim.settle(there.count())).toBe(6);
+  });
+
   it('shows its phases, and lets a running step use local actors and groups', async () => {
     const { sim, actorsOf } = await services();
     const { cluster } = sim.node('n2');

@@ -80,10 +80,12 @@ export class ServerActor implements LocalActor, Terminable {
   }
 
   /** Only `stop` reports the end, so that monitors and links on other nodes get `node_down`. */
-  shutDown(isLate: boolean): void {
+  shutDown(isLate: boolean): boolean {
+    const failsAsk = isLate && this.#current?.replyTo?.isDone === false;
     this.#isClosing = true;
     if (isLate) this.#finish('stopped');
     else this.#next();
+    return failsAsk;
   }
 
   async settled(): Promise<void> {

@@ -5,9 +5,9 @@ import { isThenable } from '../../codec/realm.ts';
 export interface Terminable {
   /**
    * Refuses further messages, and calls `terminate`: after the queued messages or, with `isLate`,
-   * at once.
+   * at once. Returns whether that has failed a running ask.
    */
-  shutDown(isLate: boolean): void;
+  shutDown(isLate: boolean): boolean;
 }
 
 export class Terminations {
@@ -15,13 +15,15 @@ export class Terminations {
   readonly #unfinished = new Set<Terminable>();
   /** The server whose `terminate` is on the call stack. */
   #calling: Terminable | null = null;
+  #isShutDown = false;
 
   get size(): number {
     return this.#unfinished.size;
   }
 
   add(server: Terminable): void {
-    this.#unfinished.add(server);
+    // A server that starts after the shutdown ends with the node, and must not hold up the stop.
+    if (!this.#isShutDown) this.#unfinished.add(server);
   }
 
   /** Calls a server's `terminate`, and forgets the server when that has finished or thrown. */
@@ -47,7 +49,11 @@ export class Terminations {
     if (this.#calling) this.#unfinished.delete(this.#calling);
   }
 
-  shutDownAll(isLate: boolean): void {
-    for (const server of [...this.#unfinished]) server.shutDown(isLate);
+  /** Returns the number of running asks that this has failed. */
+  shutDownAll(isLate: boolean): number {
+    this.#isShutDown = true;
+    let failedAsks = 0;
+    for (const server of [...this.#unfinished]) if (server.shutDown(isLate)) failedAsks += 1;
+    return failedAsks;
   }
 }

@@ -12,7 +12,7 @@ import { decodedWhole, type Input, readAll, readBytes } from './typed-text.ts';
 /** A path such as `events/pay.json` is a mistake, and no type. */
 const TYPE = /^(?!.*[:/].*\.json$)[\p{L}_][\p{L}\p{N}_.:/-]*$/u;
 const LITERALS = ['true', 'false', 'null'];
-/** The longest text that is tried as a type. `TYPE` backtracks, and would take minutes on a file. */
+/** The longest text that is tried as a type. On a file, `TYPE` would backtrack for minutes. */
 const MAX_TYPE_LENGTH = 4_096;
 
 /** The text that an argument stands for: `-` is standard input, and `@FILE` a file. */

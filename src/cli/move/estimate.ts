@@ -4,8 +4,8 @@ import { PAGE_ROWS } from '../copy/source.ts';
 import { conditionOf, type Database } from './database.ts';
 import { inboxOf, partsIn, type Subject } from './parts.ts';
 
-/** The rate of `bench/move` on two idle cores, rounded down. Its rows are small. */
-const ROWS_PER_SECOND = 7_000;
+/** The rows of `bench/move` per second of CPU time, rounded down. Its rows are small. */
+const ROWS_PER_SECOND = 6_000;
 /** The statements that a page costs in each database, to copy it and to delete it. */
 const STATEMENTS_PER_PAGE = 14;
 /** The shortest of these statements is taken as the round trip to a database. */

@@ -4,8 +4,8 @@ import type { Clock } from '../../ports.ts';
 import type { RelayBatch, StoreSession } from '../store/entity-store.ts';
 
 /**
- * Senders may keep the inbox from ever being empty. A batch that is not full ends a round of `pack`,
- * which takes all rows that existed at its start. The first two rounds may have begun earlier.
+ * Senders may keep the inbox from ever being empty. A batch that is not full ends a round of
+ * `pack`, which takes all rows that existed at its start. The first two may have begun earlier.
  */
 const MAX_ROUNDS = 3;
 

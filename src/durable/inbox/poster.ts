@@ -286,9 +286,10 @@ export class Poster {
     let own = this.#ownAddress(kind);
     const earlier = this.#guesses.forwarding(kind) ?? (own && this.#host.admission(kind));
     // If this node does not know where the store's tables are, it must first ask another node, and
-    // after a move it waits for earlier posts. Meanwhile the application may end its transaction, and the pool may hand the connection to
-    // another caller. So set a transaction-local marker now. The insert fails without that marker,
-    // instead of running in the other caller's transaction.
+    // after a move it waits for earlier posts. Meanwhile the application may end its transaction,
+    // and the pool may hand the connection to another caller. So set a transaction-local marker
+    // now. The insert fails without that marker, instead of running in the other caller's
+    // transaction.
     const isMarked = (own === null || earlier !== null) && isOfPostgres(tx);
     earlier?.catch(() => {});
     if (isMarked) await markTransaction(scope.tx);

@@ -148,7 +148,7 @@ export class EntityMesh implements EndpointHandler {
     this.#endpoint.announce(Buffer.from(JSON.stringify(notice)));
   }
 
-  /** Whether all connected processes accept a cursor that names its sort (see `query/cursor.ts`). */
+  /** Whether all connected processes accept a cursor that names its sort (`query/cursor.ts`). */
   get mayNameCursors(): boolean {
     const { routes } = this;
     return routes.nodes.every((node) => fieldsIn(routes.endpointOf(node)?.notice).namesCursors);

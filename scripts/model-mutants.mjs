@@ -1,6 +1,6 @@
-// Checks that the model campaign finds faults of steps, histories, feeds, indexes, posts and
-// composed workflows. It plants known mistakes into copies of the program, one at a time, and plays
-// seeds until one fails.
+// Checks that the model campaign finds faults of steps, histories, feeds, indexes, posts,
+// composed workflows and calls that cannot be undone. It plants known mistakes into copies of the
+// program, one at a time, and plays seeds until one fails.
 // A mistake that is out of reach for the seeds names a test, which has to fail instead.
 //
 //   npm run campaign -- model-mutants                  all mistakes, up to 300 seeds each
@@ -12,10 +12,11 @@ import { report } from '../campaigns/support/report.mjs';
 import { bundle } from './sim/bundle.mjs';
 import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
+import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS];
+const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>
     MUTANTS.some(({ name }) => name.includes(part)),
@@ -41,9 +42,10 @@ report({
   rows,
 });
 
-async function trySeeds({ seed, edits }) {
+async function trySeeds({ seed, edits, isProviderOnly }) {
   await bundle(FILE, edits, 'campaigns/model/from-sources.mjs');
-  const found = (await search(seed, seed)) ?? (await search(1, count));
+  const found =
+    (await search(seed, seed, isProviderOnly)) ?? (await search(1, count, isProviderOnly));
   return {
     goal: `found within ${count} seeds`,
     finder: found && `${found.rule}, seed ${found.seed}`,
@@ -55,8 +57,8 @@ async function tryTest({ test, edits }) {
 }
 
 /** The first finding, or null. A mistake that breaks the whole program ends this script, too. */
-async function search(first, last) {
-  const args = [FILE, `${first}`, `${last}`];
+async function search(first, last, isProviderOnly) {
+  const args = [FILE, `${first}`, `${last}`, ...(isProviderOnly ? ['provider-only'] : [])];
   const { status, stdout, stderr } = await run(process.execPath, args, { timeout: HANG_MS });
   if (status !== 0) throw new Error(`the seeds ${first} to ${last} have not ended well: ${stderr}`);
   return stdout === '' ? null : JSON.parse(stdout);

@@ -1,10 +1,16 @@
 // What composed workflows add to a run: a last act with child entities, resolutions and
 // replacements. Each part has its kinds, plans its calls, reads its entities, and has its rules.
 import { families } from './families.mjs';
+import { launches } from './launches.mjs';
+import { mailings } from './mailings.mjs';
+import { payouts } from './payouts.mjs';
 import { replacements } from './replacements.mjs';
 import { resolutions } from './resolutions.mjs';
 
-const PARTS = { families, resolutions, replacements };
+const PARTS = { families, resolutions, replacements, payouts, launches, mailings };
+export const FIRST_PARTS = ['families', 'resolutions', 'replacements'];
+/** These parts count the calls at a provider, and need `atMostOnce` and `hasNoAttempt`. */
+export const PROVIDER_PARTS = ['payouts', 'launches', 'mailings'];
 const ACT_MS = 60_000;
 /** Faults and calls begin within this time. The rest of the act is for recovery. */
 const BUSY_MS = 14_000;
@@ -16,7 +22,7 @@ const LEAD_MS = 20;
 const MUTE_MS = 50;
 
 /** Appends the act. It has its own `random`, so the earlier acts stay the same. */
-export function withComposition(plan, random) {
+export function withComposition(plan, random, parts) {
   const from = plan.endsAt;
   const createdAt = from + 3_000;
   const pick = (list) => list[Math.floor(random.float() * list.length)];
@@ -38,25 +44,35 @@ export function withComposition(plan, random) {
   };
   const atFaults = () =>
     faults.map(({ at }, index) => at - random.float() * (index === 0 ? MUTE_MS : LEAD_MS));
-  const calls = Object.entries(PARTS).flatMap(([part, { plan: planPart }]) =>
-    planPart({ pick, createdAt, anyTime, atFaults }).map((call, number) => ({
-      ...call,
-      part,
-      id: `${call.key}-${number}`,
-      node: pick(plan.nodes),
-    })),
-  );
+  const callsOf = (group) =>
+    group
+      .filter((part) => parts.includes(part))
+      .flatMap((part) =>
+        PARTS[part].plan({ pick, createdAt, anyTime, atFaults }).map((call, number) => ({
+          ...call,
+          part,
+          id: `${call.key}-${number}`,
+          node: pick(plan.nodes),
+        })),
+      );
+  const calls = callsOf(FIRST_PARTS);
+  const mutes = pick([[mute], [mute], []]);
+  // Draw these last, so that a seed has the same faults with and without them.
+  calls.push(...callsOf(PROVIDER_PARTS));
   return {
     ...plan,
-    composition: { from, calls },
-    faults: [...plan.faults, ...faults, ...pick([[mute], [mute], []])],
+    composition: { from, calls, parts },
+    faults: [...plan.faults, ...faults, ...mutes],
     endsAt: from + ACT_MS,
   };
 }
 
 /** Serves the kinds of all parts, and returns them by name. */
-export function serveComposition(chartmesh, cluster, clock, diary) {
-  const kinds = Object.values(PARTS).flatMap((part) => part.kinds(chartmesh, clock, diary));
+export function serveComposition(chartmesh, cluster, clock, diary, { parts }) {
+  const kinds = parts.flatMap((part) => PARTS[part].kinds(chartmesh, clock, diary));
+  cluster.events$.subscribe(({ type, entity, error }) => {
+    if (type === 'entity.troubled') diary.composed.troubles.push({ entity, text: error.message });
+  });
   return Object.fromEntries(kinds.map((kind) => [kind.name, chartmesh.entities(cluster, kind)]));
 }
 
@@ -65,16 +81,16 @@ export async function callComposition(served, diary, planned) {
   const call = { ...planned, at: diary.now(), effect: 'maybe' };
   diary.composed.calls.push(call);
   try {
-    call.effect = (await PARTS[call.part].call(served, call)) === false ? 'no' : 'yes';
+    call.effect = (await PARTS[call.part].call(served, call, diary)) === false ? 'no' : 'yes';
   } catch ({ reason, delivered }) {
     Object.assign(call, { reason, effect: delivered === 'no' ? 'no' : 'maybe' });
   }
 }
 
-export async function readComposition(sim, served, diary) {
-  for (const [name, part] of Object.entries(PARTS)) {
+export async function readComposition(sim, served, diary, { parts }) {
+  for (const name of parts) {
     const keys = diary.composed.calls.filter((call) => call.part === name).map(({ key }) => key);
-    await part.read(sim, served, diary, [...new Set(keys)]);
+    await PARTS[name].read(sim, served, diary, [...new Set(keys)]);
   }
   for (const [kind, entities] of Object.entries(served)) {
     const letters = await sim.settle(entities.deadLetters());

@@ -19,6 +19,20 @@ class Composed {
   runs = [];
   /** The ids of the calls whose jobs have run to their end. */
   endedRuns = new Set();
+  /** `{ subject, key, at, wallAt }` for each call that has had an effect at provider.mjs. */
+  provided = [];
+  /** What an operator has seen of a payout's step: `{ idempotencyKey, round }`, by the look's id. */
+  sights = new Map();
+  /** `{ key, snapshot, notes }` for each payout at the end. */
+  payouts = [];
+  /** The keys of the baskets whose parcels no longer have a bug. */
+  fixed = new Set();
+  /** `{ key, basket, parcel, hadLetter }` for each basket at the end. */
+  baskets = [];
+  /** `{ key, state }` for each mail at the end. */
+  mails = [];
+  /** `{ entity, text }` for each event `entity.troubled`. */
+  troubles = [];
   #number = 0;
 
   nextNumber() {

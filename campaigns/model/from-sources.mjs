@@ -1,5 +1,5 @@
 // Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
-// with a planted mistake, and runs it:  node <bundle> <first seed> <last seed>
+// with a planted mistake, and runs it:  node <bundle> <first seed> <last seed> [provider-only]
 import * as xstate from 'xstate';
 import {
   defineKind,
@@ -9,18 +9,25 @@ import {
   StoreError,
 } from '../../src/durable/index.ts';
 import { reply } from '../../src/index.ts';
-import { isDefiniteFailure, runEntity, step, withDeferred } from '../../src/machine.ts';
+import {
+  hasNoAttempt,
+  isDefiniteFailure,
+  runEntity,
+  step,
+  withDeferred,
+} from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
-import { planFor, play } from './play.mjs';
+import { planFor, play, providerPlanFor } from './play.mjs';
 
 const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
-const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure };
+const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
 const chartmesh = { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
+const isProviderOnly = process.argv[4] === 'provider-only';
 for (let seed = first; seed <= last; seed += 1) {
-  const plan = planFor(chartmesh, seed);
-  if (!plan.designs.some(({ isKind }) => isKind)) continue;
+  const plan = (isProviderOnly ? providerPlanFor : planFor)(chartmesh, seed);
+  if (!isProviderOnly && !plan.designs.some(({ isKind }) => isKind)) continue;
   const [finding] = judge(plan, await play(chartmesh, plan, seed)).findings;
   if (finding === undefined) continue;
   console.log(JSON.stringify({ seed, ...finding }));

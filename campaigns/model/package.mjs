@@ -10,9 +10,9 @@ export async function loadPackage(folder) {
   const durable = await load('chartmesh/durable');
   // A release without kinds has no steps either.
   const machine = durable.defineKind ? await load('chartmesh/machine') : {};
-  const { step, limit, withDeferred, runEntity, isDefiniteFailure } = machine;
+  const { step, limit, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt } = machine;
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
   const xstate = require('xstate');
-  const ofMachines = { step, limit, withDeferred, runEntity, isDefiniteFailure };
+  const ofMachines = { step, limit, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
   return { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 }

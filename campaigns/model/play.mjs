@@ -1,6 +1,8 @@
 // Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
 import {
   callComposition,
+  FIRST_PARTS,
+  PROVIDER_PARTS,
   readComposition,
   serveComposition,
   withComposition,
@@ -15,6 +17,8 @@ import { DONE, exceedsMessage } from './model.mjs';
 import { LONGEST_DELAY_MS, planOf } from './plan.mjs';
 import { StoreTap, withSteps } from './steps.mjs';
 
+/** The nodes have joined by this time. */
+const START_MS = 5_000;
 /** Longer than the hand-over of entities and the leaving of a node together. */
 const STOP_MS = 12_000;
 /** Chains of messages and delays end long before so many silences have been awaited. */
@@ -85,7 +89,7 @@ const FAULTS = {
 
 /** The plan of the seed, with each part for which that chartmesh has the features. */
 export function planFor(chartmesh, seed) {
-  const { seededRandom, defineKind, limit, withDeferred, runEntity } = chartmesh;
+  const { seededRandom, defineKind, limit, withDeferred, runEntity, hasNoAttempt } = chartmesh;
   const plan = planOf(seededRandom(seed).fork('plan'));
   if (!defineKind) return plan;
   const ofKinds = withKinds(plan, seededRandom(seed).fork('kinds'));
@@ -100,7 +104,16 @@ export function planFor(chartmesh, seed) {
     { ...ofDesks, hasSorts: true },
     seededRandom(seed).fork('creations'),
   );
-  return runEntity ? withComposition(sorted, seededRandom(seed).fork('composition')) : sorted;
+  if (!runEntity) return sorted;
+  const parts = [...FIRST_PARTS, ...(hasNoAttempt ? PROVIDER_PARTS : [])];
+  return withComposition(sorted, seededRandom(seed).fork('composition'), parts);
+}
+
+/** A plan with only the parts of the last act that call provider.mjs. */
+export function providerPlanFor({ seededRandom }, seed) {
+  const { nodes } = planOf(seededRandom(seed).fork('plan'));
+  const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
+  return withComposition(empty, seededRandom(seed).fork('composition'), PROVIDER_PARTS);
 }
 
 /** Resolves to the diary. */
@@ -115,7 +128,7 @@ export async function play(chartmesh, plan, seed) {
   }
   if (plan.desks) budget += KIND_BUDGET.forAll;
   if (plan.creations) budget += KIND_BUDGET.forAll;
-  if (plan.composition) budget += 2 * KIND_BUDGET.forAll;
+  if (plan.composition) budget += 4 * KIND_BUDGET.forAll;
   sim.onEvent(() => {
     diary.clockEvents += 1;
     const { type, id, entity } = diary.endless ?? {};
@@ -222,7 +235,8 @@ async function close(stage, plan) {
   for (const read of reads) diary.last.set(read.entity, read);
   for (const design of plan.designs) if (design.isKind) await readKind(stage, design, plan);
   if (plan.desks) await readDesks(sim, stage.processes.get('n1').desks, diary, plan.desks.keys);
-  if (plan.composition) await readComposition(sim, stage.processes.get('n1').composed, diary);
+  if (plan.composition)
+    await readComposition(sim, stage.processes.get('n1').composed, diary, plan.composition);
   if (!plan.creations) return;
   const created = await sim.settle(stage.processes.get('n1').kinds.get(CREATED).list());
   for (const { key, context } of created) diary.creators.set(key, context.creator);
@@ -289,7 +303,7 @@ class Stage {
   /** The methods of `Process` that serve the kinds of the acts that have begun. */
   #acts = [];
 
-  constructor(chartmesh, { nodes, designs, creations }, seed) {
+  constructor(chartmesh, { nodes, designs, creations, composition }, seed) {
     const ownStore = chartmesh.memoryStore();
     const storeOf = ({ hasOwnStore }) => (hasOwnStore ? ownStore : this.sim.store);
     this.diary = new Diary(() => this.sim.clock.now());
@@ -299,7 +313,12 @@ class Stage {
       // The default suits a few calls at a time, and a burst has more events in one moment.
       maxEventsPerMoment: 1_000_000,
       onLife: (node) => {
-        const process = new Process(chartmesh, node, { designs, storeOf, diary: this.diary });
+        const process = new Process(chartmesh, node, {
+          designs,
+          composition,
+          storeOf,
+          diary: this.diary,
+        });
         if (creations) {
           process.kinds.set(CREATED, chartmesh.entities(node.cluster, createdKind(chartmesh)));
         }
@@ -364,7 +383,11 @@ class Process {
   #serve;
   #diary;
 
-  constructor(chartmesh, { name, lives, cluster, clock }, { designs, storeOf, diary }) {
+  constructor(
+    chartmesh,
+    { name, lives, cluster, clock },
+    { designs, composition, storeOf, diary },
+  ) {
     this.name = `${name}.${lives}`;
     this.#diary = diary;
     this.#isKind = (kind) => designs.find((each) => each.name === kind).isKind;
@@ -387,7 +410,7 @@ class Process {
       this.desks = chartmesh.entities(cluster, deskKind(chartmesh, clock, diary));
     };
     this.serveComposition = () => {
-      this.composed = serveComposition(chartmesh, cluster, clock, diary);
+      this.composed = serveComposition(chartmesh, cluster, clock, diary, composition);
     };
     for (const design of designs) {
       this.kinds.set(design.name, chartmesh.entities(cluster, { name: design.name }));
@@ -398,8 +421,8 @@ class Process {
       diary.letters.push({ entity, id, error: factsOf(error), at: diary.now() });
     });
     cluster.events$.subscribe(({ type, entity, error }) => {
-      // Payments halt by design, and have rules of their own.
-      if (type !== 'entity.halted' || entity.startsWith('payments/')) return;
+      // These kinds halt by design, and have rules of their own.
+      if (type !== 'entity.halted' || /^(payments|payouts|baskets)\//.test(entity)) return;
       diary.halts.push({ entity, error: factsOf(error), at: diary.now() });
     });
   }

@@ -1,5 +1,6 @@
 // Generates machines, workloads and faults, and judges the entities by a reference model:
 //   node campaigns/model/run.mjs [--seeds 1..200] [--package .] [--diary a/k1] [--record]
+// `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -12,13 +13,14 @@ import { report } from '../support/report.mjs';
 import { groupBy } from './history.mjs';
 import { judge, KINDS } from './judge.mjs';
 import { loadPackage } from './package.mjs';
-import { planFor, play } from './play.mjs';
+import { planFor, play, providerPlanFor } from './play.mjs';
 
 const isBuilt = (folder) => existsSync(join(folder, 'dist/durable/index.js'));
 const options = readOptions({
   seeds: range('1..200'),
   package: text(undefined, 'the folder of a built chartmesh with entities', isBuilt),
   diary: text(undefined, 'an entity, such as a/k1', (given) => given.includes('/')),
+  'provider-only': flag,
   record: flag,
 });
 const chartmesh = await loadPackage(
@@ -49,6 +51,11 @@ report({
     unjudged('of these, children that were cancelled', sum('cancels')),
     unjudged('resolutions, and retries with an event', sum('interventions')),
     unjudged('runs under a key that is used again', sum('runs')),
+    unjudged('calls at a provider that forgets idempotency keys', sum('provided')),
+    unjudged('halts of entities with parallel steps', sum('payoutHalts')),
+    unjudged('children that may be stopped at once or refused', sum('baskets')),
+    unjudged('of these, refusals that nobody awaited', sum('returned')),
+    unjudged('queued steps that were cancelled', sum('cancelledMails')),
     unjudged('attempts of steps', sum('attempts')),
     unjudged('attempts under a limit', sum('limited')),
     unjudged('attempts that must not be repeated', sum('judged')),
@@ -59,7 +66,7 @@ report({
 
 /** Prints one line for the seed, and one for each rule that the seed has broken. */
 async function runSeed(seed) {
-  const plan = planFor(chartmesh, seed);
+  const plan = (options['provider-only'] ? providerPlanFor : planFor)(chartmesh, seed);
   const diary = await play(chartmesh, plan, seed);
   if (options.diary !== undefined) printDiary(plan, diary, options.diary);
   const { findings, counts } = judge(plan, diary);

@@ -17,7 +17,7 @@ const MUTANTS = [
   {
     name: 'a restored parent does not know its open children',
     seed: 1,
-    edits: [edit(CHILDREN, 'stored ? openChildrenOf(stored) : null', 'null')],
+    edits: [edit(CHILDREN, 'stored && this.#restored ? openChildrenOf(stored) : null', 'null')],
   },
   {
     name: 'forget does not cancel the children',
@@ -61,7 +61,11 @@ const MUTANTS = [
     name: 'a resolution that is retried after a lost reply is not deduplicated',
     seed: 6,
     edits: [
-      edit(RUNNER, 'if (execution?.asks.get(id) ?? this.#record.answerTo(id))', 'if (false)'),
+      edit(
+        'src/durable/entity/intervening.ts',
+        'execution?.asks.get(id) ?? record.answerTo(id)',
+        'false',
+      ),
     ],
   },
   {

@@ -1,11 +1,14 @@
 // Judges the act of composition.mjs. None of its calls or messages has a reason to be a dead letter.
 import { judgeChild } from './families.mjs';
+import { judgeBasket } from './launches.mjs';
+import { judgeMail } from './mailings.mjs';
+import { judgePayout } from './payouts.mjs';
 import { judgeRuns } from './replacements.mjs';
 import { judgePayment } from './resolutions.mjs';
 
 /** Returns counts for the report. */
 export function judgeComposition({ composed }, findAt) {
-  const { calls, letters, children, payments, runs } = composed;
+  const { calls, letters, children, payments, runs, payouts, baskets, mails, provided } = composed;
   const callsTo = (key) => calls.filter((call) => call.key === key);
   const findIn = (entity) => (kind, rule, detail) => findAt(kind, rule, entity, detail);
   for (const { kind, key, reason, event } of letters) {
@@ -18,11 +21,23 @@ export function judgeComposition({ composed }, findAt) {
   for (const each of payments) {
     judgePayment(each, callsTo(each.key), composed.charges, findIn(`payments/${each.key}`));
   }
+  for (const each of payouts) {
+    judgePayout(each, callsTo(each.key), provided, findIn(`payouts/${each.key}`));
+  }
+  for (const each of baskets) judgeBasket(each, composed, findIn(`baskets/${each.key}`));
+  for (const each of mails)
+    judgeMail(each, callsTo(each.key), provided, findIn(`mails/${each.key}`));
   judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
   return {
     children: children.filter(({ child }) => child).length,
     cancels: children.filter(({ child }) => child?.context.cancels > 0).length,
     interventions: payments.flatMap(({ history }) => history.filter(({ by }) => by)).length,
+    provided: provided.length,
+    payoutHalts: payouts.flatMap(({ notes }) => notes.filter(({ type }) => type === 'halted'))
+      .length,
+    baskets: baskets.length,
+    returned: baskets.filter(({ hadLetter }) => hadLetter).length,
+    cancelledMails: mails.filter(({ state }) => state === 'cancelled').length,
     runs: new Set(runs.map(({ id }) => id)).size,
   };
 }

@@ -95,7 +95,7 @@ describeRelease(OLD, 'calls that cannot be undone, and release', () => {
       await expect(today.resolve('orders', order, 'ann')).rejects.toMatchObject({
         reason: 'not_served',
         delivered: 'no',
-        cause: { message: expect.stringContaining('would also repeat the step "bob"') },
+        message: expect.stringContaining('would also repeat the step "bob"'),
       });
       expect((await today.state('orders', order)).value).toEqual({ ann: 'paying', bob: 'paying' });
       expect(calls(order)).toEqual(before);

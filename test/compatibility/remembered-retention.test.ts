@@ -1,4 +1,4 @@
-/** 0.3.0 ignores the rows that remember a retention, and today's nodes notice that it has served. */
+/** 0.3.0 ignores the remembered retention, and today's nodes notice that it has served. */
 import { expect, test } from 'vitest';
 import type { App, AppScene } from './app.ts';
 import { describeRelease } from './release.ts';

@@ -54,7 +54,9 @@ async function expectPrints([programs, outputs]: (readonly string[])[], variable
   const program = run(programs?.[0], { ...process.env, ...variables });
   expect(await program.exit(), program.log).toBe(0);
   // Some recipes show steps that fail, which the default log reports.
-  const reports = program.stderr.replace(/^chartmesh \[(LAST_)?ATTEMPT_FAILED].*\n/gm, '');
+  const reports = program.stderr
+    .replace(/^chartmesh \[((LAST_)?ATTEMPT_FAILED|DATA_EXPIRED)].*\n/gm, '')
+    .replace(/^.*\[CHARTMESH_RETENTION].*\n(\(Use .*--trace-warnings.*\n)?/gm, '');
   // The retry recipe also halts one payment.
   expect(reports.replace(/^chartmesh \[\w*HALTED].*with-slow.*\n(\s.*\n)*/m, '')).toBe('');
   expect([program.stdout]).toEqual(outputs);

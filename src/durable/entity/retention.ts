@@ -10,7 +10,7 @@ import type { Retentions } from '../retention/retentions.ts';
 import { expiryOf } from '../retention/schedule.ts';
 import type { EntityKind } from './kind.ts';
 
-/** While the schedule is unknown, an entity that may have expired is woken again after this time. */
+/** While the schedule is unknown, an entity that may have expired is woken again this soon. */
 const MIN_RECHECK_MS = 1_000;
 const MAX_RECHECK_MS = 60_000;
 

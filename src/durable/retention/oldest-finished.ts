@@ -4,7 +4,7 @@ import type { FoundRow, SinceSearch } from '../store/search.ts';
 import type { RetainedKind } from './announced.ts';
 
 /** The maximum number of rows that one statement returns. */
-export const PAGE = 500;
+const PAGE = 500;
 /** The column `state` of the rows that deleted entities leave behind. */
 const TOMBSTONE = 'forgotten';
 /** How many pages of active entities `oldestFinished` passes before it settles for a bound. */

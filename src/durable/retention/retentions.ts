@@ -147,7 +147,7 @@ export class Retentions {
   }
 
   get #hasGap(): boolean {
-    return this.#host.clock.now() - this.#leasesAt > this.#host.gapMs;
+    return this.#host.clock.now() - this.#leasesAt > this.#host.gapMs || this.#time.hasJumped;
   }
 
   /** Resolves to true if the retention of all kinds is current. */

@@ -5,7 +5,7 @@
  */
 
 /** A day is long enough to notice a warning and to roll back. */
-export const MAX_GRACE_MS = 86_400_000;
+const MAX_GRACE_MS = 86_400_000;
 
 /** The retention of a kind's entities or of its history. A duration of null means forever. */
 export interface Schedule {

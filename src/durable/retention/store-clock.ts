@@ -12,6 +12,8 @@ export class StoreClock {
   readonly #warn: (warning: Warning) => void;
   /** The store's time minus the monotonic time. Null before the first reading. */
   #offsetMs: number | null = null;
+  /** The node's wall-clock time minus the monotonic time, at the last reading. */
+  #ownOffsetMs: number | null = null;
   #isAhead = false;
 
   constructor(clock: Clock, warn: (warning: Warning) => void) {
@@ -22,9 +24,16 @@ export class StoreClock {
   /** Call it when a reply with the store's time arrives. `sentAt` is the node's at the request. */
   read(storeNow: number, sentAt: number): void {
     this.#offsetMs = storeNow - this.#clock.now();
+    this.#ownOffsetMs = this.#clock.wallNow() - this.#clock.now();
     const isAhead = sentAt - storeNow > ALARMING_LEAD_MS;
     if (isAhead && !this.#isAhead) this.#warn(clockWarning(sentAt, storeNow));
     this.#isAhead = isAhead;
+  }
+
+  /** Whether the node's clock has jumped since the last reading. The store's may have, too. */
+  get hasJumped(): boolean {
+    const offsetMs = this.#clock.wallNow() - this.#clock.now();
+    return Math.abs(offsetMs - (this.#ownOffsetMs ?? offsetMs)) > TOLERATED_LEAD_MS;
   }
 
   /** How far the node's wall clock is ahead of the store's; 0 if it is not. */

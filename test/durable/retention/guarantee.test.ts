@@ -172,6 +172,15 @@ test('a fast clock deletes nothing early, and is reported', slow, async () => {
   expect(site.kept()).toEqual([]);
 });
 
+test('a jump of all clocks, as after a suspend, is noticed within seconds', slow, async () => {
+  const site = await monthOld(days(90));
+  site.sim.clock.jumpWall(61 * DAY_MS);
+  await site.sim.advance(2_000);
+  expect(await site.sim.settle(site.orders().get('open').history())).toEqual([]);
+  await site.sim.advance(70_000);
+  expect([site.kept(), site.warnings('CHARTMESH_CLOCK')]).toEqual([[], []]);
+});
+
 test('deletions are logged as counts, at most every ten minutes', slow, async () => {
   const site = new Site();
   const lines = () =>

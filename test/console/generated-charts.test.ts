@@ -9,7 +9,7 @@ import {
   type StateValue,
 } from 'xstate';
 import type { InstanceView } from '../../src/console/protocol/views.ts';
-import { defineKind, entities } from '../../src/durable/index.ts';
+import { defineKind, type EntitiesOf, entities } from '../../src/durable/index.ts';
 import { chartOf } from '../../src/inventory/chart.ts';
 import { pathOfEntry } from '../../src/inventory/history.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
@@ -100,7 +100,7 @@ test.each(BATCHES)(
         ...{ history: { keepMs: 86_400_000 }, idleMs: 2_000 },
       }),
     }));
-    const handles = new Map<number, ReturnType<typeof entities<(typeof walks)[0]['kind']>>>();
+    const handles = new Map<number, EntitiesOf<(typeof walks)[0]['kind']>>();
     const sim = createSimulation({
       ...{ seed: first, nodes: 1 },
       onStart: ({ cluster }) => {

@@ -9,8 +9,8 @@ import {
   type AnyStateMachine,
   type AnyStateNodeConfig,
   assign,
+  createMachine,
   enqueueActions,
-  setup,
 } from 'xstate';
 import { seededRandom } from '../../src/testing/clock/random.ts';
 
@@ -163,5 +163,6 @@ export function generatedChart(seed: number): AnyStateMachine {
   }
 
   const config = { ...configOf(root, []), context: { trace: seed, fuel: FUEL } };
-  return setup({ guards }).createMachine(config);
+  // XState cannot infer the types of a config that is assembled at run time.
+  return createMachine(config as never, { guards } as never);
 }

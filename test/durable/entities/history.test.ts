@@ -313,7 +313,7 @@ describe('a history', () => {
 
   test('keeps its timestamps in order when the clock is set back', () => {
     const step = { by: null, from: 'a', to: 'a', hidden: Uint8Array.of(1), open: null };
-    const list = [4_000, 6_000.5, 5_500].map((at) => ({ ...step, at }));
+    const list = [4_000, 6_000.5, 5_500].map((at) => ({ ...step, at, edgeIds: [] }));
     const place = { kind: definitionOf(orders()), key: 'o' };
     const { history } = rowsOfTransitions(
       place,

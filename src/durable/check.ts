@@ -58,9 +58,9 @@ export interface ScanOptions {
  *
  * The command `chartmesh check MODULE` checks each kind that the module exports, also in arrays and
  * plain objects. It loads TypeScript through `tsx` if the project has it, and otherwise by Node.js
- * itself. It exits with 1 if an entity would be unreadable, if a machine's definition has a mistake,
- * or if only other clusters in the store have entities of a kind. If that kind really is new to this
- * cluster, check a module without it.
+ * itself. It exits with 1 if an entity would be unreadable, if a machine's definition has a
+ * mistake, or if only other clusters in the store have entities of a kind. If that kind really is
+ * new to this cluster, check a module without it.
  *
  * @example
  * ```ts

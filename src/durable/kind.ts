@@ -88,16 +88,16 @@ export interface KindOptions<
    *   `tags`, `context`, `output`, `error`, `matches`, `hasTag`, `can` and `getMeta`. That snapshot
    *   has no children, history or references.
    * - `cancel(id)` cancels all delayed events with that id. A negative delay fires at once, and
-   *   `Infinity` counts as a hundred years. Delays that became due while no node was running fire in
-   *   order as soon as a node is back.
+   *   `Infinity` counts as a hundred years. Delays that became due while no node was running fire
+   *   in order as soon as a node is back.
    * - A delay that is `NaN` or not a number fails its transition, as an `assign` that throws does.
    *   Only a `raise` or `sendTo` may have the delay `undefined` or null, which means none.
    * - `sendParent` throws in the entity's own machine. Use `sendTo(entity(kind, key), event)`.
    *
    * As in XState, a `sendTo` whose target is `undefined` goes to the machine itself. The node warns
-   * if no state takes that event. It also warns of a step or promise that one transition both spawns
-   * and stops, which never runs. When it serves the kind, it warns of the name of a delay that is not
-   * in `setup`, and of an `id` that two active invokes would share. Both fail `check`.
+   * if no state takes that event. It also warns of a step or promise that one transition both
+   * spawns and stops, which never runs. When it serves the kind, it warns of the name of a delay
+   * that is not in `setup`, and of an `id` that two active invokes would share. Both fail `check`.
    *
    * A state with its delays, a message and a reply may each have 20 MiB and 4 million values; more
    * is refused as `not_storable`. One write takes up to 256 events or delays, and the rest take the

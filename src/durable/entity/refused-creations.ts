@@ -5,8 +5,8 @@
  *
  * 1. The child's kind refuses the creation, and attaches it to the reply. It stores no dead letter.
  * 2. A parent that no longer waits returns the attached creation, which carries its refusal.
- * 3. The child's kind makes the returned row a dead letter without running it, and stores a receipt.
- *    The receipt shows that a later copy comes from `resend`, and has to run.
+ * 3. The child's kind makes the returned row a dead letter without running it, and stores a
+ *    receipt. The receipt shows that a later copy comes from `resend`, and has to run.
  */
 import { isEntityErrorReason } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';

@@ -81,8 +81,8 @@ export function now(self?: ActorRefLike): number {
 
 /**
  * When the present event was stored, in milliseconds since 1970, if it is a post or a message from
- * another entity. For any other event, such as an `ask` or a delay, it is `now()`. Use it in a guard
- * that compares an event with a deadline: a timely post may run late, as after a deploy.
+ * another entity. For any other event, such as an `ask` or a delay, it is `now()`. Use it in a
+ * guard that compares an event with a deadline: a timely post may run late, as after a deploy.
  *
  * It is the time that orders the event against delays, by the store's clock. Guards, `assign`,
  * inputs and delays can read it, also in the transitions that follow by `always` or `raise`. Other

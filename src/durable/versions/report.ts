@@ -49,8 +49,8 @@ export type Finding = Counted<HaltingReason | 'not_started' | 'invalid_delay' | 
  * - `changed_shape` needs a migration that converts the context, and has no `inputs` for a running
  *   step or promise. Its stored input lacks a field of the one that the new code computes, or has
  *   another type there. Of a collection, only the first item is compared. If the input cannot be
- *   computed, because it reads the event or the actor was spawned, the warning comes whenever a field
- *   of the context is removed or changes its type. An `inputs` function removes it, even
+ *   computed, because it reads the event or the actor was spawned, the warning comes whenever a
+ *   field of the context is removed or changes its type. An `inputs` function removes it, even
  *   `(old) => old`.
  * - `waiting_event` counts the entities that have a deferred or delayed event with a payload, if a
  *   migration converts the context.

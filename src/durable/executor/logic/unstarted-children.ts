@@ -34,7 +34,9 @@ function hasWork(actor: AnyActorRef): boolean {
   return Object.values<AnyActorRef | undefined>(children).some((child) => child && hasWork(child));
 }
 
-/** Whether the machine can ever rest in the state. If not, its `invoke` was not meant as optional. */
+/**
+ * Whether the machine can ever rest in the state. If not, its `invoke` was not meant as optional.
+ */
 function mayLast({ type, always = [] }: StateNode): boolean {
   return type !== 'final' && !always.some(({ guard, target }) => !guard && target);
 }

@@ -86,8 +86,8 @@ export interface Reconciliation {
  * that wrote the record.
  *
  * With `reportsAmbiguities`, it also warns of running children that may have been matched to the
- * wrong `invoke`, and of old shapes in inputs and events. With `now`, in milliseconds since 1970, it also warns of pending deadlines that
- * no longer fit their `cron` patterns.
+ * wrong `invoke`, and of old shapes in inputs and events. With `now`, in milliseconds since 1970,
+ * it also warns of pending deadlines that no longer fit their `cron` patterns.
  */
 export function reconcileRecord(
   record: EntityRecord,

@@ -14,7 +14,9 @@ export interface Contexts {
   readonly migrated: unknown;
 }
 
-/** A running promise, step or request. `definition` is its `invoke`; undefined if it was spawned. */
+/**
+ * A running promise, step or request. `definition` is its `invoke`; undefined if it was spawned.
+ */
 interface Running {
   readonly storedSrc: string;
   readonly src: string;

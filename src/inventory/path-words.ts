@@ -23,7 +23,7 @@ export function guardsOf(chart: Chart, edges: readonly number[]): readonly strin
   return [...new Set(labels)].filter((label) => label !== INLINE);
 }
 
-/** The paths of the states that the edges entered and that are not part of the resulting `state`. */
+/** The paths of the states that the edges entered, except those in the resulting `state`. */
 function passedThrough(chart: Chart, edges: readonly number[], state: string): readonly string[] {
   const paths = new Map([...idsByPath(chart)].map(([path, id]) => [id, path]));
   const targets = new Set(edges.flatMap((edge) => chart.edges[edge]?.to ?? []));

@@ -83,8 +83,8 @@ export interface Conditions {
   /** Only keys that begin with this string. It bounds the scan of each index in key order. */
   readonly keyPrefix?: string | undefined;
   /**
-   * Set if there is no condition but one field and `keyPrefix`. A count then needs no `StateGroup`, so the
-   * store may count the entries of an index, and return them as one group of any name.
+   * Set if there is no condition but one field and `keyPrefix`. A count then needs no groups, so
+   * the store may count the entries of an index, and return them as one group of any name.
    */
   readonly isUngrouped?: boolean;
 }

@@ -86,7 +86,7 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
                 <small key={name} class="metadata soft">{`${name}: ${value}`}</small>
               ))}
               <ul class="served" aria-label={`Kinds of ${id}`}>
-                {kinds.map(({ kind, version, isOlder }) => {
+                {kinds?.map(({ kind, version, isOlder }) => {
                   const text = version === null ? kind : `${kind} v${version}`;
                   return (
                     <li key={kind}>

@@ -39,11 +39,12 @@ export function MachinePage({ view, place }: { view: MachineView; place: Place }
             >{`${number(halted)} halted`}</a>
           </span>
         )}
-        {versions.map(({ version, nodes: names }) => (
-          <span key={version}>
-            {`version ${version}${versions.length > 1 ? ` on ${names.join(', ')}` : ''}`}
-          </span>
-        ))}
+        {versions.some(({ version }) => version > 1) &&
+          versions.map(({ version, nodes: names }) => (
+            <span key={version}>
+              {`version ${version}${versions.length > 1 ? ` on ${names.join(', ')}` : ''}`}
+            </span>
+          ))}
         {oldVersions !== null && oldVersions > 0 && (
           <span>
             <a

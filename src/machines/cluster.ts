@@ -4,7 +4,7 @@
  *   stopped ──start──▶ starting ──▶ running           stopping ──▶ stopped
  *      ▲               binding        ├────drain────▶ draining
  *      │               joining        │               handingOver
- *      │               syncing        │               terminating
+ *      │                   │          │               terminating
  *      └─ listener.failed ┘ └─────────┴────stop─────▶ goodbye
  *                                                     closing
  *
@@ -49,12 +49,8 @@ export type LifecycleEvent =
   | { readonly type: 'stop' }
   | { readonly type: 'listener.bound' }
   | ({ readonly type: 'listener.failed' } & StartFailure)
-  /** The first round of dials to a seed has ended, successfully or not. */
+  /** The first round of dials to a seed has ended, successfully or not. Also for pseudo-seeds. */
   | { readonly type: 'seed.settled'; readonly seed: string }
-  /** The names and groups of all live nodes are known. */
-  | { readonly type: 'sync.done' }
-  /** Raised by the chart itself, `joinTimeoutMs` after the port was bound. */
-  | { readonly type: 'join.timeout' }
   | { readonly type: 'peer.known'; readonly peer: PeerInput }
   | { readonly type: 'peer.forgotten'; readonly peer: string }
   /** The asks that were open at the stop have finished, or their time is up. */
@@ -95,6 +91,12 @@ const NO_OPTIONS: StartOptions = { seeds: [], joinTimeoutMs: 0, leaveTimeoutMs: 
  */
 export const STORE_SEED = 'store';
 
+/**
+ * Pseudo-seed that settles last, once the names and groups of all live nodes are known. It is no
+ * state of its own, because programs rely on the states and events with which a start ends.
+ */
+export const NAMES_SEED = 'names';
+
 export const peerActorId = (peer: string): string => `peer:${peer}`;
 export const seedActorId = (seed: string): string => `seed:${seed}`;
 
@@ -129,24 +131,24 @@ const lifecycle = base.extend({
   actions: {
     // The node provides this action, which destroys all links still open after the teardown.
     cutAll: () => {},
-    configure: assign((_, { options }: { options: StartOptions }) => ({
-      options,
-      pending: [
-        ...options.seeds.map(({ seed }) => seed),
-        ...(options.hasStore ? [STORE_SEED] : []),
-      ],
-      peers: [],
-      failure: null,
-    })),
+    configure: assign((_, { options }: { options: StartOptions }) => {
+      const seeds = options.seeds.map(({ seed }) => seed);
+      if (options.hasStore) seeds.push(STORE_SEED);
+      const pending = seeds.length > 0 ? [...seeds, NAMES_SEED] : [];
+      return { options, pending, peers: [], failure: null };
+    }),
     noteFailure: assign((_, { reason, detail, cause }: StartFailure) => ({
       failure: { reason, detail, cause },
     })),
-    settle: assign({
-      pending: ({ context }, { seed }: { seed: string }) =>
-        context.pending.filter((pending) => pending !== seed),
+    settle: base.enqueueActions(({ context, event, enqueue }) => {
+      assertEvent(event, 'seed.settled');
+      if (!context.pending.includes(event.seed)) return;
+      const pending = context.pending.filter((seed) => seed !== event.seed);
+      enqueue.assign({ pending });
+      if (pending[0] === NAMES_SEED) enqueue.spawnChild('sync', { id: 'sync' });
     }),
-    // These timeouts span two sibling states, so `after` cannot express them.
-    limitJoin: raise({ type: 'join.timeout' }, { id: 'join', delay: 'joinTimeout' }),
+    stopSync: stopChild('sync'),
+    // This timeout spans two sibling states, so `after` cannot express it.
     limitLeave: raise({ type: 'leave.timeout' }, { id: 'leave', delay: 'leaveTimeout' }),
     openListener: spawnChild('listener', { id: 'listener' }),
     closeListener: stopChild('listener'),
@@ -202,7 +204,6 @@ export const clusterMachine = lifecycle.createMachine({
 
     starting: {
       entry: 'openListener',
-      exit: cancel('join'),
       initial: 'binding',
       on: { stop: 'stopping', ...peerEvents.on },
       states: {
@@ -220,16 +221,11 @@ export const clusterMachine = lifecycle.createMachine({
           },
         },
         joining: {
-          entry: ['spawnSeeds', 'limitJoin'],
-          always: { guard: 'areSeedsSettled', target: 'syncing' },
-          on: {
-            'seed.settled': { actions: { type: 'settle', params: ({ event }) => event } },
-            'join.timeout': '#cluster.running',
-          },
-        },
-        syncing: {
-          invoke: { src: 'sync' },
-          on: { 'sync.done': '#cluster.running', 'join.timeout': '#cluster.running' },
+          entry: 'spawnSeeds',
+          exit: 'stopSync',
+          always: { guard: 'areSeedsSettled', target: '#cluster.running' },
+          on: { 'seed.settled': { actions: 'settle' } },
+          after: { joinTimeout: '#cluster.running' },
         },
       },
     },

@@ -1,6 +1,6 @@
 /** The local node: carries out the effects of the lifecycle chart, from `start` to `stopped`. */
 import type { ClusterStartReason } from '../errors.ts';
-import type { LifecycleEvent } from '../machines/cluster.ts';
+import { type LifecycleEvent, NAMES_SEED } from '../machines/cluster.ts';
 import { hostProblem } from '../membership/host.ts';
 import { NodeId } from '../membership/node-id.ts';
 import { GUEST_PORT, guestName } from '../membership/node-name.ts';
@@ -125,7 +125,9 @@ export class ClusterNode implements Effects {
   }
 
   syncNames(report: (event: LifecycleEvent) => void): () => void {
-    return this.#boundCore().nameSync.wait(() => report({ type: 'sync.done' }));
+    return this.#boundCore().nameSync.wait(() =>
+      report({ type: 'seed.settled', seed: NAMES_SEED }),
+    );
   }
 
   drain(report: (event: LifecycleEvent) => void): () => void {

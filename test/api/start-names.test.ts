@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import type { InspectionEvent, StateValue } from 'xstate';
 import type { Simulation } from '../../src/testing/index.ts';
+import { leafOf } from '../machines/event-table.ts';
 import { addWorker, services, timeOf } from './services.ts';
 
 /** Starts the stopped node n3 again, with n1 as its only seed. */
@@ -79,6 +81,21 @@ describe('a start', () => {
   it('takes no time without peers', async () => {
     const { sim } = await withoutN3();
     expect(await timeOf(sim, restart(sim, {}))).toBe(0);
+  });
+
+  it.each([
+    ['seed.settled', ['n1'], ['binding', 'joining', 'running']],
+    ['listener.bound', [], ['binding', 'running']],
+  ])('ends with %s, after the states of earlier releases', async (last, names, states) => {
+    const { sim } = await withoutN3();
+    const seen = new Map<unknown, string>();
+    const inspect = (event: InspectionEvent) => {
+      if (event.type !== '@xstate.snapshot' || event.actorRef.sessionId !== event.rootId) return;
+      const state = 'value' in event.snapshot && leafOf(event.snapshot.value as StateValue);
+      if (!seen.has(state)) seen.set(state, event.event.type);
+    };
+    await sim.settle(restart(sim, { seeds: names.map((name) => sim.node(name).id), inspect }));
+    expect([[...seen.keys()], seen.get('running')]).toEqual([states, last]);
   });
 
   it('needs no promise to settle', async () => {

@@ -57,7 +57,6 @@ const RUNS: Record<string, readonly string[]> = {
   stopped: [],
   binding: ['listener'],
   joining: ['listener', 'seeds'],
-  syncing: ['listener', 'seeds', 'sync'],
   running: ['listener', 'seeds'],
   draining: ['drain', 'listener', 'seeds'],
   handingOver: ['handOver', 'listener', 'seeds'],
@@ -67,15 +66,16 @@ const RUNS: Record<string, readonly string[]> = {
 };
 
 function expected(test: ReturnType<typeof createTestCluster>): string[] {
-  const { options, peers } = test.context();
+  const { options, peers, pending } = test.context();
   const seeds = options.seeds.map(({ seed }) => `seed:${seed}`);
   const runs = (RUNS[test.state()] ?? []).flatMap((name) => (name === 'seeds' ? seeds : [name]));
+  if (test.state() === 'joining' && pending.join() === 'names') runs.push('sync');
   return [...runs, ...peers.map((peer) => `peer:${peer}`)].sort();
 }
 
 /** Invoked actors have random ids, so they are named by their effects. */
 function actual(test: ReturnType<typeof createTestCluster>): string[] {
-  const invoked = test.open.filter((name) => name !== 'listener' && !name.includes(' '));
+  const invoked = test.open.filter((name) => !/^listener$|^sync$| /.test(name));
   const own = test.children().filter((id) => !id.includes('cluster.'));
   return [...own, ...invoked].sort();
 }
@@ -135,12 +135,7 @@ describe('a cluster, after any events', () => {
         expect(test.state()).toBe('stopped');
         expect([test.open, test.children(), test.clock.pending]).toEqual([[], [], 0]);
 
-        test.send(
-          EVENTS['start/alone'],
-          EVENTS['listener.bound'],
-          EVENTS['sync.done'],
-          EVENTS['peer.known'],
-        );
+        test.send(EVENTS['start/alone'], EVENTS['listener.bound'], EVENTS['peer.known']);
         expect(test.state()).toBe('running');
         expect(test.children()).toEqual(['listener', 'peer:p1']);
         expect(test.errors).toEqual([]);

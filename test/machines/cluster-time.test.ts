@@ -6,7 +6,13 @@ const begin = (...names: readonly EventName[]) => {
   test.send(...names.map((name) => EVENTS[name]));
   return test;
 };
-const RUN = ['start', 'listener.bound', 'seed.settled', 'seed.settled/other', 'sync.done'] as const;
+const RUN = [
+  'start',
+  'listener.bound',
+  'seed.settled',
+  'seed.settled/other',
+  'seed.settled/names',
+] as const;
 
 describe('a cluster that starts', () => {
   it('binds, tries its seeds, and runs once it knows the names of its peers', () => {
@@ -16,9 +22,10 @@ describe('a cluster that starts', () => {
     expect(test.open).toEqual(['listener', 'round s1', 'round s2']);
     test.send(EVENTS['seed.settled'], EVENTS['seed.settled']);
     expect(test.state()).toBe('joining');
-    test.send(EVENTS['seed.settled/other']);
-    expect(test.open.at(-1)).toBe('sync');
-    test.send(EVENTS['sync.done']);
+    expect(test.open).not.toContain('sync');
+    test.send(EVENTS['seed.settled/other'], EVENTS['seed.settled/other']);
+    expect(test.open).toEqual(['listener', 'round s1', 'round s2', 'sync']);
+    test.send(EVENTS['seed.settled/names']);
     expect(test.state()).toBe('running');
     expect(test.clock.pending).toBe(0);
     expect(test.children()).toEqual(['listener', 'seed:s1', 'seed:s2']);
@@ -29,13 +36,13 @@ describe('a cluster that starts', () => {
     test.clock.advance(1_000);
     test.send(EVENTS['seed.settled'], EVENTS['seed.settled/other']);
     test.clock.advance(1_999);
-    expect(test.state()).toBe('syncing');
+    expect(test.state()).toBe('joining');
     test.clock.advance(1);
     expect([test.state(), test.open.includes('sync')]).toEqual(['running', false]);
   });
 
   it('waits for no seed when there is none, and leaves no timer', () => {
-    const test = begin('start/alone', 'listener.bound', 'sync.done');
+    const test = begin('start/alone', 'listener.bound');
     expect(test.state()).toBe('running');
     expect([test.children(), test.clock.pending]).toEqual([['listener'], 0]);
   });
@@ -128,8 +135,6 @@ describe('a cluster that stops', () => {
     const test = begin('start/alone', 'listener.bound', 'stop', 'goodbye.done', 'teardown.done');
     expect(test.journal).toEqual([
       '+listener',
-      '+sync',
-      '-sync',
       '+goodbye',
       '-goodbye',
       '-listener',
@@ -206,9 +211,13 @@ describe('a cluster that stops', () => {
     const test = begin(...RUN, 'peer.known', 'stop', 'goodbye.done', 'teardown.done');
     test.send({ type: 'start', options: optionsWith('s3') }, EVENTS['listener.bound']);
     expect(test.state()).toBe('joining');
-    expect(test.context()).toMatchObject({ pending: ['s3'], peers: [], failure: null });
+    expect(test.context()).toMatchObject({ pending: ['s3', 'names'], peers: [], failure: null });
     expect(test.children()).toEqual(['listener', 'seed:s3']);
-    test.send(EVENTS['peer.known'], { type: 'seed.settled', seed: 's3' }, EVENTS['sync.done']);
+    test.send(
+      EVENTS['peer.known'],
+      { type: 'seed.settled', seed: 's3' },
+      EVENTS['seed.settled/names'],
+    );
     expect(test.state()).toBe('running');
     expect(test.errors).toEqual([]);
   });

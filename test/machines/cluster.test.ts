@@ -5,13 +5,12 @@ import { clusterMachine } from '../../src/machines/cluster.ts';
 import { EVENTS, type EventName, isEventName } from './cluster-rig.ts';
 import { eventTable, leafOf } from './event-table.ts';
 
-const RUN = ['start/alone', 'listener.bound', 'sync.done'] as const;
+const RUN = ['start/alone', 'listener.bound'] as const;
 
 const GIVEN: Record<string, readonly EventName[]> = {
   stopped: [],
   binding: ['start'],
   joining: ['start', 'listener.bound', 'seed.settled/other'],
-  syncing: ['start/alone', 'listener.bound'],
   running: RUN,
   draining: [...RUN, 'drain'],
   handingOver: [...RUN, 'drain', 'drain.done'],
@@ -30,23 +29,23 @@ function reach(names: readonly EventName[]) {
 describe('the cluster chart as a function', () => {
   // A row with the same state in both places: the event causes an action, and the state stays.
   const moves = eventTable(`
-                        stopped  binding  joining  syncing  running   draining     handingOver  terminating  goodbye  closing
-    start               binding  .        .        .        .         .            .            .            .        .
-    start/alone         binding  .        .        .        .         .            .            .            .        .
-    drain               .        .        .        .        draining  .            .            .            .        .
-    stop                .        goodbye  goodbye  goodbye  goodbye   .            .            .            .        .
-    listener.bound      .        joining  .        .        .         .            .            .            .        .
-    listener.failed     .        stopped  .        .        .         .            .            .            .        .
-    seed.settled        .        .        syncing  .        .         .            .            .            .        .
-    seed.settled/other  .        .        joining  .        .         .            .            .            .        .
-    sync.done           .        .        .        running  .         .            .            .            .        .
-    peer.known          .        binding  joining  syncing  running   draining     handingOver  terminating  .        .
-    peer.forgotten      .        binding  joining  syncing  running   draining     handingOver  terminating  .        .
-    drain.done          .        .        .        .        .         handingOver  .            .            .        .
-    handOver.done       .        .        .        .        .         .            terminating  .            .        .
-    terminate.done      .        .        .        .        .         .            .            goodbye      .        .
-    goodbye.done        .        .        .        .        .         .            .            .            closing  .
-    teardown.done       .        .        .        .        .         .            .            .            .        stopped
+                        stopped  binding  joining  running   draining     handingOver  terminating  goodbye  closing
+    start               binding  .        .        .         .            .            .            .        .
+    start/alone         binding  .        .        .         .            .            .            .        .
+    drain               .        .        .        draining  .            .            .            .        .
+    stop                .        goodbye  goodbye  goodbye   .            .            .            .        .
+    listener.bound      .        joining  .        .         .            .            .            .        .
+    listener.failed     .        stopped  .        .         .            .            .            .        .
+    seed.settled        .        .        joining  .         .            .            .            .        .
+    seed.settled/other  .        .        joining  .         .            .            .            .        .
+    seed.settled/names  .        .        joining  .         .            .            .            .        .
+    peer.known          .        binding  joining  running   draining     handingOver  terminating  .        .
+    peer.forgotten      .        binding  joining  running   draining     handingOver  terminating  .        .
+    drain.done          .        .        .        .         handingOver  .            .            .        .
+    handOver.done       .        .        .        .         .            terminating  .            .        .
+    terminate.done      .        .        .        .         .            .            goodbye      .        .
+    goodbye.done        .        .        .        .         .            .            .            closing  .
+    teardown.done       .        .        .        .         .            .            .            .        stopped
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {
@@ -70,7 +69,7 @@ describe('the cluster chart as a function', () => {
     ]);
     expect(snapshot.context).toMatchObject({
       options: EVENTS.start.options,
-      pending: ['s1', 's2'],
+      pending: ['s1', 's2', 'names'],
       peers: [],
       failure: null,
     });
@@ -102,7 +101,7 @@ describe('the cluster chart as a function', () => {
         EVENTS['listener.bound'],
         EVENTS['seed.settled'],
         EVENTS['seed.settled/other'],
-        EVENTS['sync.done'],
+        EVENTS['seed.settled/names'],
         EVENTS.drain,
         EVENTS['drain.done'],
         EVENTS['handOver.done'],
@@ -123,7 +122,6 @@ describe('the cluster chart as a function', () => {
       'joining',
       'running',
       'stopped',
-      'syncing',
       'terminating',
     ]);
   });

@@ -52,7 +52,7 @@ function program(scene: AppScene, options?: { atMostOnce?: boolean; version?: nu
 
 type Calls = ReturnType<typeof program>;
 
-async function startBoth(input?: Parameters<typeof program>[1]) {
+async function startBoth(input: Parameters<typeof program>[1] = {}) {
   const site = sqliteSite();
   const [old, today] = await Promise.all([
     site.startApp(OLD, 'old', program, { config }),

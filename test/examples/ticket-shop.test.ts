@@ -107,7 +107,7 @@ test('`npm run shop` has a console with a blocked sample order, which a retry fr
   };
   const error = 'The provider answers /dispatch with 422';
   await expect.poll(order).toMatchObject({ state: 'cancelling', blocker: { error } });
-  const query = `machine=entity:shipments&key=${(await order())?.blocker?.key}`;
+  const query = `machine=entity:shipments&key=${Object((await order())?.blocker).key}`;
   const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
   expect((await fetch(`${ops}/api/retry?${query}`, post)).status).toBe(200);
   await expect.poll(order).toMatchObject({ state: 'refunded', blocker: null });

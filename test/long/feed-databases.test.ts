@@ -324,6 +324,8 @@ describePostgres('feeds on PostgreSQL', () => {
         limitMs: 60_000,
         isLocking: false,
         handle,
+        isSecret: () => false,
+        failed: () => {},
         troubled: (_, error) => codes.push(error),
       });
       lab.atEnd(() => consumer.stop());

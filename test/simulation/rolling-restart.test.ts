@@ -41,9 +41,9 @@ async function rollingRestart(seed: number) {
     network: { latencyMs: { min: 1, max: 1 + below(30) } },
     onStart: (node) => {
       const role = node.name.slice(0, -1);
-      node.cluster.onStatusChange((status) => {
-        if (status === 'running' && role !== 'gateway') return serve(node, role);
-      });
+      node.cluster.onStatusChange((status) =>
+        status === 'running' && role !== 'gateway' ? serve(node, role) : undefined,
+      );
     },
   });
   sim.start();

@@ -25,7 +25,7 @@ const paying = (pay: ReturnType<typeof step>, more = {}) =>
         invoke: {
           id: 'pay',
           src: 'pay',
-          input: ({ context }) => ({ to: context.iban }),
+          input: ({ context }: { context: { iban: string } }) => ({ to: context.iban }),
           onDone: 'paid',
           ...more,
         },
@@ -157,7 +157,11 @@ describe('of parallel regions', { tags: 'slow' }, () => {
     );
     const check = setup({ actors: { pull } }).createMachine({
       context: ({ input }) => ({ name: input }),
-      invoke: { id: 'pull', src: 'pull', input: ({ context }) => context.name },
+      invoke: {
+        id: 'pull',
+        src: 'pull',
+        input: ({ context }: { context: { name: string } }) => context.name,
+      },
     });
     const machine = setup({
       actors: { check: runEntity('checks', { cancel: null }) },

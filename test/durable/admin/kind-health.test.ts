@@ -276,6 +276,7 @@ test('the versions of a large kind are counted in the background, with pauses', 
   const store = {
     trouble: async () => none,
     feedLag: async () => [],
+    waiting: () => Promise.reject(new Error('the kind has no feed')),
     versions: async () => {
       pages.push(clock.now());
       await new Promise<void>((resolve) => clock.setTimeout(resolve, 100));
@@ -302,6 +303,7 @@ test('a count that had to wait for its store hides new problems for at most 30 s
   const store = {
     trouble: async () => found,
     feedLag: async () => [],
+    waiting: () => Promise.reject(new Error('the kind has no feed')),
     versions: async () => ({ older: 0, next: null }),
   };
   const count = new KindHealth({ name: 'orders', version: 1, feeds: [] }, store, clock);

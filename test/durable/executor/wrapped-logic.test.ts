@@ -17,6 +17,7 @@ import {
 } from 'xstate';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
+import { HaltWatch } from '../../../src/durable/executor/logic/halt-watch.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { Tracing } from '../../../src/durable/executor/tracing.ts';
@@ -38,6 +39,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const host: EffectHost = {
     id: 'things/a',
     isRestoring: false,
+    halts: new HaltWatch(),
     isInputStopped: false,
     releaseDeferred: () => {},
     transitions: null,

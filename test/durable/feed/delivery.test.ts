@@ -32,6 +32,8 @@ function deliver(keys: string, take: FeedTransaction['take'], own: Partial<Deliv
     isExclusive: () => false,
     conflicted: () => {},
     parked: () => {},
+    isSecret: () => false,
+    failed: () => {},
     report: () => {},
   };
   const steps = [...keys].map((key, id) => ({ key, id, note: null }));

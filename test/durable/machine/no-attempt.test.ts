@@ -16,7 +16,7 @@ function mailWith(send: AnyActorLogic, guard: unknown = hasNoAttempt('send')) {
       states: {
         sending: {
           invoke: { id: 'send', src: 'send', onDone: 'sent' },
-          on: { cancel: { guard, target: 'cancelled' } },
+          on: { cancel: { guard: guard as never, target: 'cancelled' } },
           meta: { defer: ['cancel'] },
         },
         sent: {},

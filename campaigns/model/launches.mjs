@@ -121,7 +121,8 @@ async function read(sim, { baskets, parcels }, { composed }, keys) {
   await forAll((key) => fix({ baskets, parcels }, key, composed));
   const letters = await sim.settle(parcels.deadLetters());
   await forAll((key) => parcels.resend({ key }));
-  await forAll((key) => baskets.retry(key));
+  // A retry that fails leaves its basket halted, which the rules report.
+  await forAll((key) => baskets.retry(key).catch(() => {}));
   await sim.advance(20_000);
   await forAll(async (key) => {
     const [basket, parcel] = [await baskets.get(key).snapshot(), await parcels.get(key).snapshot()];

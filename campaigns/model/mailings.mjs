@@ -3,11 +3,12 @@
 import { providerOf } from './provider.mjs';
 
 const MAILS = 12;
+const SLOW_MAILS = 3;
 /** A deferred `cancel` fails after this time, with an error that says that it is stored. */
 const PATIENCE_MS = 300;
 
 function plan({ pick, createdAt, anyTime, atFaults }) {
-  return Array.from({ length: MAILS }, (_, index) => {
+  const cancelled = Array.from({ length: MAILS }, (_, index) => {
     const key = `l${index}`;
     const at = pick([createdAt + 50, createdAt + 1_000, anyTime(), pick(atFaults())]);
     const input = { subject: key, ms: pick([400, 1_500]) };
@@ -16,6 +17,12 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
       ...pick([[{ key, at, how: 'cancel' }], [{ key, at, how: 'cancel' }], []]),
     ];
   }).flat();
+  // These are running when a process fails, and outlast the hand-over of a deploy.
+  const slow = Array.from({ length: SLOW_MAILS }, (_, index) => {
+    const key = `s${index}`;
+    return { key, at: atFaults()[0] - 300, how: 'create', input: { subject: key, ms: 6_000 } };
+  });
+  return [...cancelled, ...slow];
 }
 
 function kinds({ xstate: { setup }, defineKind, step, hasNoAttempt }, clock, diary) {

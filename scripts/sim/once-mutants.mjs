@@ -11,7 +11,7 @@ const REFUSED = 'src/durable/entity/refused-creations.ts';
 const MUTANTS = [
   {
     name: 'a crash repeats an atMostOnce step',
-    seed: 1,
+    seed: 3,
     edits: [
       edit(
         STEP,
@@ -22,7 +22,7 @@ const MUTANTS = [
   },
   {
     name: 'a deploy repeats an atMostOnce step',
-    seed: 1,
+    seed: 8,
     edits: [
       edit(
         STEP,
@@ -56,7 +56,7 @@ const MUTANTS = [
   },
   {
     name: 'resolving one step repeats the other',
-    seed: 1,
+    seed: 2,
     edits: [edit('src/durable/entity/intervening.ts', 'unknown.length === 0', 'true')],
   },
   {
@@ -108,7 +108,7 @@ const MUTANTS = [
   {
     name: 'a refusal that nobody awaits cannot be resent',
     seed: 1,
-    edits: [edit(REFUSED, ' || hasReceipt(id)', '')],
+    edits: [edit(REFUSED, ' || once === null', '')],
   },
   {
     name: 'an invalid delay fires at once',
@@ -120,7 +120,7 @@ const MUTANTS = [
   },
   {
     name: 'check passes an old shape in the input of a step',
-    test: { file: 'test/durable/versions/shapes.test.ts', title: 'that leaves an old shape' },
+    test: { file: 'test/durable/versions/old-shapes.test.ts', title: 'that leaves an old shape' },
     edits: [
       edit(
         'src/durable/executor/migration/reconcile-work.ts',

@@ -13,7 +13,7 @@ import type { InboxRow } from '../store/entity-store.ts';
 import { BatchParts } from './batch-parts.ts';
 import { Dispatcher, type Start } from './dispatcher.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
-import { fromCall, fromRow, type RowContent, requestIdOf } from './incoming.ts';
+import { fromCall, fromRow, type RowContent } from './incoming.ts';
 import { answered, DONE, failed, type Outcome } from './outcome.ts';
 import { type Entry, type EventRequest, type Queue, queueOf } from './queue.ts';
 import { refusalOfReturned, returnUnawaited } from './refused-creations.ts';
@@ -41,7 +41,6 @@ export class Batch implements Settlement {
    * write, but here too many are waiting already (see `refusals.ts`).
    */
   readonly #storesRefusals: boolean;
-  readonly #record: StoredEntity;
 
   constructor(
     assignment: EntityAssignment,
@@ -53,7 +52,6 @@ export class Batch implements Settlement {
     this.entity = record.id;
     this.kind = assignment.kind;
     this.host = host;
-    this.#record = record;
     this.dispatcher = new Dispatcher(assignment, host, record, this.parts, execution, start);
     this.#storesRefusals = host.refusals.needWrite(record.id);
   }
@@ -111,10 +109,7 @@ export class Batch implements Settlement {
     }
     const { incoming, back, creation, storedAt } = content;
     const received = { row, event: incoming.event, back, creation };
-    const hasReceipt = (id: string) => Boolean(this.#record.answerTo(id));
-    const decided =
-      refusal ??
-      (creation && refusalOfReturned(this, creation, requestIdOf(entry.request), hasReceipt));
+    const decided = refusal ?? (creation && refusalOfReturned(creation, row.once));
     if (decided) return refuseRow(this, received, decided);
     const decision = withReceivedAt(storedAt, () => this.dispatcher.decide(incoming));
     if ('work' in decision && decision.work) {

@@ -23,7 +23,6 @@ import { checkEvent, passSchema } from './event-checks.ts';
 import type { Expectation } from './expectation.ts';
 import type { EntityKind } from './kind.ts';
 import { type Entry, type EventRequest, queueOf, type Request } from './queue.ts';
-import type { Creation } from './refused-creations.ts';
 
 export interface Incoming {
   readonly entry: Entry;
@@ -85,6 +84,12 @@ export interface Incoming {
    * @throws InvalidEventError
    */
   open(execution: Execution): EventObject;
+}
+
+/** A row that asks for a child entity. `event` is the decoded request. */
+export interface Creation {
+  readonly message: EventMessage;
+  readonly event: unknown;
 }
 
 /**

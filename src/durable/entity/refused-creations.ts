@@ -5,8 +5,8 @@
  *
  * 1. The child's kind refuses the creation, and attaches it to the reply. It stores no dead letter.
  * 2. A parent that no longer waits returns the attached creation, which carries its refusal.
- * 3. The child's kind makes the returned row a dead letter without running it, and stores a
- *    receipt. The receipt shows that a later copy comes from `resend`, and has to run.
+ * 3. The child's kind makes the returned row a dead letter without running it. That row has an id
+ *    in `once`, which a dead letter does not keep. So the copy that `resend` inserts does run.
  */
 import { isEntityErrorReason } from '../../errors/durable.ts';
 import { NotDurableError } from '../../errors/machines.ts';
@@ -14,22 +14,11 @@ import { textOf } from '../../errors/short-text.ts';
 import type { Reply } from '../executor/asks.ts';
 import type { Refusal } from '../executor/execution.ts';
 import { runModeOf } from '../record/child-message.ts';
-import {
-  answerTo,
-  type EventMessage,
-  type Outgoing,
-  type RefusedCreation,
-  writeMessage,
-} from '../record/message.ts';
+import { answerTo, type Outgoing, type RefusedCreation, writeMessage } from '../record/message.ts';
 import { returnedCreationId } from '../record/request-id.ts';
 import type { EntityHost } from './entity-host.ts';
+import type { Creation } from './incoming.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
-
-/** A row that asks for a child entity. `event` is the decoded request. */
-export interface Creation {
-  readonly message: EventMessage;
-  readonly event: unknown;
-}
 
 /**
  * Step 1: the reply that takes the place of a dead letter. Null if the row must become one, because
@@ -77,14 +66,8 @@ export function returnUnawaited(
 }
 
 /** Step 3: the refusal that a returned creation carries. Null for any other row. */
-export function refusalOfReturned(
-  { parts, host }: Settlement,
-  { message: { refusal } }: Creation,
-  id: string | null,
-  hasReceipt: (id: string) => boolean,
-): Refusal | null {
-  if (refusal === undefined || id === null || hasReceipt(id)) return null;
-  parts.addReceipt(id, null, host.form.nothing);
-  const [reason, error] = refusal;
+export function refusalOfReturned({ message }: Creation, once: string | null): Refusal | null {
+  if (message.refusal === undefined || once === null) return null;
+  const [reason, error] = message.refusal;
   return { reason: isEntityErrorReason(reason) ? reason : 'threw', cause: new Error(error) };
 }

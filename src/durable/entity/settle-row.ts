@@ -9,8 +9,8 @@ import { answerTo, readMessage } from '../record/message.ts';
 import { forwardedId } from '../record/request-id.ts';
 import type { InboxRow } from '../store/entity-store.ts';
 import type { Decision } from './dispatcher.ts';
-import { type Incoming, requestIdOf } from './incoming.ts';
-import { type Creation, refusalForParent } from './refused-creations.ts';
+import { type Creation, type Incoming, requestIdOf } from './incoming.ts';
+import { refusalForParent } from './refused-creations.ts';
 import { replyOfRefusal, type Settlement } from './settlement.ts';
 
 export interface ReceivedRow {

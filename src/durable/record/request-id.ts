@@ -32,7 +32,7 @@ export function onceId(idempotencyKey: string): string {
   return `=${idempotencyKey}`;
 }
 
-/** The id of a refused creation that its parent returns. The `#` makes its receipt last. */
+/** The id of a refused creation that its parent returns. It is no caller's idempotency key. */
 export function returnedCreationId(life: string, id: string): string {
   return `${forwardedId({ life, id })}#returned`;
 }

@@ -13,7 +13,10 @@ const waiting = (state: object) => ({
   states: { draft: { on: { plan: 'planned' } }, planned: state, sent: {} },
 });
 const after = waiting({ after: { due: 'sent' } });
-const raised = waiting({ entry: raise({ type: 'send' }, { delay: 'due' }), on: { send: 'sent' } });
+const raised = waiting({
+  entry: raise({ type: 'send' }, { delay: 'due' as never }),
+  on: { send: 'sent' },
+});
 const invoke = { id: 'n', src: 'notify' };
 
 describe('a transition fails, and names the delay', { tags: 'slow' }, () => {

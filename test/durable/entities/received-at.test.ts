@@ -1,9 +1,9 @@
 /** `receivedAt()`: the time at which an event was stored, however late it runs. */
 import { describe, expect, test } from 'vitest';
-import { assign, createMachine } from 'xstate';
+import { assign } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
 import { now, receivedAt } from '../../../src/machine.ts';
-import { KindSite } from './kind-site.ts';
+import { KindSite, machineWith } from './kind-site.ts';
 
 const note = assign({
   ages: ({ context }) => [...context.ages, Math.round((now() - receivedAt()) / 60_000)],
@@ -11,14 +11,17 @@ const note = assign({
 const bids = defineKind({
   name: 'bids',
   maxDeferred: 200,
-  machine: createMachine({
-    context: { ages: [] },
-    initial: 'open',
-    states: {
-      open: { on: { bid: { actions: note }, pause: 'paused' } },
-      paused: { meta: { defer: ['bid'] }, on: { resume: { target: 'open', actions: note } } },
+  machine: machineWith(
+    {},
+    {
+      context: { ages: [] },
+      initial: 'open',
+      states: {
+        open: { on: { bid: { actions: note }, pause: 'paused' } },
+        paused: { meta: { defer: ['bid'] }, on: { resume: { target: 'open', actions: note } } },
+      },
     },
-  }),
+  ),
 });
 
 async function started() {

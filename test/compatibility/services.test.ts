@@ -69,6 +69,4 @@ function testServices(release: Build): void {
   });
 }
 
-describeReleases('starts and stops beside nodes of release', testServices, {
-  full: ['66eb89d5', '1e0283a1', '121bcbef'],
-});
+describeReleases('starts and stops beside nodes of release', testServices);

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { fork, spawn } from '../../campaigns/support/child-process.mjs';
+import { setup as pack } from '../package/pack.ts';
 import { packedTarball } from '../package/packed.ts';
 import { buildContainer, type Container } from '../support/container.ts';
 import { type Host, Lab } from '../support/network-lab.ts';
@@ -53,9 +54,10 @@ class Customers {
 describeNetworks('a service in Kubernetes', () => {
   let container: Container;
   let server: PostgresServer;
+  // No other test of this project needs the tarball, so its global setup does not pack one.
+  beforeAll(() => pack());
   beforeAll(async () => {
-    const tarball = packedTarball();
-    container = buildContainer(EXAMPLE, [tarball.path]);
+    container = buildContainer(EXAMPLE, [packedTarball().path]);
     server = await PostgresServer.start();
   }, 300_000);
   afterAll(async () => {

@@ -13,5 +13,8 @@ export function setup(): (() => void) | undefined {
   const args = ['pack', '--silent', '--ignore-scripts', '--pack-destination', folder];
   execFileSync('npm', args, { cwd: ROOT });
   process.env.CHARTMESH_TARBALL = join(folder, readdirSync(folder)[0] ?? '');
-  return () => rmSync(folder, { recursive: true, force: true });
+  return () => {
+    delete process.env.CHARTMESH_TARBALL;
+    rmSync(folder, { recursive: true, force: true });
+  };
 }

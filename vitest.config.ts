@@ -43,6 +43,9 @@ const TARBALL = 'test/package/pack.ts';
  */
 const env = { NODE_EXTRA_CA_CERTS: '', SSL_CERT_FILE: '/dev/null' };
 
+/** The gate names a file for each run, and prints its summary from these reports. */
+const report = process.env.CHARTMESH_REPORT;
+
 export default defineConfig({
   test: {
     environment: 'node',
@@ -66,10 +69,7 @@ export default defineConfig({
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000 } },
-    // The gate reads its closing line from the report; somebody at a terminal has no use for it.
-    reporters: process.env.CI
-      ? ['default', ['json', { outputFile: process.env.CHARTMESH_REPORT ?? '.tmp/tests.json' }]]
-      : ['default'],
+    reporters: report ? ['default', ['json', { outputFile: report }]] : ['default'],
     coverage: {
       provider: 'v8',
       include: ['src/**/*.ts'],
@@ -115,7 +115,7 @@ export default defineConfig({
         test: {
           name: 'gate-quiet',
           include: quiet,
-          globalSetup: [CHILDREN, TARBALL],
+          globalSetup: CHILDREN,
           env,
           fileParallelism: false,
           sequence: { groupOrder: 1 },

@@ -77,5 +77,6 @@ function printCount() {
   // A file with a load error has no tests, and an error outside of all tests fails none.
   const broken = reports.filter(({ success, numFailedTests }) => !success && numFailedTests === 0);
   const failed = count('failed') + broken.length;
+  if (count('full') > 0) console.log(`tests with the tag full that did not run: ${count('full')}`);
   console.log(`${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`);
 }

@@ -17,7 +17,7 @@ export async function measureTests(files, env = {}) {
   const figuresFile = join(folder, 'figures');
   const resultsFile = join(folder, 'results.json');
   writeFileSync(figuresFile, '');
-  // In CI, the report file of vitest.config.ts overrides `--outputFile`.
+  // The report file of vitest.config.ts overrides `--outputFile`.
   const outputs = { CHARTMESH_FIGURES: figuresFile, CHARTMESH_REPORT: resultsFile };
   try {
     const tests = spawn(

@@ -60,7 +60,7 @@ async function start(args: readonly string[], text: string) {
   const mark = `CHARTMESH_MARK=${randomUUID()}`;
   const [name = '', value] = mark.split('=');
   // The outer run writes a report, which the inner run must not overwrite.
-  const { CI: _, ...env } = process.env;
+  const { CHARTMESH_REPORT: _, ...env } = process.env;
   const program = new Program(args, { cwd: ROOT, env: { ...env, ...TEST_RUN_ENV, [name]: value } });
   onTestFinished(() => {
     for (const { pid } of marked(mark)) process.kill(pid, 'SIGKILL');

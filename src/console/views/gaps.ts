@@ -1,6 +1,9 @@
 /** Says what a view cannot know, so that an empty list is never taken for an answer. */
+
+import { atMost } from '../../durable/support/timers.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
 import { titleOf } from '../problems/sentences.ts';
+import { type Call, totalOf } from './call.ts';
 import type { Scene } from './world.ts';
 
 /** A silent node may run actors, and serve kinds, that no other node has. */
@@ -14,6 +17,18 @@ export function uncountedKinds({ counts }: Scene): readonly string[] {
   return counts.machines.flatMap(({ machine, total }) =>
     total === null ? `the store of ${titleOf(machine)} has not answered` : [],
   );
+}
+
+/** A read of a store that is known to be slow may hold up a poll for this long. */
+const SLOW_READ_MS = 3_000;
+
+/** Rejects early while the kind's store is slow, so that the view says so instead of hanging. */
+export async function unlessSlow<T>(call: Call, machine: string, read: Promise<T>): Promise<T> {
+  if (totalOf(call, machine)?.countedAt === undefined) return read;
+  const slow = new Error(`the store of ${titleOf(machine)} does not answer in time`);
+  await atMost(call.world.clock, SLOW_READ_MS, read);
+  // A read that has settled wins the race.
+  return Promise.race([read, Promise.reject(slow)]);
 }
 
 /** For a view that is built from the counts of all kinds. */

@@ -5,7 +5,7 @@ import { withoutQuoted } from '../../inventory/redaction.ts';
 import type { Handle } from '../../operations/handles.ts';
 import type { Letter, LettersView } from '../protocol/views.ts';
 import { type Call, kindIn, PATIENTLY, senderIn } from './call.ts';
-import { gapsIn } from './gaps.ts';
+import { gapsIn, unlessSlow } from './gaps.ts';
 import { secretsOf } from './quoted.ts';
 
 const LISTED = 25;
@@ -21,7 +21,11 @@ export async function deadLetters(call: Call): Promise<LettersView> {
   if (machine === undefined) return { kinds, machine: null, letters: [], next: null, failures };
   const ofKind = { ...call, place: { machine } };
   const { handle } = await kindIn(ofKind);
-  const letters = await lettersOf(ofKind, handle, { after, limit: LISTED });
+  const letters = await unlessSlow(
+    call,
+    machine,
+    lettersOf(ofKind, handle, { after, limit: LISTED }),
+  );
   return { kinds, machine, letters, next: letters[LISTED - 1]?.id ?? null, failures };
 }
 

@@ -7,7 +7,7 @@ import type { FoundView, MachineTotal } from '../problems/source.ts';
 import { kindOf } from '../protocol/place.ts';
 import type { SearchView } from '../protocol/views.ts';
 import { type Call, chartOf, PATIENTLY, totalOf } from './call.ts';
-import { silentNodes, uncountedKinds } from './gaps.ts';
+import { silentNodes, uncountedKinds, unlessSlow } from './gaps.ts';
 import { listRows, rowOf, withBlockers } from './rows.ts';
 
 type Groups = SearchView['groups'];
@@ -18,9 +18,13 @@ export async function search(call: Call): Promise<SearchView> {
   const text = call.place.q?.trim() ?? '';
   if (text === '') return { groups: [], failures: [] };
   const searches = call.scene.counts.machines.flatMap((total) =>
-    (total.fields ?? []).map((field) => byField(call, total, field, text)),
+    (total.fields ?? []).map((field) =>
+      unlessSlow(call, total.machine, byField(call, total, field, text)),
+    ),
   );
-  const prefixed = call.scene.counts.machines.map((total) => byPrefix(call, total, text));
+  const prefixed = call.scene.counts.machines.map((total) =>
+    unlessSlow(call, total.machine, byPrefix(call, total, text)),
+  );
   const results = await Promise.allSettled([byKey(call, text), ...searches, ...prefixed]);
   const failures = results.flatMap((each) =>
     each.status === 'rejected' ? failureOf(each.reason, call.world.hide).error.message : [],

@@ -1,0 +1,116 @@
+/** What `EntityTable.inspect` names as the holder of an entity that has work. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type AnyStateMachine, createMachine, setup } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { step } from '../../../src/machine.ts';
+import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { LocalNode } from '../../support/local-node.ts';
+
+const endless = (options = {}) =>
+  setup({
+    actors: { work: step(() => new Promise(() => {}), { timeoutMs: 600_000, ...options }) },
+  }).createMachine({
+    initial: 'open',
+    states: {
+      open: { on: { go: 'working' }, after: { 60000: 'working' } },
+      working: { invoke: { id: 'work', src: 'work' } },
+    },
+  });
+
+async function serve(machine: AnyStateMachine, options = {}) {
+  const kind = defineKind({ name: 'jobs', machine, idleMs: 1_000, ...options });
+  const sim = createSimulation({
+    seed: 1,
+    nodes: 1,
+    onLife: ({ cluster }) => void entities(cluster, kind),
+  });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(3_000);
+  const cluster = () => sim.node('n1').cluster;
+  const jobs = entities<typeof kind>(cluster(), { name: 'jobs' });
+  const holderOf = async (key: string) => {
+    const shown = new InventoryReader(cluster()).show({ machine: 'entity:jobs', key });
+    return (await sim.settle(shown))?.holder;
+  };
+  const create = (count: number) =>
+    sim.settle(Promise.all(Array.from({ length: count }, (_, n) => jobs.create(`j-${n}`))));
+  return { sim, jobs, cluster, holderOf, create };
+}
+
+test('nothing holds an entity that runs or sleeps, and a permit one that is queued', async () => {
+  const { sim, jobs, holderOf, create } = await serve(endless({ concurrency: 1 }));
+  await create(3);
+  for (const key of ['j-0', 'j-1']) await sim.settle(jobs.get(key).ask({ type: 'go' }));
+  await sim.advance(5_000);
+  expect([await holderOf('j-0'), await holderOf('j-1'), await holderOf('j-2')]).toEqual([
+    undefined,
+    { type: 'permit', steps: [{ step: 'work', limit: null }] },
+    undefined,
+  ]);
+});
+
+test('maxAwake holds a due entity while the slots are taken', async () => {
+  const { sim, jobs, holderOf, create } = await serve(endless(), { maxAwake: 1 });
+  await create(2);
+  await sim.settle(jobs.get('j-0').ask({ type: 'go' }));
+  await sim.advance(70_000);
+  expect(await holderOf('j-1')).toEqual({ type: 'max_awake' });
+});
+
+test('a shard that moves holds the step that may not start', async () => {
+  const { sim, jobs, cluster, holderOf, create } = await serve(endless(), { handOverMs: 600_000 });
+  await create(2);
+  await sim.settle(jobs.get('j-0').ask({ type: 'go' }));
+  void entities(cluster(), { name: 'jobs' }).stop();
+  await sim.advance(70_000);
+  expect(await holderOf('j-1')).toEqual({ type: 'ownership' });
+  // A stop would wait for the endless step.
+  sim.kill('n1');
+});
+
+test('of many due entities, the later ones wait for the load window', {
+  tags: 'slow',
+}, async () => {
+  const machine = createMachine({
+    initial: 'open',
+    states: { open: { after: { 60000: 'late' } }, late: {} },
+  });
+  const { sim, holderOf, create } = await serve(machine);
+  await create(400);
+  await sim.advance(55_000);
+  sim.store.degrade({ latencyMs: { min: 200, max: 200 } });
+  await sim.advance(5_500);
+  expect(await holderOf('j-399')).toEqual({ type: 'load_window' });
+});
+
+test('a full wake-up queue holds the entities behind it', { tags: 'full' }, async () => {
+  const { sim, holderOf, create } = await serve(endless(), { maxAwake: 1 });
+  await create(1_050);
+  await sim.advance(300_000);
+  expect(await holderOf('j-1049')).toEqual({ type: 'wake_queue' });
+});
+
+test('a write that fails holds the entity in a backoff, with the error', {
+  tags: 'slow',
+}, async () => {
+  let isBroken = false;
+  const store = memoryStore({
+    fate: (statement) => (isBroken && statement === 'write' ? { lost: 'refused' } : null),
+  });
+  const { cluster } = await LocalNode.start({ nodeName: 'one' });
+  const job = await entities(
+    cluster,
+    defineKind({ name: 'jobs', machine: createMachine({ on: { go: {} } }) }),
+    { store },
+  ).create('j-0');
+  isBroken = true;
+  await job.post({ type: 'go' });
+  const reader = new InventoryReader(cluster);
+  await expect
+    .poll(async () => (await reader.show({ machine: 'entity:jobs', key: 'j-0' }))?.holder)
+    .toEqual({ type: 'backoff', error: expect.stringContaining('memory') });
+  isBroken = false;
+  await cluster.stop();
+});

@@ -9,7 +9,7 @@ import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import { isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { HaltingStep } from '../executor/logic/halt-watch.ts';
-import { withHaltedCall } from '../record/halted-calls.ts';
+import { callsAfterHalt } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { commandNotes, haltNote } from './note-taking.ts';
@@ -26,6 +26,8 @@ export interface HaltCause {
   readonly cause: unknown;
   /** Set if the cause is the error of an `atMostOnce` step. */
   readonly step?: HaltingStep | null | undefined;
+  /** True if the halt has stopped a `retry` that may repeat `atMostOnce` steps. */
+  readonly wasRepeating: boolean;
 }
 
 export class Halting {
@@ -48,7 +50,7 @@ export class Halting {
    */
   async mark(): Promise<Result<'halting'>> {
     const { record, queue, host, assignment } = this.#parts;
-    const { reason: status, cause, step } = this.cause ?? unreachable();
+    const { reason: status, cause, step, wasRepeating } = this.cause ?? unreachable();
     // Build the error message to store. For the status `halted`, include the messages of the
     // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
@@ -61,9 +63,8 @@ export class Halting {
     const command = queue.isRetrying && status === 'halted' ? queue.firstCall : undefined;
     const retried = command ? commandNotes(command, host) : [];
     const known = record.readableEnvelope?.haltedCalls;
-    const haltedCalls = step
-      ? withHaltedCall(known, { path: step.path, error: step.hadNoEffect ? null : halted })
-      : known;
+    const call = step ? { path: step.path, error: step.hadNoEffect ? null : halted } : null;
+    const haltedCalls = callsAfterHalt(known, call, wasRepeating);
     const hasNews =
       haltedCalls !== known || (retried.length > 0 && assignment.kind.keepHistoryMs !== null);
     // Never change the status from `halted` to `unreadable`. An unreadable entity continues by

@@ -166,6 +166,11 @@ export class Entry {
   resetIn: Execution | null = null;
   /** For a `retry` command: true once a write has stored its note for the history. */
   isNoted = false;
+  /**
+   * For a `retry` command: whether it may repeat `atMostOnce` steps. A command that was sent again
+   * may not, because its first copy may have repeated them already.
+   */
+  repeatsSteps: boolean;
   isNotified = false;
 
   constructor(request: Request, caller: Caller | null, order: number) {
@@ -173,13 +178,16 @@ export class Entry {
     this.caller = caller;
     this.isRepeated = caller?.isRepeated ?? false;
     this.order = order;
+    this.repeatsSteps = mayRepeatSteps(request) && !this.isRepeated;
   }
 
   settle(outcome: Outcome): void {
     const { caller, delivered } = this;
     this.caller = null;
-    if (delivered === 'no' || outcome.type === 'answer') caller?.settle(outcome);
-    else if (outcome.type === 'moved') caller?.settle({ type: 'moved', mayHaveRun: true });
+    // The entity's next owner must know that this `retry` may have repeated a step.
+    const mayHaveRun = delivered !== 'no' || (this.hasBegun && mayRepeatSteps(this.request));
+    if (outcome.type === 'moved' && mayHaveRun) caller?.settle({ type: 'moved', mayHaveRun });
+    else if (delivered === 'no' || outcome.type !== 'failed') caller?.settle(outcome);
     else caller?.settle(outcome.delivered === 'no' ? { ...outcome, delivered } : outcome);
   }
 }
@@ -257,14 +265,14 @@ export class Queue {
     return first?.hasBegun ? repairOf(first) : undefined;
   }
 
-  /**
-   * Whether the `retry` command in progress may repeat `atMostOnce` steps. A command that was sent
-   * again may not, because its first copy may have repeated them already.
-   */
+  /** Whether the `retry` command in progress may repeat `atMostOnce` steps. */
   get repeatsSteps(): boolean {
-    const first = this.firstCall;
-    if (!first?.hasBegun || first.isRepeated) return false;
-    return first.request.type === 'retry' && first.request.repeats === true;
+    return this.isRetrying && this.firstCall?.repeatsSteps === true;
+  }
+
+  /** Called at a halt. The senders of the queued commands cannot have seen its error. */
+  forbidRepeats(): void {
+    for (const entry of this.#entries) entry.repeatsSteps = false;
   }
 
   add(request: Request, caller: Caller | null): void {
@@ -466,6 +474,10 @@ export class Queue {
       entry.isNotified = true;
     }
   }
+}
+
+function mayRepeatSteps(request: Request): boolean {
+  return request.type === 'retry' && request.repeats === true;
 }
 
 export function repairOf({ request }: Entry): Repair | undefined {

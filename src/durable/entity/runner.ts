@@ -434,7 +434,9 @@ export class Runner {
 
   /** Discards the machine, and notes why the entity must halt. */
   requestHalt(reason: HaltCause['reason'], cause: unknown): 'mustHalt' {
-    this.#halting.cause = { reason, cause, step: this.#execution?.haltingStep };
+    const wasRepeating = this.#queue.repeatsSteps;
+    this.#halting.cause = { reason, cause, step: this.#execution?.haltingStep, wasRepeating };
+    if (reason === 'halted') this.#queue.forbidRepeats();
     this.#discardBatch();
     return 'mustHalt';
   }

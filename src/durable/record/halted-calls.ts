@@ -14,10 +14,21 @@ export interface HaltedCall {
   readonly error: string | null;
 }
 
-/** Adds a call. An earlier entry stays, because it has the original error. */
-export function withHaltedCall(
-  calls: readonly HaltedCall[] = [],
-  added: HaltedCall,
-): readonly HaltedCall[] {
-  return calls.some(({ path }) => path === added.path) ? calls : [...calls, added];
+/**
+ * The list after a halt; `known` itself if nothing changes. `added` is the step whose error is the
+ * cause. If it has an entry already, that stays, because it has the original error.
+ *
+ * Operators see only the latest cause. So a step of an earlier halt stays repeatable only if a
+ * `retry` has just ordered its repetition (`wasRepeating`).
+ */
+export function callsAfterHalt(
+  known: readonly HaltedCall[] | undefined,
+  added: HaltedCall | null,
+  wasRepeating: boolean,
+): readonly HaltedCall[] | undefined {
+  const calls = known ?? [];
+  const isAdded = ({ path }: HaltedCall) => path === added?.path;
+  const kept = calls.filter((call) => wasRepeating || call.error === null || isAdded(call));
+  if (added && !kept.some(isAdded)) return [...kept, added];
+  return kept.length === calls.length ? known : kept;
 }

@@ -152,6 +152,27 @@ describe('in a halted entity', () => {
     expect(await outcome()).toEqual([2, 'done']);
   });
 
+  test('two retries for one halt repeat the call only once', async () => {
+    const site = await startJobs(fails({}), { atMostOnce, halts: true });
+    await site.create('a');
+    await site.sim.advance(100);
+    site.sim.store.degrade({ latencyMs: { min: 5, max: 5 } });
+    await site.sim.settle(Promise.allSettled([site.jobs().retry('a'), site.jobs().retry('a')]));
+    await site.sim.advance(100);
+    expect(site.attempts).toHaveLength(2);
+    expect((await site.stateOf('a'))?.halted).toMatch(NOT_REPEATED);
+  });
+
+  test('a retry that was sent before the halt does not repeat the call', async () => {
+    const site = await startJobs(forever, { atMostOnce, halts: true });
+    await site.create('a');
+    const retries = [site.jobs().retry('a', { restart: true }), site.jobs().retry('a')];
+    await site.sim.settle(Promise.allSettled(retries));
+    await site.sim.advance(1_000);
+    expect(site.attempts).toHaveLength(1);
+    expect(await site.stateOf('a')).toHaveProperty('halted');
+  });
+
   test('a retry that is sent again after a crash repeats the call only once', slow, async () => {
     const site = await startJobs(
       ({ attempt, node }) => {
@@ -199,7 +220,7 @@ describe('with parallel steps', slow, () => {
     });
     const site = await KindSite.start([kind]);
     await site.create(kind, 'p');
-    const retry = () => site.run(site.of(kind).retry('p'));
+    const retry = (options?: object) => site.run(site.of(kind).retry('p', options));
     return { calls, retry, state: () => site.snapshot(kind, 'p') };
   }
 
@@ -215,6 +236,17 @@ describe('with parallel steps', slow, () => {
     await retry();
     expect(calls).toEqual(['hanging', 'failing']);
     expect((await state()).halted).toMatch(INTERRUPTED);
+    await retry();
+    expect((await state()).value).toEqual({ hanging: 'posted', failing: 'posted' });
+  });
+
+  test('a retry repeats no step whose halt a bulk retry has replaced by another', async () => {
+    const { calls, retry, state } = await posting(false);
+    await retry({ [IN_BULK]: true });
+    expect((await state()).halted).toMatch(/#1 was interrupted/);
+    await retry();
+    expect(calls).toEqual(['hanging', 'failing']);
+    expect((await state()).halted).toMatch(/#2 was interrupted/);
     await retry();
     expect((await state()).value).toEqual({ hanging: 'posted', failing: 'posted' });
   });

@@ -46,3 +46,14 @@ test('a request in the in-flight write does not expire, and may have run if its 
     patient: { type: 'moved' },
   });
 });
+
+test('a retry that has begun may have repeated a step if its entity moves', () => {
+  const queue = new Queue();
+  const outcomes: Outcome[] = [];
+  const settle = (outcome: Outcome) => void outcomes.push(outcome);
+  const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
+  for (const id of ['begun', 'waiting']) queue.add({ type: 'retry', id, repeats: true }, caller);
+  Object.assign(queue.firstCall ?? {}, { hasBegun: true });
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
+});

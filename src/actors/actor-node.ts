@@ -218,6 +218,11 @@ export class ActorNode
     if (inbound?.association.uid === peerUid) inbound.gone();
   }
 
+  turnedAway({ outbox, peerId, peerUid }: Session): void {
+    // A guest dials for a message, and sends it at once. Without this, its ask would be in doubt.
+    new Association(peerId, peerUid, outbox, this, true).sendToService(['stopping', 0]);
+  }
+
   whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void {
     const association = this.#associations.get(peer);
     // An older release fails this ask. Its failure also follows its names, and so serves as well.

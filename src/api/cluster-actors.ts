@@ -274,7 +274,7 @@ export class ClusterActors extends ActorsOwner {
   /**
    * Emits the actor that holds a name of scope 'cluster', or undefined, on subscription and at each
    * change. Use it to wait for a service that starts later. Changes are emitted at the end of the
-   * tick. Emits undefined while this node is not running, and never completes.
+   * tick. Emits undefined once this node has stopped, and never completes.
    *
    * @example
    * ```ts

@@ -68,6 +68,9 @@ export class LocalCluster {
   /**
    * The actor of the lifecycle chart. Its children are the charts of peers and seeds.
    *
+   * The chart is in `stopping` from the call of `stop`, while the status stays `running` until the
+   * goodbye. To learn whether calls still work, use `getStatus` or `status$`.
+   *
    * You may read these actors and subscribe to them, but must not send them events or stop them.
    */
   readonly actor: Lifecycle;
@@ -139,6 +142,7 @@ export class LocalCluster {
    * The first and third phase share one `leaveTimeoutMs`, of which a quarter is reserved if there
    * is a `terminate`. The warning `CHARTMESH_DRAIN_TIMEOUT` counts the work that is cut off. A
    * `terminate` may await `stop`; if it calls `stop` after another `await`, the phase times out.
+   * So does a phase that waits for a handler which awaits `stop`: there, call it without `await`.
    *
    * The status becomes `stopping` with the goodbye, which has a second `leaveTimeoutMs`. Queued
    * messages are sent first, for up to 3/5 of it; the rest are lost. Pending calls such as

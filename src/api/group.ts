@@ -114,7 +114,9 @@ export class Group<TMessage = unknown> {
    *
    * If the member's node is stopping, it refuses the ask with the reason `stopping`. The call then
    * asks another member, within the same timeout, so do not modify `message` until the call has
-   * settled. No other failure is retried.
+   * settled. It does the same after `node_down` with `delivered: 'no'`, as when a guest dials a
+   * node that has just stopped, unless a `key` still belongs to that member. No other failure is
+   * retried.
    *
    * A stopping node has left its groups. While a group has no other member, that node still asks
    * its own former members, so that the work it is finishing can use them.
@@ -139,7 +141,7 @@ export class Group<TMessage = unknown> {
       try {
         return await asked.ask(message, limited);
       } catch (error) {
-        if (!isRefusal(error)) throw error;
+        if (!this.#isRefusal(error, asked, by)) throw error;
         // Each refusal rules out a node, which bounds the loop.
         refusing = [...refusing, asked.uid];
         const timeoutMs = beganAt + timeLimitMs(options.timeoutMs) - clock.now();
@@ -152,7 +154,14 @@ export class Group<TMessage = unknown> {
     }
   }
 
-  /** `refusing` has the uids of the stopping nodes that have refused this ask. */
+  #isRefusal(error: unknown, asked: Ref, by: MemberChoice): boolean {
+    if (!(error instanceof AskError) || error.delivered !== 'no') return false;
+    if (error.reason !== 'node_down') return error.reason === 'stopping';
+    // Other nodes may still reach the member, and would choose it for the same key.
+    return typeof by !== 'object' || !this.members.some((member) => member.equals(asked));
+  }
+
+  /** `refusing` has the uids of the nodes that have refused this ask. */
   #choose(run: NodeRun, by: MemberChoice, refusing: readonly string[]): Ref<TMessage> | undefined {
     const { formerGroups, groups } = run.node.directory;
     const isWilling = ({ uid }: Ref) => !refusing.includes(uid);
@@ -173,10 +182,6 @@ export class Group<TMessage = unknown> {
       isEligible(member) ? (pending.get(member) ?? 0) : Number.POSITIVE_INFINITY;
     return leastOf(members, table.turn(this.name), count);
   }
-}
-
-function isRefusal(error: unknown): boolean {
-  return error instanceof AskError && error.reason === 'stopping' && error.delivered === 'no';
 }
 
 function checkChoice(by: MemberChoice): void {

@@ -92,7 +92,8 @@ export function createCore(input: CoreInput): Core {
   const known = { ...base, corroboration, dialAddresses, members, nodes };
   const view: ViewParts = { ...known, exchange: new GossipExchange(known) };
 
-  const sessionLifecycle = new SessionLifecycle({ ...view, opened, gone });
+  const turnedAway = (session: Session): void => dataPlane.turnedAway(session);
+  const sessionLifecycle = new SessionLifecycle({ ...view, opened, gone, turnedAway });
   const links: LinkMaker | null = config.isGuest
     ? {
         open: (id) => guestLinks?.open(id),

@@ -116,6 +116,9 @@ export class GuestSide extends NodePart<GuestHost> implements ServicePart, Guest
     const association = this.#announced.get(runKey);
     this.#announced.delete(runKey);
     // This guest may still reach a node that its home has lost.
-    if (association && !this.node.isLinked(association)) this.node.forget(association);
+    if (!association || this.node.isLinked(association)) return;
+    // Asks that still wait for a link were never sent.
+    this.node.unlink(association, 'no');
+    this.node.forget(association);
   }
 }

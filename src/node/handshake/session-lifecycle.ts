@@ -20,6 +20,8 @@ export interface SessionLifecycleParts
   readonly opened: (session: Session) => void;
   /** Called when the session has left the table, and no other session has replaced it. */
   readonly gone: (session: Session) => void;
+  /** Called before the goodbye to a guest whose session was never in the table. */
+  readonly turnedAway: (session: Session) => void;
 }
 
 /**
@@ -205,6 +207,11 @@ export class SessionLifecycle extends Part<SessionLifecycleParts> {
 
   /** Closes an unpublished session. It says goodbye, since the peer may already regard it as up. */
   turnAway(session: Session): void {
+    if (session.isGuest) {
+      this.parts.turnedAway(session);
+      // The goodbye would overtake queued data.
+      session.flush();
+    }
     this.#sayLeave(session);
     session.close();
   }

@@ -13,6 +13,8 @@ export interface DataPlane {
   opened(session: Session): void;
   /** Called when the peer's last session has ended without a replacement. */
   gone(session: Session): void;
+  /** Called before a stopping node closes a guest's session, of which it has read no message. */
+  turnedAway(session: Session): void;
   /** Calls `done` once: when the peer's names are known, it is gone, or the time is up. */
   whenNamesKnown(peer: NodeId, timeoutMs: number, done: () => void): void;
   readonly drain: DrainPhases;

@@ -87,6 +87,7 @@ export interface DataPlaneHost {
     | 'storeRecovered'
     | 'storeRewound'
     | 'dataExpired'
+    | 'limitPaused'
     | 'threw'
   >;
   /** Reports a warning as an event, and as a warning of the process. */

@@ -18,7 +18,7 @@ export type WarningCode =
   | 'CHARTMESH_BLOCKED'
   /** Nodes of an earlier release ignore `leaseMs`. */
   | 'CHARTMESH_FIXED_LEASE'
-  /** A shorter `forgetAfterMs` or `history.keepMs` will delete older data. A rollback cancels it. */
+  /** A shorter `forgetAfterMs` or `history.keepMs` will delete old data. A rollback cancels it. */
   | 'CHARTMESH_RETENTION'
   /** The clock of this node is over a minute ahead of the store's. Synchronize them. */
   | 'CHARTMESH_CLOCK'
@@ -42,6 +42,8 @@ export type WarningCode =
   | 'CHARTMESH_NO_GC'
   /** A callback of the application has thrown. */
   | 'CHARTMESH_OBSERVER_FAILED'
+  /** An actor has lost its name to an older registration. Subscribe to `nameLost$`. */
+  | 'CHARTMESH_NAME_LOST'
   /** The handler of a key has thrown. */
   | 'CHARTMESH_KEY_HANDLER_FAILED'
   /** `notify` has failed. Subscribe to `failures$`. */

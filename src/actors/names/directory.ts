@@ -3,6 +3,8 @@
  * its own actors and sends them to every peer: all entries when two nodes meet, then each change.
  * The entries of a node are removed with its last session.
  */
+import { ReportLimiter } from '../../inspect/reporter.ts';
+import type { DataPlaneHost } from '../../node/session/data-plane.ts';
 import { isActorNumber } from '../association/actor-table.ts';
 import type { Association } from '../association/association.ts';
 import { oncePerTurn, type Pause, pauseBefore } from '../association/planned.ts';
@@ -16,6 +18,7 @@ import { GroupTable, HybridClock, type Owner, Registry } from './registry.ts';
 
 export interface DirectoryHost
   extends Pick<PartHost, 'self' | 'ports' | 'limits' | 'table' | 'requestResync'> {
+  readonly host: Pick<DataPlaneHost, 'warn'>;
   readonly refHost: RefHost;
   readonly directoryWatch: DirectoryWatch;
 }
@@ -47,6 +50,8 @@ export class Directory extends Registry implements ServicePart {
   readonly #refusalPause: Pause;
   readonly #hybridClock = new HybridClock();
   readonly #lost: NameLost[] = [];
+  /** Limits the warnings, since the end of a partition may take thousands of names at once. */
+  readonly #lostWarnings: ReportLimiter;
   /** The memberships of this node's actors, once its stop has taken them out of `groups`. */
   readonly formerGroups = new GroupTable(() => 0);
   #hasLeftGroups = false;
@@ -58,6 +63,7 @@ export class Directory extends Registry implements ServicePart {
     super(refHost, () => ports.random.float());
     this.#node = node;
     this.#ownEntries = new OwnEntries({ limits, ports, registry: this, self });
+    this.#lostWarnings = new ReportLimiter(ports.clock, limits.reportIntervalMs);
     const askAgain = () => this.#askAgain();
     this.#refusalPause = pauseBefore(askAgain, ports.clock, REFUSAL_PAUSE_MS);
     this.#planChanges = oncePerTurn(ports.clock, () => this.#emitChanges());
@@ -262,7 +268,19 @@ export class Directory extends Registry implements ServicePart {
    */
   #announce(): void {
     if (this.groups.changed.size + this.names.changed.size > 0) this.#planChanges();
-    for (const lost of this.#lost.splice(0)) this.#node.directoryWatch.nameLost.notify(lost);
+    for (const lost of this.#lost.splice(0)) this.#reportLost(lost);
+  }
+
+  #reportLost(lost: NameLost): void {
+    const { directoryWatch, host } = this.#node;
+    if (directoryWatch.nameLost.size > 0) return directoryWatch.nameLost.notify(lost);
+    const { name, winner, loser } = lost;
+    if (this.#lostWarnings.admit('lost', name) === null) return;
+    const message =
+      `the actor ${loser.id} has lost the name ${JSON.stringify(name)} to ${winner.id}, which ` +
+      'registered it earlier. It keeps running, but callers of the name no longer reach it or ' +
+      'its state. Stop it, or subscribe to `actors.nameLost$` to handle each lost name';
+    host.warn?.([{ code: 'CHARTMESH_NAME_LOST', message }]);
   }
 
   #emitChanges(): void {

@@ -18,6 +18,7 @@ function setUp() {
   const time = new TestClock();
   const host = partHost(time.node(0, 'a'));
   const directory = new Directory({
+    host: {},
     ...host,
     refHost: new Actors(),
     directoryWatch: new DirectoryWatch(),

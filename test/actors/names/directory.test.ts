@@ -19,6 +19,7 @@ function setUp(limits: Partial<Limits> = {}) {
   const host = partHost(clock, limits);
   for (let number = 1; number <= 5; number += 1) host.table.set(number, idleActor);
   const directory = new Directory({
+    host: {},
     ...host,
     refHost: new Actors(),
     directoryWatch: new DirectoryWatch(),

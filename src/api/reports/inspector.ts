@@ -10,6 +10,7 @@ import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
 import { parentOf, setParent } from '../../xstate/actors.ts';
 import type { Inspector } from '../config/config.ts';
+import { guarded } from './callbacks.ts';
 import { InspectorFilter } from './inspector-filter.ts';
 
 export class InspectorBridge {
@@ -40,8 +41,12 @@ export class InspectorBridge {
     this.#hasFailed = false;
     this.#inspect = null;
     if (!inspector) return;
-    this.#inspect =
+    const inspect: Inspect =
       typeof inspector === 'function' ? inspector : (event) => inspector.next?.(event);
+    this.#inspect = guarded(
+      (event: InspectionEvent) => inspect(this.#withPrefixedIds(event)),
+      (error) => this.#reportOnce(error),
+    );
     this.#root = root;
     // The root actor was created before the inspector was attached.
     this.#held = [{ type: '@xstate.actor', rootId: root.sessionId, actorRef: root }];
@@ -70,13 +75,14 @@ export class InspectorBridge {
 
   #deliver(event: InspectionEvent): void {
     if (this.#held) return void this.#held.push(event);
-    try {
-      this.#inspect?.(this.#withPrefixedIds(event));
-    } catch (error) {
-      // Report only once: a faulty inspector would throw at every transition.
-      if (!this.#hasFailed) this.#failed(error);
-      this.#hasFailed = true;
-    }
+    this.#inspect?.(event);
+  }
+
+  /** A faulty inspector would throw or reject at every transition. */
+  #reportOnce(error: unknown): void {
+    if (this.#hasFailed) return;
+    this.#hasFailed = true;
+    this.#failed(error);
   }
 
   #withPrefixedIds(event: InspectionEvent): InspectionEvent {

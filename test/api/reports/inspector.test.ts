@@ -156,15 +156,19 @@ describe('inspect', () => {
     expect(states).toEqual(['dialing', 'itself', 'held']);
   });
 
-  it('that throws changes nothing and is reported once', async () => {
+  const fail = () => {
+    throw new Error('mine');
+  };
+
+  it.each([
+    ['throws', fail],
+    ['rejects', async () => fail()],
+  ])('that %s changes nothing and is reported once', async (_, inspect) => {
     const world = virtualWorld();
     const [a, b] = [world.node(A), world.node(B)];
     const events: ClusterEvent[] = [];
     b.cluster.events$.subscribe((event) => events.push(event));
     await world.start(a, { host: A });
-    const inspect = () => {
-      throw new Error('mine');
-    };
     await world.start(b, { host: B, seeds: ['a@10.0.0.1:4369'], inspect });
     await world.advance(5);
     expect(b.cluster.getConnectedNodeCount()).toBe(1);

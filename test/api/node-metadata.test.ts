@@ -76,6 +76,12 @@ test.each([
   expect(() => parseConfig({ nodeName: 'a', metadata })).toThrow(`metadata ${rule}`);
 });
 
+test('the error about an entry does not blame the object around it', () => {
+  expect(() => parseConfig({ nodeName: 'a', metadata: { port: 8080 } })).toThrow(
+    /convert "port" with String\(\)$/,
+  );
+});
+
 test('a guest has no metadata', () => {
   const config = { nodeName: 'a', seeds, metadata: { role: 'script' } };
   expect(() => parseConfig(config, { isGuest: true })).toThrow('leave it out for a guest');

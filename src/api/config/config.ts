@@ -518,6 +518,8 @@ function reasonOf(issue: v.BaseIssue<unknown>): string {
     .join('');
   // Errors end up in logs: the message must not show a secret.
   if (keys[0] === 'clusterSecret') return `${field} ${issue.message}`;
+  // The rules of metadata name the faulty entry, and the preview of an object shows none.
+  if (keys[0] === 'metadata' && issue.type === 'raw_transform') return `${field} ${issue.message}`;
   const advice = Number.isNaN(issue.input) ? ' (a non-numeric string converted to a number)' : '';
   return `${field} ${issue.message}, got ${preview(issue.input)}${advice}`;
 }

@@ -20,5 +20,7 @@ export async function startNode(role: string): Promise<void> {
 /** Resolves once the service has a replica. */
 export async function waitFor(service: string): Promise<void> {
   const { members$ } = Cluster.actors.group(service);
+  const reminder = setInterval(() => console.log(`still waiting for ${service}`), 15_000);
   await firstValueFrom(members$.pipe(filter((members) => members.length > 0)));
+  clearInterval(reminder);
 }

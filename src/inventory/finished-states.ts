@@ -6,13 +6,27 @@ import { idsByPath } from './state-values.ts';
  * Whether an active state is done: it is final, its active child is final, or all its regions are
  * done. `active` has the ids of the active states.
  */
-export function isDone(chart: Chart, id: string, active: readonly string[]): boolean {
+function isDone(chart: Chart, id: string, active: readonly string[]): boolean {
   const state = chart.states.find((each) => each.id === id);
   if (state === undefined || state.type === 'final') return state !== undefined;
   const children = chart.states.filter(({ parent, type }) => parent === id && type !== 'history');
   return state.type === 'parallel'
     ? children.every((region) => isDone(chart, region.id, active))
     : children.some((child) => child.type === 'final' && active.includes(child.id));
+}
+
+/**
+ * Whether an active state waits for nothing, because its parallel region or the whole machine is
+ * done. Any other state that is done still has to be left, so an instance can be stuck in it.
+ */
+export function isAtRest(chart: Chart, id: string, active: readonly string[]): boolean {
+  const find = (wanted: string | null | undefined) =>
+    chart.states.find((each) => each.id === wanted);
+  if (isDone(chart, chart.id, active)) return true;
+  const state = find(id);
+  const parent = find(state?.parent);
+  const region = state?.type === 'final' && parent?.type === 'compound' ? parent : state;
+  return find(region?.parent)?.type === 'parallel' && isDone(chart, id, active);
 }
 
 export interface Leaf {

@@ -3,13 +3,15 @@ import type { StateValue } from 'xstate';
 import type { Chart } from './chart.ts';
 import { edgeIdsOf } from './edge-ids.ts';
 import { onlyPossibleEdge } from './only-possible-edge.ts';
-import { idsAt } from './state-values.ts';
+import { idsAt, pathsOf } from './state-values.ts';
 
 /** The parts of a history entry that determine its path. */
 export interface Move {
   readonly event: { readonly type: string };
   readonly from: StateValue | null;
   readonly to: StateValue;
+  /** The version of the machine that wrote the entry. */
+  readonly version?: number | undefined;
   /** Missing from entries that a release up to 0.3.0 wrote. */
   readonly edgeIds?: readonly number[] | undefined;
 }
@@ -24,15 +26,17 @@ export interface Path {
   readonly hasGap: boolean;
 }
 
-export function pathOfEntry(chart: Chart, move: Move): Path {
+/** `version` is that of the chart's machine, if it is known. */
+export function pathOfEntry(chart: Chart, move: Move, version?: number): Path {
   const { edgeIds } = move;
-  if (edgeIds === undefined) return unrecordedPath(chart, move);
+  if (edgeIds === undefined) return unrecordedPath(chart, move, version);
   const ids = edgeIdsOf(chart);
   const edges = edgeIds.map((id) => ids.indexOf(id)).filter((index) => index >= 0);
   return { edges, hasGap: edges.length < edgeIds.length };
 }
 
-function unrecordedPath(chart: Chart, { event, from, to }: Move): Path {
+function unrecordedPath(chart: Chart, move: Move, version = move.version): Path {
+  const { event, from, to } = move;
   // A repair, and logic without states, take no edge.
   if (event.type === 'chartmesh.repair' || chart.edges.length === 0) {
     return { edges: [], hasGap: false };
@@ -43,6 +47,9 @@ function unrecordedPath(chart: Chart, { event, from, to }: Move): Path {
     return { edges: [], hasGap: outer.some(({ initial }) => initial && !after.includes(initial)) };
   }
   const before = idsAt(chart, from);
+  // Another machine wrote the entry, and may have had other edges and guards.
+  const hasLostStates = before.length + after.length < pathsOf(from).length + pathsOf(to).length;
+  if (move.version !== version || hasLostStates) return { edges: [], hasGap: true };
   const edge = onlyPossibleEdge(chart, event.type, before, after);
   if (edge === undefined) return { edges: [], hasGap: true };
   const targets = chart.edges[edge]?.to ?? [];

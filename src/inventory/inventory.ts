@@ -12,7 +12,7 @@ import { explainedText } from '../errors/short-text.ts';
 import type { Clock } from '../ports.ts';
 import { type Chart, chartOf } from './chart.ts';
 import type { FailingStep } from './failing-steps.ts';
-import { isDone } from './finished-states.ts';
+import { isAtRest } from './finished-states.ts';
 import { findInstance, Instance, instanceOf, searchInstance } from './instance.ts';
 import { type InstanceFilter, type InstanceRows, listInstances } from './instances.ts';
 import { isStored } from './machine-id.ts';
@@ -255,7 +255,7 @@ function stuckIn({ id, oldest }: StateRecord, chart: Chart, before: number): num
   let stuck = 0;
   for (let visit = oldest; visit && visit.since < before; visit = visit.newer) {
     const active = instanceOf(visit)?.position?.states.map((state) => state.id) ?? [];
-    if (!isDone(chart, id, active)) stuck += 1;
+    if (!isAtRest(chart, id, active)) stuck += 1;
   }
   return stuck;
 }

@@ -366,6 +366,11 @@ test.each([
   ['an after', { after: { 3600000: 'on' } }, 0],
   ['a delayed event', { entry: newest.raise({ type: 'flip' }, { delay: 3_600_000 }) }, 0],
   ['a declared time', { meta: { stuckAfterMs: 30_000 }, after: { 3600000: 'on' } }, 1],
+  [
+    'a declared time and a final child, which nothing leaves',
+    { meta: { stuckAfterMs: 30_000 }, initial: 'out', states: { out: { type: 'final' as const } } },
+    1,
+  ],
   ['a declared time that has yet to pass', { meta: { stuckAfterMs: 50_000 } }, 0],
 ])('a long stay in a state with %s', (_, off, stuck) => {
   const { clock, inventory } = world();

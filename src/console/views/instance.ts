@@ -3,7 +3,7 @@ import { ANSWERED } from '../../durable/executor/logic/ask-logic.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { FollowedWork } from '../../inventory/awaited.ts';
 import type { Chart } from '../../inventory/chart.ts';
-import { isDone } from '../../inventory/finished-states.ts';
+import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
@@ -136,7 +136,7 @@ function exceededMs(
   for (const [id, since] of Object.entries(view.states)) {
     const { declaredMs = Number.POSITIVE_INFINITY, stuck = 0 } = total.states[id] ?? {};
     const isLate = stuck > 0 && scene.now - since > declaredMs;
-    if (isLate && !isDone(chart, id, Object.keys(view.states))) return declaredMs;
+    if (isLate && !isAtRest(chart, id, Object.keys(view.states))) return declaredMs;
   }
   return null;
 }

@@ -1,7 +1,7 @@
 /** The operator's view of a kind: all entities in the store, whether or not they are in memory. */
 import type { AnyActorRef, StateValue } from 'xstate';
 import { shortened, thrownText } from '../../errors/short-text.ts';
-import { isDone } from '../../inventory/finished-states.ts';
+import { isAtRest } from '../../inventory/finished-states.ts';
 import { pathOfEntry } from '../../inventory/history.ts';
 import { Instance } from '../../inventory/instance.ts';
 import type { InstanceFilter, InstanceRows } from '../../inventory/instances.ts';
@@ -193,7 +193,7 @@ export class StoredKind implements StoredInstances {
     const isWanted = (value: StateValue) => {
       const ids = this.#idsIn(value);
       // A region that has finished waits only for the other regions.
-      return ids.includes(id) && !(this.#machine && isDone(this.#machine.chart, id, ids));
+      return ids.includes(id) && !(this.#machine && isAtRest(this.#machine.chart, id, ids));
     };
     return this.#states.stuck(isWanted, { before, maxRows: MAX_COUNTED });
   }
@@ -315,7 +315,8 @@ export class StoredKind implements StoredInstances {
     try {
       const entry = readEntry(key, body, { notes: true });
       const { event, by, to } = entry;
-      const edges = this.#machine ? pathOfEntry(this.#machine.chart, entry).edges : [];
+      const chart = this.#machine?.chart;
+      const edges = chart ? pathOfEntry(chart, entry, this.#kind.version).edges : [];
       return { at, event: shortened(event.type), by, state: positionText(to), edges };
     } catch (error) {
       return { at, event: thrownText(error), by: null, state: '', edges: [] };

@@ -17,14 +17,17 @@ import { glance, missingEntity } from './no-effect.ts';
 import { oneLine, type Printer } from './printer.ts';
 import type { Reader } from './reader.ts';
 import { type Hide, hiding, hidingNames } from './secrets.ts';
+import { storedRoot } from './store-reader.ts';
 import { entityIn, findEntity } from './targets.ts';
 
-/** A history is complete without its chart, so a silent node must not delay it for long. */
-const CHART_WAIT = { timeoutMs: 2_000 };
+/** A history is complete without the chart and the state, so a silent node must not delay it. */
+const BRIEFLY = { timeoutMs: 2_000 };
 
 interface Source {
   /** Names the edges of the entries. Undefined if no node provides it. */
   readonly chart: Chart | undefined;
+  /** The version of the machine that `chart` describes. */
+  readonly version?: number | undefined;
   page(page: { after: number; limit: number }): Promise<readonly HistoryEntry[]>;
   /** The notes since the last transition, which no entry has yet. */
   pending(): Promise<readonly NoteView[]>;
@@ -39,11 +42,13 @@ export const history: Command = {
     const { ref } = await findEntity(call.guest, call.target);
     const reader = new InventoryReader(call.guest);
     const source: Source = {
-      chart: await chartFor(call, reader),
+      ...(await chartFor(call, reader)),
       page: (page) => ref.history({ ...page, notes: true }) as ReturnType<Source['page']>,
       pending: () => pendingNotes(call, reader),
     };
-    if (await print(call, await hiding(call), source)) return;
+    // The history of an entity that cannot be read is needed most, so this read may fail.
+    const snapshot = await ref.snapshot(BRIEFLY).catch(() => undefined);
+    if (await print(call, (await hiding(call)).about(snapshot), source)) return;
     call.warn((await glance(ref)) === 'missing' ? missingEntity(call.target) : noSteps(call));
   },
   fromStore: async (call) => {
@@ -53,16 +58,17 @@ export const history: Command = {
       page: (page) => storedHistory(call.session, kind, key, page),
       pending: () => pendingNotes(call, call.reader),
     };
-    if (await print(call, hidingNames(call.flags, []), source)) return;
+    const hide = hidingNames(call.flags, []).about(await storedRoot(call.session, kind, key));
+    if (await print(call, hide, source)) return;
     const found = await call.reader.find(key, { machines: [`entity:${kind}`] });
     call.warn(found.length === 0 ? missingEntity(call.target) : noSteps(call));
   },
 };
 
 async function chartFor({ target }: BaseCall, reader: Reader) {
-  const { machines } = await reader.running(CHART_WAIT);
+  const { machines } = await reader.running(BRIEFLY);
   const total = machines.find(({ machine }) => machine === `entity:${entityIn(target).kind}`);
-  return total && reader.chart(total, CHART_WAIT);
+  return { chart: total && (await reader.chart(total, BRIEFLY)), version: total?.version };
 }
 
 /** Any node can read the entries, but only the entity's owner has these notes. */
@@ -102,7 +108,7 @@ async function print({ printer, flags }: BaseCall, hide: Hide, source: Source): 
       }));
       printer.list(entries, {});
     } else {
-      const rows = stored.flatMap((entry) => entryRows(entry, hide, chart));
+      const rows = stored.flatMap((entry) => entryRows(entry, hide, source));
       const pending = next.length === 0 ? await source.pending() : [];
       printRows(printer, [...rows, ...pending.map(noteRow)]);
     }
@@ -124,7 +130,7 @@ function hiddenEntry({ notes, ...entry }: HistoryEntry, hide: Hide) {
 function hiddenNote(note: HistoryNote, hide: Hide): HistoryNote {
   return {
     ...note,
-    ...('by' in note && note.by !== null && { by: hide.text(note.by) }),
+    ...('by' in note && note.by !== null && { by: hide.sender(note.by) }),
     ...('error' in note && note.error !== undefined && { error: hide.text(note.error) }),
   };
 }
@@ -137,14 +143,14 @@ function edgesOf(entry: HistoryEntry, chart: Chart) {
   return { edges: taken.map(({ from, to, event, guard }) => ({ from, to, event, guard })) };
 }
 
-function entryRows(stored: HistoryEntry, hide: Hide, chart: Chart | undefined): readonly Row[] {
+function entryRows(stored: HistoryEntry, hide: Hide, { chart, version }: Source): readonly Row[] {
   const entry = hiddenEntry(stored, hide);
   const { seq, at, event, to, by, notes = [] } = entry;
   const plain = { event: String(fieldsOf(event).type), state: positionText(to) };
   const row = {
     seq: String(seq),
     at: at.toISOString(),
-    ...(chart ? withPath(chart, pathOfEntry(chart, stored).edges, plain) : plain),
+    ...(chart ? withPath(chart, pathOfEntry(chart, stored, version).edges, plain) : plain),
     by: by ?? '',
     with: detailsOf(entry),
   };

@@ -157,6 +157,12 @@ export class StoreReader implements Reader {
   }
 }
 
+/** The stored root actor of an entity. Undefined if the entity is missing. */
+export async function storedRoot(store: StoreSession, kind: string, key: string): Promise<unknown> {
+  const { body } = await store.read(readOf(kind, checkKey(key)));
+  return body === null ? undefined : recordIn(body).root;
+}
+
 function recordIn(body: Uint8Array) {
   try {
     const envelope = envelopes.read(body);

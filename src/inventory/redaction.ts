@@ -174,13 +174,17 @@ function isData(value: unknown): value is object {
 }
 
 /** A redacted copy of a decoded value. Unlike `shown`, it shortens nothing and keeps the types. */
-export function hidden(value: unknown, isSecret: IsSecret): unknown {
+export function hidden(
+  value: unknown,
+  isSecret: IsSecret,
+  quoted: readonly string[] = [],
+): unknown {
   const convert = (part: unknown, enter: Enter): unknown => {
     if (!isError(part)) return isData(part) ? enter(part) : part;
     const { name, message, cause } = part;
     return enter(part, { ...part, name, message, ...(cause !== undefined && { cause }) });
   };
-  return redacted(value, isSecret, { walk: decodedWalk(() => HIDDEN), convert });
+  return redacted(value, isSecret, { walk: decodedWalk(() => HIDDEN), convert, quoted });
 }
 
 /**

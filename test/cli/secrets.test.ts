@@ -1,9 +1,11 @@
 import { expect, test } from 'vitest';
 import { createMachine, fromPromise } from 'xstate';
 import { run } from '../../src/cli/run.ts';
-import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import { defineKind, entities, memoryStore, sqliteStore } from '../../src/durable/index.ts';
 import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
+import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
+import { describeSqlite, newFile } from '../support/sqlite.ts';
 import { openShop } from './shop.ts';
 
 test('secrets are redacted at any depth, and everything else is unchanged', () => {
@@ -70,4 +72,45 @@ test('`history` and the error of a command redact the `secretNames` in strings',
   expect((await cli('history', 'gifts/g')).stdout).toContain(redacted);
   expect((await cli('retry', 'orders/o-1')).stderr).toContain(redacted);
   expect((await cli('retry', 'orders/o-1', '--reveal')).stderr).toContain(text);
+});
+
+describeSqlite('`history`', () => {
+  test('hides what an error quotes of the context, and names who retried', {
+    tags: 'slow',
+  }, async () => {
+    const file = newFile();
+    const node = await LocalNode.start({ store: sqliteStore(file) });
+    const failing = fromPromise(() => Promise.reject(new Error('account DE8937 is closed')));
+    let calls = 0;
+    const once = fromPromise(async () => {
+      calls += 1;
+      if (calls === 1) throw new Error('down');
+    });
+    const machine = createMachine({
+      context: { iban: 'DE8937' },
+      initial: 'checking',
+      states: {
+        checking: { invoke: { src: 'check', onDone: 'paying' } },
+        paying: { invoke: { src: 'pay', onError: 'failed' } },
+        failed: {},
+      },
+    }).provide({ actors: { check: once, pay: failing } });
+    const kind = defineKind({ name: 'loans', machine, history: { keepMs: 3_600_000 } });
+    const loans = entities(node.cluster, kind);
+    const loan = await loans.create('l');
+    await expect.poll(() => loan.snapshot()).toHaveProperty('halted');
+    await loans.retry('l', { by: 'mira@bank.example' });
+    await expect.poll(() => loan.snapshot()).toHaveProperty('value', 'failed');
+
+    const env = { CHARTMESH_SEEDS: node.id };
+    const live = await callProgram(['history', 'loans/l'], env);
+    const revealed = await callProgram(['history', 'loans/l', '--reveal'], env);
+    await node.cluster.stop();
+    const stored = await callProgram(['history', 'loans/l', '--store', file], {});
+    for (const { stdout } of [live, stored]) {
+      expect(stdout).toContain('account [hidden] is closed');
+      expect(stdout).toMatch(/\(retried\) +mira@bank\.example/);
+    }
+    expect(revealed.stdout).toContain('account DE8937 is closed');
+  });
 });

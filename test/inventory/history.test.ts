@@ -79,4 +79,12 @@ describe('an entry of an earlier release', () => {
     const ends = edges.map((index) => `${chart.edges[index]?.from} ${chart.edges[index]?.to}`);
     expect([ends, hasGap]).toEqual([taken, isGap]);
   });
+
+  test('gets no edge from the chart of another version, or one that has lost its states', () => {
+    const entry = { event: { type: 'pay' }, from: 'open', to: 'paid', version: 1 };
+    const unknown = { edges: [], hasGap: true };
+    expect(pathOfEntry(chart, entry, 1)).toEqual({ edges: [2], hasGap: false });
+    expect(pathOfEntry(chart, entry, 2)).toEqual(unknown);
+    expect(pathOfEntry(chart, { ...entry, from: { open: 'removed' } }, 1)).toEqual(unknown);
+  });
 });

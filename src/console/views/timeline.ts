@@ -11,7 +11,7 @@ import type { NoteView, PastTransition } from '../../inventory/view.ts';
 import { INIT_EVENT } from '../../xstate/logic.ts';
 import type { FoundView } from '../problems/source.ts';
 import type { Note, Timeline, Transition } from '../protocol/views.ts';
-import { type Call, chartOf, entityIn, senderIn } from './call.ts';
+import { type Call, chartOf, entityIn, senderIn, totalOf } from './call.ts';
 
 /** The transitions in each poll, and in each page of earlier ones. */
 const LATEST = 50;
@@ -33,7 +33,7 @@ export async function history(call: Call): Promise<Timeline> {
 
 function storedTransition(call: Call, chart: Chart, entry: HistoryEntry): Transition {
   const { seq, at, by, event, to, emitted, omitted, notes = [] } = entry;
-  const { edges, hasGap } = pathOfEntry(chart, entry);
+  const { edges, hasGap } = pathOfEntry(chart, entry, totalOf(call, call.place.machine)?.version);
   const past = { at: at.getTime(), event: event.type, state: positionText(to), edges };
   // XState's own fields repeat the label, and `replyTo` names the asker, whose kind may be hidden.
   const { type: _, actorId: _id, replyTo: _to, ...fields } = fieldsOf(event);

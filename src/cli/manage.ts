@@ -1,7 +1,7 @@
 /** `retry` and `forget`, of one entity or of many. Both need nodes with `guestsMayManage`. */
 import type { AnyEventObject } from 'xstate';
 import { IN_BULK } from '../durable/admin.ts';
-import { preview } from '../errors.ts';
+import { ClusterError, preview } from '../errors.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { entityEventIn } from './events.ts';
@@ -57,7 +57,7 @@ async function readRetryEvent({ target, flags, around }: BaseCall) {
   return entityEventIn(flags.event, around);
 }
 
-function whyIdle({ target, flags }: Call, found: Awaited<ReturnType<typeof glance>>) {
+function whyIdle({ target, flags }: Call, found: Found) {
   if (found === 'missing') return missingEntity(target);
   if (found === 'finished') return finishedEntity(target);
   if (flags.event !== undefined) {
@@ -71,6 +71,19 @@ function whyIdle({ target, flags }: Call, found: Awaited<ReturnType<typeof glanc
 
 const ERASED = 'be erased permanently, with state, history and dead letters';
 const PURGED = 'be erased permanently, with state, history, dead letters and waiting messages';
+
+class RecreatedError extends ClusterError {
+  readonly code = 'DECLINED';
+  readonly hint = 'Look at it with `chartmesh show`, and run the command again to erase it.';
+}
+
+type Found = Awaited<ReturnType<typeof glance>>;
+
+/** Whether the key now has another entity than the one that the prompt was about. */
+function isRecreated(before: Found, after: Found): boolean {
+  if (after === 'active') return before === 'missing' || before === 'finished';
+  return after === 'finished' && before === 'missing';
+}
 
 export const forget: Command = {
   takes: ['ENTITY|KIND'],
@@ -89,11 +102,15 @@ export const forget: Command = {
       });
     }
     const { ref, handle } = await findEntity(guest, target);
-    const isMissing = (await glance(ref)) === 'missing';
+    const before = await glance(ref);
+    const isMissing = before === 'missing';
     // An entity that has expired may have left its dead letters and its answers.
     await confirm(call, [
       isMissing ? `all that ${target} has left will be erased` : `${target} will ${will}`,
     ]);
+    if (!call.flags.yes && isRecreated(before, await glance(ref))) {
+      throw new RecreatedError(`nothing was done, since ${target} has been created meanwhile`);
+    }
     await handle.forget(ref.key, options);
     if (isMissing) call.warn(missingEntity(target));
   },

@@ -155,6 +155,17 @@ test('`forget` of a single entity also asks for confirmation', async () => {
   expect(await stateOf('o-0')).toBeUndefined();
 });
 
+test('`forget` spares an entity that was created during the prompt', async () => {
+  const { env, orders, stateOf } = await shopWith(1);
+  const meanwhile = async () => void (await orders.get('new').ask({ type: 'order:note' }));
+  const called = await callProgram(['forget', 'orders/new'], env, typed('y\n', true, meanwhile));
+  expect(called).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('nothing was done, since orders/new has been created'),
+  });
+  expect(await stateOf('new')).toBeDefined();
+});
+
 test.each([
   [['retry', 'orders/o-00'], 'there is no entity "orders/o-00"'],
   [['retry', 'orders/o-0\r'], 'there is no entity "orders/o-0\\r"'],

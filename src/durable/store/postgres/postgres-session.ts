@@ -81,9 +81,9 @@ export interface SessionConnections {
   /** Reserved for leases and the node list, so that a renewal never queues behind other work. */
   readonly leases: Connections;
   /**
-   * Used to poll for messages and due entities. The polls have their own connection because they
-   * can become slow: a long transaction in the database keeps vacuum from removing dead rows, which
-   * the polls must then scan.
+   * Used to poll for messages and due entities. Unless connections are scarce, the polls have their
+   * own, because they can become slow: a long transaction in the database keeps vacuum from
+   * removing dead rows, which the polls must then scan.
    */
   readonly polls: Connections;
   readonly others: Connections;
@@ -153,6 +153,8 @@ class Statements implements Omit<StoreSession, 'list'> {
    * `#runSlow` runs them one at a time, so that they occupy at most one connection.
    */
   #slow: Promise<unknown> = Promise.resolve();
+  /** Polls also run one at a time, so that slow ones cannot occupy all shared connections. */
+  #polling: Promise<unknown> = Promise.resolve();
   #closing: Promise<void> | null = null;
 
   constructor(
@@ -559,7 +561,11 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   #poll(text: string, values: readonly Parameter[]): Promise<readonly Row[]> {
-    return this.#polls.run(text, [this.#cluster, ...values], DURABLE.slowStatementMs);
+    const next = this.#polling.then(() =>
+      this.#polls.run(text, [this.#cluster, ...values], DURABLE.slowStatementMs),
+    );
+    this.#polling = next.catch(() => {});
+    return next;
   }
 
   readonly #runStatistics: Run = (text, values) =>

@@ -71,6 +71,18 @@ describePostgres('few connections', () => {
     expect(await Promise.all(calls.flat())).toEqual(Array(20).fill([]));
   });
 
+  test('slow polls leave a shared connection to other statements', async () => {
+    const options = await newRole(15);
+    const session = await lab.open(options);
+    const blocker = await lab.client(options);
+    await blocker.query('begin; lock table chartmesh_inbox');
+    const polls = Promise.allSettled([session.waitingKinds(), session.waitingKinds()]);
+    await expect.poll(() => lab.backends(options, `wait_event_type = 'Lock'`)).toBeGreaterThan(0);
+    expect(await session.shards()).toEqual([]);
+    await blocker.query('rollback');
+    expect(await polls).toEqual(Array(2).fill({ status: 'fulfilled', value: [] }));
+  });
+
   test('the spare connections of feeds are closed', { tags: 'full' }, async () => {
     const options = await newRole(15);
     const session = await lab.open(options);

@@ -49,16 +49,18 @@ export function announcedFor(
   };
 }
 
-/** Whether a node of an older release, running or not, has announced a longer `forgetAfterMs`. */
-export function keptLongerByOlder(
+/**
+ * The values of `forgetAfterMs` that nodes of an older release, running or not, have announced.
+ * Infinity stands for none. Releases up to 0.2.0 announce nothing.
+ */
+export function announcedByOlder(
   kind: string,
-  keepMs: number,
   leases: readonly Pick<LeaseRow, 'serves'>[],
-): boolean {
+): readonly number[] {
   return leases
     .flatMap(({ serves }) => serves)
     .filter((each) => each.kind === kind && each.version !== 0 && isOlder(each))
-    .some(({ forgetAfterMs = 0 }) => forgetAfterMs === null || forgetAfterMs > keepMs);
+    .flatMap(({ forgetAfterMs }) => (forgetAfterMs === null ? Infinity : (forgetAfterMs ?? [])));
 }
 
 /**

@@ -60,8 +60,11 @@ export async function pageByAge(
 export interface OldestFinished {
   /** No entity finished earlier than this, in milliseconds since 1970. */
   readonly at: number;
-  /** False if one of the oldest finished entities has no deadline, or one of a longer retention. */
-  readonly doAgree: boolean;
+  /**
+   * False if one of the oldest finished entities has no deadline, or one of a longer retention.
+   * Null if the search has ended before it reached a finished entity.
+   */
+  readonly doAgree: boolean | null;
 }
 
 /** Looks at the kind's oldest finished entities. Returns null if it has none. */
@@ -80,5 +83,5 @@ export async function oldestFinished(
     if (!hasMore) return null;
     after = last;
   }
-  return { at: after?.since ?? now, doAgree: false };
+  return { at: after?.since ?? now, doAgree: null };
 }

@@ -4,8 +4,8 @@ import type { StoreSession } from '../store/entity-store.ts';
 import type { RetentionRow, RetentionSession, StoredLease } from '../store/retention-session.ts';
 import {
   type Announced,
+  announcedByOlder,
   announcedFor,
-  keptLongerByOlder,
   olderLeasesOf,
   type RetainedKind,
 } from './announced.ts';
@@ -82,7 +82,10 @@ export async function remember(
   return isStored || (await store.swapRetention(swap)) ? { entities, history, announced } : null;
 }
 
-/** An unknown retention counts as forever, but raises no alarm if the stored deadlines agree. */
+/**
+ * An unknown retention counts as forever, but raises no alarm if the stored deadlines agree. If
+ * they are out of reach behind many active entities, the leases of the older release decide.
+ */
 async function nextForEntities(
   store: Pick<StoreSession, 'find'>,
   kind: RetainedKind,
@@ -91,18 +94,19 @@ async function nextForEntities(
   { leases, now }: Reading,
 ): Promise<Schedule> {
   if (wantedMs === null) return FOREVER;
+  const olderMs = announcedByOlder(kind.name, leases);
   let doAgree = false;
   const next = await nextSchedule(stored ?? FOREVER, {
     wantedMs,
     now,
     async oldestAt() {
       const oldest = await oldestFinished(store, kind, wantedMs, now);
-      doAgree = oldest?.doAgree ?? false;
+      doAgree = oldest?.doAgree ?? olderMs.length > 0;
       return oldest?.at ?? null;
     },
   });
   if (stored || !doAgree || !next.shortening) return next;
-  if (keptLongerByOlder(kind.name, wantedMs, leases)) return next;
+  if (olderMs.some((keptMs) => keptMs > wantedMs)) return next;
   return { ...next, shortening: { ...next.shortening, agreedMs: wantedMs } };
 }
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { run } from '../../campaigns/support/child-process.mjs';
 import type { AppScene } from './app.ts';
 import type { Place } from './kinds.mjs';
-import { folderOf } from './member.ts';
+import { type Build, folderOf } from './member.ts';
 import { describeRelease } from './release.ts';
 import { describePostgresSites, type Site, sqliteSite, stop } from './site.ts';
 
@@ -34,8 +34,8 @@ function urlOf({ store }: Site): string {
   return `postgres://${user}@/${database}?host=${host}`;
 }
 
-function move(from: Site, to: Site, kill?: (typeof KILLS)[number]) {
-  const main = join(folderOf('today'), 'dist/cli/main.js');
+function move(from: Site, to: Site, kill?: (typeof KILLS)[number], build: Build = 'today') {
+  const main = join(folderOf(build), 'dist/cli/main.js');
   const args = [main, 'move', 'parcels', '--store', urlOf(from), '--to', urlOf(to), '--yes'];
   const env = { ...process.env, DIE_AT: kill?.[0], DIE_WHEN: kill?.[1] };
   return run(process.execPath, kill ? ['--import', DIE_AT, ...args] : args, { env });
@@ -247,6 +247,38 @@ describePostgresSites((openSite) => {
     expect(await from.query(`select key from chartmesh_entity where kind = 'parcels'`)).toEqual([]);
     expect(await node.call(({ serve }) => serve('target'))).toBe('served');
     expect(await node.call(({ logOf }) => logOf('p'))).toEqual([1]);
+  });
+
+  describeRelease('e7da767b', 'with release', () => {
+    const serve = async (
+      { cluster, durable, xstate, openStore }: AppScene,
+      at?: Place['store'],
+    ) => {
+      const kind = durable.defineKind({ name: 'parcels', machine: xstate.createMachine({}) });
+      const parcels = durable.entities(cluster, kind, at ? { store: await openStore(at) } : {});
+      await parcels.started;
+      return { parcels };
+    };
+
+    test.each([
+      ['e7da767b', 'today'],
+      ['today', 'e7da767b'],
+    ] as const)(
+      'an empty kind that %s has moved twice is served and moved back by %s',
+      { tags: 'full', timeout: 300_000 },
+      async (mover, next) => {
+        const [main, second, third] = [await openSite(), await openSite(), await openSite()];
+        await stop(await main.startApp(mover, 'a', serve));
+        expect(await move(main, second, undefined, mover)).toMatchObject({ status: 0 });
+        expect(await move(second, third, undefined, mover)).toMatchObject({ status: 0 });
+        const node = await main.startApp(next, 'b', serve, { input: third.store });
+        await node.call(async ({ parcels }) => void (await parcels.create('k')));
+        await stop(node);
+        expect((await move(third, second, undefined, next)).stdout).toContain('_entity: 1 row\n');
+        const last = await main.startApp(mover, 'c', serve, { input: second.store });
+        expect(await last.call(async ({ parcels }) => (await parcels.list()).length)).toBe(1);
+      },
+    );
   });
 
   describeRelease('121bcbef', 'beside release', () => {

@@ -138,6 +138,28 @@ describePostgres('a moved kind', () => {
     await worker.serve(own.store).started;
   });
 
+  test('is refused in a store that has served it before the move, with a remedy', async () => {
+    const { main, own, worker, ledgers } = await servedLedgers();
+    await ledgers.stop();
+    const early = worker.serve(own.store);
+    await early.started;
+    await early.stop();
+    await move(main, await newDatabase());
+    await main.sql(`insert into chartmesh_history (cluster, kind, key, born, revision, at, body)
+      select 'other', kind, key, born, revision, at, body from chartmesh_history
+      where key = 'move/ledgers'`);
+    const refused = worker.serve(own.store);
+    const hint = await refused.started.then(
+      () => 'served',
+      ({ hint }) => hint,
+    );
+    await refused.stop();
+    await main.sql(/delete from .*'/.exec(hint)?.[0] ?? expect.unreachable(hint));
+    await worker.serve(own.store).started;
+    const marks = await main.sql(`select cluster from chartmesh_history where key like 'move/%'`);
+    expect(marks).toEqual([['other']]);
+  });
+
   test('takes no post of a stale node into a store that nobody reads', async () => {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();

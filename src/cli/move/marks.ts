@@ -11,11 +11,6 @@ export interface Mark extends MoveMark {
   readonly run?: string;
   /** Added to the ids of feed entries and deferred events, if the target uses these ids itself. */
   readonly offset?: number;
-  /**
-   * The last id given to a waiting message. Set before the source deletes its first row. The source
-   * keeps a copy, which shows whether the target has lost commits since.
-   */
-  readonly lastId?: number;
   /** The messages that the target has committed, and that the source may still have. */
   readonly taken?: readonly number[];
 }

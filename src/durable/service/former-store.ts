@@ -8,7 +8,13 @@ import { StoreError } from '../../errors/stores.ts';
 import type { Clock } from '../../ports.ts';
 import { forwardAll } from '../inbox/forwarding.ts';
 import type { StoreSession } from '../store/entity-store.ts';
-import { hasMoveMarks, movedError, wasMovedHere, wrongStoreError } from '../store/move-marks.ts';
+import {
+  hasMoveMarks,
+  type MoveMark,
+  movedError,
+  wasMovedHere,
+  wrongStoreError,
+} from '../store/move-marks.ts';
 import { Alarm, pause } from '../support/timers.ts';
 
 /** The interval between polls doubles while nothing waits, as that of `InboxPoll` does. */
@@ -31,6 +37,7 @@ export interface FormerStoreHost {
 export interface OwnStore {
   readonly name: string;
   readonly label: string;
+  readonly cluster: string;
   readonly session: StoreSession;
 }
 
@@ -95,7 +102,7 @@ export class FormerStore {
     const mark = (await source.moveMarks()).get(kind);
     if (mark === undefined || mark.state === 'arriving') return;
     if (mark.state !== 'moved') throw movedError(own.name, kind, mark);
-    if (mark.other.id !== target.id && !(await hasKind(target, kind))) {
+    if (mark.other.id !== target.id && !(await hasKind(target, kind, mark))) {
       throw wrongStoreError(own, kind, mark);
     }
     await this.#forward(kind, source, target);
@@ -165,9 +172,12 @@ async function hasLeft(store: StoreSession, kind: string): Promise<boolean> {
 
 /**
  * Whether the kind has reached this store by a further move, of which the cluster's store knows
- * nothing. A move of release 0.3.0 leaves no trace but the entities.
+ * nothing. A move of release 0.3.0 leaves no trace but the entities and the shards. Shards are weak
+ * evidence, since any store that has served the kind has them. They count only if 0.3.0 has made
+ * the first move, whose `mark` then has no `lastId`.
  */
-async function hasKind(store: StoreSession, kind: string): Promise<boolean> {
+async function hasKind(store: StoreSession, kind: string, mark: MoveMark): Promise<boolean> {
   if (hasMoveMarks(store) && wasMovedHere(await store.moveMarks(), kind)) return true;
-  return (await store.states(kind)).length > 0;
+  if ((await store.states(kind)).length > 0) return true;
+  return mark.lastId === undefined && (await store.shards()).some((shard) => shard.kind === kind);
 }

@@ -77,7 +77,7 @@ export class MovedKinds {
       address?.store === 'postgres'
         ? `the schema ${preview(address.schema)} of the database ${preview(address.database)}`
         : 'the store that it was given';
-    await this.#former.admit(kind, { name: store.name, label, session });
+    await this.#former.admit(kind, { name: store.name, label, cluster: this.#cluster, session });
   }
 
   /** Call it with the error that keeps this node from serving the kind. */

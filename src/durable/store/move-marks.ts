@@ -29,6 +29,11 @@ export interface MoveMark {
   readonly id: string;
   /** The store id of the other database, and its name for people. */
   readonly other: { readonly id: string; readonly label: string };
+  /**
+   * The last id given to a waiting message. Set before the source deletes its first row. The source
+   * keeps a copy, which shows whether the target has lost commits since. Release 0.3.0 keeps none.
+   */
+  readonly lastId?: number;
 }
 
 /** The memory store has no marks, and a wrapped store may not forward this method. */
@@ -71,13 +76,14 @@ export function movedError(store: string, kind: string, { state, other }: MoveMa
 
 /** The error of a node that is to serve a moved kind from a store that does not have it. */
 export function wrongStoreError(
-  given: { readonly name: string; readonly label: string },
+  given: { readonly name: string; readonly label: string; readonly cluster: string },
   kind: string,
   { other }: MoveMark,
 ) {
   const problem = `the kind ${preview(kind)} has moved to ${other.label}, and would be empty in ${given.label}`;
+  const row = `cluster = '${given.cluster.replaceAll("'", "''")}' and kind = '/' and key = '${MARK_PREFIX}${kind}'`;
   const hint =
     'Pass that database and schema to entities(cluster, kind, { store }), or take the kind from there with `chartmesh move`. ' +
-    `If that database is lost, let the kind start empty by running this in the cluster's store: delete from chartmesh_history where kind = '/' and key = '${MARK_PREFIX}${kind}'`;
+    `If that database is lost, let the kind start empty by running this in the cluster's store: delete from chartmesh_history where ${row}`;
   return new StoreSetupError(given.name, 'moved', problem, hint);
 }

@@ -47,6 +47,9 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
     /**
      * The reason why the entity has halted, or why its record cannot be read. The field is absent
      * for a healthy entity.
+     *
+     * The text is for people, so do not parse it. Each value of a secret field of the context or
+     * of a step's input is replaced by `[hidden]`, also where it occurs by coincidence.
      */
     readonly halted?: string;
     /** The entity whose `runEntity` has created this one, as `kind/key`. */

@@ -195,13 +195,14 @@ describePostgres('a moved kind', () => {
     await main.sql(`insert into chartmesh_shard (cluster, kind, shard)
       select 'default', 'ledgers', generate_series(0, 255)`);
     const other = await startNode('other', main.store);
-    await entities(other.cluster, orderKind).started;
+    const kept = entities(other.cluster, orderKind);
+    await kept.started;
     const third = await startNode('third', main.store);
     await third.serve(own.store).get('l-1').ask(add(2), PATIENT);
     // A node reads the shards of its store when another one joins it there.
     await entities(third.cluster, orderKind).started;
     await third.cluster.stop();
-    await entities(other.cluster, { name: 'orders' }).create('o-1', undefined, PATIENT);
+    await kept.create('o-1', undefined, PATIENT);
     expect([...worker.troubles, ...other.troubles, ...third.troubles]).toEqual([]);
   });
 });

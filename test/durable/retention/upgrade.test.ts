@@ -22,7 +22,12 @@ for (let n = 1; n <= 10_001; n += 1) {
   const columns = { state: 'open', since: n, version: 1, halted: null, status: 'active' } as const;
   tables.write({
     ...{ kind: 'carts', key: `c-${n}`, shard: 0, life: 1, was: null, tag: n },
-    ...{ body: new Uint8Array(1), due: null, columns, once: [] },
+    ...{
+      body: new Uint8Array(1),
+      due: null,
+      columns: { ...columns, born: n, revision: 1, attempts: 0 },
+      once: [],
+    },
   });
 }
 

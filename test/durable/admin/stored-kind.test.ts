@@ -242,7 +242,8 @@ test('an open page does not query the stuck entities on every count', async () =
     trouble: answer('trouble', { groups: [] }),
   };
   const unserved = { get: async () => [] };
-  const host = { clock, store, ownerOf: () => null, owners: () => [], unserved };
+  const retentions = { shortenings: () => [] };
+  const host = { clock, store, ownerOf: () => null, owners: () => [], unserved, retentions };
   const kind = {
     name: 'orders',
     version: 1,

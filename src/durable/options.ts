@@ -47,10 +47,10 @@ export interface Tuning {
    *
    * A longer value applies at once. A shorter or added one reaches an entity that finished earlier
    * only after it has been in force for as long as that entity was old at the change, and at most
-   * for 24 hours. Meanwhile each node warns with `CHARTMESH_RETENTION`, and `doctor` and the console
-   * list the change. A node with the former value cancels it. The time starts again if the value
-   * changes once more, or if a node of release 0.3.0 or earlier has served the kind since. Such a
-   * node deletes by its own value, without a grace period.
+   * for 24 hours. Meanwhile each node warns with `CHARTMESH_RETENTION`, and `doctor` and the
+   * console list the change. A node with the former value cancels it. The time starts again if the
+   * value changes once more, or if a node of release 0.3.0 or earlier has served the kind since.
+   * Such a node deletes by its own value, without a grace period.
    *
    * The store's clock decides, to within a second, and the nodes report the deletions as
    * `data.expired`. An entity is deleted on time if this value was in force when it finished. Older

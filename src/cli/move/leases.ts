@@ -1,6 +1,6 @@
 /** Makes sure that no node works on the kind in a database, and that none can begin to. */
 import { leaseMsOf } from '../../durable/ownership/lease.ts';
-import type { Served } from '../../durable/store/entity-store.ts';
+import type { Served } from '../../durable/store/served.ts';
 import { pause } from '../../durable/support/timers.ts';
 import { preview } from '../../errors.ts';
 import type { Clock } from '../../ports.ts';

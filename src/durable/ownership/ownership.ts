@@ -9,7 +9,8 @@
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
-import type { LeaseId, LeaseRow, Renewal, Served, StoreSession } from '../store/entity-store.ts';
+import type { LeaseId, LeaseRow, Renewal, StoreSession } from '../store/entity-store.ts';
+import type { Served } from '../store/served.ts';
 import { ByKind } from '../support/by-kind.ts';
 import { Balancer } from './balancer.ts';
 import { ClonedStoreDetector } from './cloned-store.ts';

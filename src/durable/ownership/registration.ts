@@ -1,5 +1,6 @@
 import type { Clock, Random } from '../../ports.ts';
-import { type LeaseId, randomId, type Served, type StoreSession } from '../store/entity-store.ts';
+import { type LeaseId, randomId, type StoreSession } from '../store/entity-store.ts';
+import type { Served } from '../store/served.ts';
 import { pause } from '../support/timers.ts';
 import { type LeaseTable, servesSameKinds } from './lease-table.ts';
 import { isOld, rankOf } from './ranks.ts';

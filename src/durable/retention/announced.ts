@@ -1,5 +1,6 @@
 /** What the leases say about the retention of a kind. */
-import type { LeaseRow, Served } from '../store/entity-store.ts';
+import type { LeaseRow } from '../store/entity-store.ts';
+import type { Served } from '../store/served.ts';
 import { longer } from './schedule.ts';
 
 /** The options of a kind that concern its retention. */

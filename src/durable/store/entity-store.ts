@@ -19,6 +19,7 @@ import type {
 import type { LimitSession } from './limit-session.ts';
 import type { CleanTally, RetentionSession } from './retention-session.ts';
 import type { FieldChanges, Fields, Searches } from './search.ts';
+import type { Served } from './served.ts';
 import type { Statistics } from './statistics.ts';
 
 /**
@@ -40,42 +41,6 @@ export function randomId(random: Random): number {
   let id = (bytes[0] ?? 0) % 32;
   for (let at = 1; at < 7; at += 1) id = id * 256 + (bytes[at] ?? 0);
   return id || 1;
-}
-
-/** An entity kind that a node serves, with its machine version, as listed in the node's lease. */
-export interface Served {
-  readonly kind: string;
-  /**
-   * The machine version, scaled for rolling upgrades of chartmesh. Nodes of older releases (storage
-   * format 1) assign shards to the nodes with the highest number here, so a current node scales its
-   * version to rank below or above them (see `ownership/ranks.ts`). Version 3 is stored as:
-   * - 3 by an older node.
-   * - 3 / 2^60 by a current node, so that older nodes keep the shards.
-   * - 3 * 2^60 by a current node, once the kind may have records that older nodes cannot read.
-   *
-   * The store must accept any finite number, and return it without rounding.
-   */
-  readonly version: number;
-  /**
-   * The duration of the node's lease, in ms. It is the same for all of the node's kinds. It is kept
-   * here because this object is stored as JSON, so the field needs no new column. Earlier releases
-   * neither read nor write it.
-   */
-  readonly leaseMs?: number;
-  /**
-   * The kind's option `forgetAfterMs` on this node; null if the node keeps finished entities.
-   * Releases up to 0.2.0 neither read nor write it.
-   */
-  readonly forgetAfterMs?: number | null;
-  /**
-   * The kind's option `history.keepMs` on this node; null without a history. Releases up to 0.3.0
-   * neither read nor write it.
-   */
-  readonly keepHistoryMs?: number | null;
-  /** The feeds that this node declares, if any. Releases up to 0.2.0 neither read nor write it. */
-  readonly feeds?: readonly string[];
-  /** Set by releases that obey the marks of `chartmesh move`, which 0.2.0 does not. */
-  readonly knowsMoves?: true;
 }
 
 export interface LeaseRow {

@@ -3,7 +3,7 @@
  * retention is a row of `chartmesh_history` whose `kind` is `/`, which earlier releases ignore. Its
  * column `at` holds the compare-and-swap tag.
  */
-import type { LeaseRow } from './entity-store.ts';
+import type { Served } from './served.ts';
 
 export const RETENTION_PREFIX = 'retention/';
 
@@ -19,7 +19,12 @@ export interface RetentionRow {
   readonly oldestEntryAt: number | null;
 }
 
-export interface StoredLease extends Pick<LeaseRow, 'life' | 'beat' | 'serves'> {
+export interface StoredLease {
+  /** The id of the lease. */
+  readonly life: number;
+  /** The renewal count. */
+  readonly beat: number;
+  readonly serves: readonly Served[];
   readonly hasEnded: boolean;
 }
 

@@ -15,7 +15,6 @@ import type {
   RefusedRow,
   RelayBatch,
   SentRow,
-  Served,
   ShardName,
   StoredReceipt,
   WaitingQuery,
@@ -23,6 +22,7 @@ import type {
 } from './entity-store.ts';
 import type { PostedRow } from './letters.ts';
 import type { AnySearch } from './search.ts';
+import type { Served } from './served.ts';
 
 const { maxBodyBytes, maxKeyBytes, maxKindBytes, maxStateBytes } = DURABLE;
 const MAX_INTEGER = Number.MAX_SAFE_INTEGER;

@@ -1,8 +1,9 @@
 /** Simulated nodes that serve `orders`, each with a retention of its own, and what they delete. */
 import { createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import type { Served, WriteRequest } from '../../../src/durable/store/entity-store.ts';
+import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import type { Served } from '../../../src/durable/store/served.ts';
 import type { ClusterEvent } from '../../../src/index.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 

@@ -3,11 +3,11 @@ import type {
   EntityName,
   LeaseId,
   Renewal,
-  Served,
   ShardClaim,
   WriteRequest,
 } from '../../../src/durable/store/entity-store.ts';
 import { MemoryTables } from '../../../src/durable/store/memory/memory-tables.ts';
+import type { Served } from '../../../src/durable/store/served.ts';
 import type { ListedNode } from '../../../src/ports.ts';
 
 export interface TablesHost {

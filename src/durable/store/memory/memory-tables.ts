@@ -22,7 +22,6 @@ import {
   type RelayBatch,
   type Renewal,
   type ScannedRecord,
-  type Served,
   type ShardClaim,
   type ShardName,
   type ShardRow,
@@ -39,6 +38,7 @@ import type { DeadLetterFilter, PostedRow, TakeDeadRequest, TakeDeadResult } fro
 import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { CleanTally, RetentionSwap, StoredRetentions } from '../retention-session.ts';
 import { whollyFinal } from '../search.ts';
+import type { Served } from '../served.ts';
 import {
   capped,
   type KindTrouble,

@@ -15,7 +15,6 @@ import type {
   ReadResult,
   RelayBatch,
   Renewal,
-  Served,
   ShardClaim,
   ShardName,
   ShardRow,
@@ -32,6 +31,7 @@ import type { MoveSession } from '../move-marks.ts';
 import { type Call, invoke } from '../operations.ts';
 import type { CleanTally } from '../retention-session.ts';
 import { whollyFinal } from '../search.ts';
+import type { Served } from '../served.ts';
 import {
   capped,
   FINAL_ROWS,

@@ -17,7 +17,6 @@ import {
   type ReadResult,
   type RelayBatch,
   type Renewal,
-  type Served,
   type ShardClaim,
   type ShardName,
   type ShardRow,
@@ -35,6 +34,7 @@ import type { LimitRow, LimitSwap } from '../limit-session.ts';
 import type { MoveMark } from '../move-marks.ts';
 import type { CleanTally, RetentionSwap, StoredRetentions } from '../retention-session.ts';
 import { fieldsIn, whollyFinal } from '../search.ts';
+import type { Served } from '../served.ts';
 import {
   capped,
   FINAL_ROWS,

@@ -13,7 +13,7 @@ const ARGUMENTS = new Map([
   ...['StepArgs', 'Page', 'Readable'].map((name) => [name, '<unknown>'] as const),
   ...['EntitiesOf', 'Entity', 'FeedEntry', 'Filter', 'Listed', 'StateOf'].map(anyArguments(1)),
   ...['EntityAddress', 'StatePath', 'Facts', 'EntityActor', 'EntitySnapshot'].map(anyArguments(1)),
-  ...['SortedPage', 'RunState', 'Play'].map(anyArguments(1)),
+  ...['SortedPage', 'RunState', 'Play', 'RunEntityInput', 'WillOptions'].map(anyArguments(1)),
   ...['WebOptions', 'Creation'].map(anyArguments(2)),
   anyArguments(5)('KindOptions'),
   anyArguments(6)('Rules'),

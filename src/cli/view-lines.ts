@@ -1,6 +1,7 @@
 /** Formats what `show` prints about an actor or an entity. */
 import { inspect } from 'node:util';
 import { ANSWERED } from '../durable/executor/logic/ask-logic.ts';
+import { repetitionWarning } from '../errors/steps.ts';
 import { type AwaitedEntity, blockersIn, type FollowedWork } from '../inventory/awaited.ts';
 import type { Chart } from '../inventory/chart.ts';
 import { holderText } from '../inventory/holder.ts';
@@ -136,10 +137,15 @@ function remedyLines({ id, view, work }: Shown): readonly string[] {
   if (view.halted === null || view.isUnreadable || work.length === 0) return [];
   const entity = quoted(id);
   const step = work.length === 1 && work[0] ? quoted(work[0].name) : 'STEP';
+  const resolve = `if you know the outcome: chartmesh resolve ${entity} ${step} --output JSON, or --error TEXT`;
+  const cancel = `to cancel it with an event: chartmesh retry ${entity} --event EVENT`;
+  const retry = `chartmesh retry ${entity}`;
+  if (!view.atMostOnceSteps) return [`to try again: ${retry}`, resolve, cancel];
   return [
-    `to try again: chartmesh retry ${entity}`,
-    `if you know the outcome: chartmesh resolve ${entity} ${step} --output JSON, or --error TEXT`,
-    `to cancel it with an event: chartmesh retry ${entity} --event EVENT`,
+    repetitionWarning(view.atMostOnceSteps),
+    resolve,
+    `only if the provider has not acted: ${retry}`,
+    cancel,
   ];
 }
 

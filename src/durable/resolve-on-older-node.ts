@@ -4,9 +4,9 @@
  * entity's queue, that cannot exclude a change between the snapshot and the resolution.
  */
 import { EntityError } from '../errors/durable.ts';
+import { namedSteps } from '../errors/steps.ts';
 import { fieldsOf } from '../fields.ts';
 import type { StepIntervention } from './entity/intervention.ts';
-import { namedSteps } from './entity/still-halted.ts';
 import { otherKeyError } from './executor/resolvable.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 

@@ -1,5 +1,5 @@
 /** Errors about the attempts of a step. Browsers also load this file. */
-import { ReasonError } from '../errors.ts';
+import { preview, ReasonError } from '../errors.ts';
 
 const STEP_ADVICE = {
   hints: {
@@ -54,4 +54,19 @@ export type AbortCause = keyof typeof ABORT_TEXTS;
 /** The `reason` of an attempt's signal: the `AbortError` that callers of `fetch` check for. */
 export function abortError(reason: AbortCause): Error & { readonly reason: AbortCause } {
   return Object.assign(new DOMException(ABORT_TEXTS[reason], 'AbortError'), { reason });
+}
+
+/** An entity may have hundreds of steps. */
+const MAX_LISTED = 10;
+
+/** Such as `the steps "ann", "bob"`. */
+export function namedSteps(paths: readonly string[]): string {
+  const listed = paths.slice(0, MAX_LISTED).map((path) => preview(path));
+  const more = paths.length > MAX_LISTED ? ` and ${paths.length - MAX_LISTED} more` : '';
+  return `the ${paths.length === 1 ? 'step' : 'steps'} ${listed.join(', ')}${more}`;
+}
+
+/** The remedy for a halt after which a `retry` would call these `atMostOnce` steps again. */
+export function repetitionWarning(paths: readonly string[]): string {
+  return `A retry repeats the \`atMostOnce\` call of ${namedSteps(paths)}, which may have taken effect. Ask the provider, and record the outcome with \`resolve\`.`;
 }

@@ -193,6 +193,11 @@ export type ClusterEvent =
       /** Kind and key, like `orders/o-17`. */
       readonly entity: string;
       readonly error: unknown;
+      /**
+       * The `atMostOnce` steps whose calls may have taken effect, and which `retry(key)` would call
+       * again. Missing if there are none.
+       */
+      readonly atMostOnceSteps?: readonly string[];
     }
   | {
       /**

@@ -156,8 +156,9 @@ export class Reporter {
     this.#emit({ type: 'actor.failed', behavior, number, error, suppressed });
   }
 
-  entityHalted(entity: string, error: unknown): void {
-    this.#emit({ type: 'entity.halted', entity, error });
+  entityHalted(entity: string, error: unknown, atMostOnceSteps: readonly string[] = []): void {
+    const steps = atMostOnceSteps.length > 0 && { atMostOnceSteps };
+    this.#emit({ type: 'entity.halted', entity, error, ...steps });
   }
 
   /** A `NotDurableError` is rate-limited, since a machine may hit the same mistake in a loop. */

@@ -40,6 +40,8 @@ export type TroubleCode =
   | 'STORES_DIFFER'
   /** A kind has changed its store. Remove its `store` option. */
   | 'ENTITIES_LEFT_BEHIND'
+  /** A kind was moved, and this node does not serve it. Give it the store that the error names. */
+  | 'STORE_SETUP'
   /** An error that chartmesh did not foresee. Report it if it repeats. */
   | 'UNEXPECTED';
 

@@ -85,6 +85,8 @@ export interface InstanceView extends InstanceRow {
   readonly parent?: string | undefined;
   /** The notes since the entity's last transition, oldest first. */
   readonly notes?: readonly NoteView[] | undefined;
+  /** The `atMostOnce` steps that a `retry` would call again. Missing if there are none. */
+  readonly atMostOnceSteps?: readonly string[] | undefined;
   readonly status: string;
   /** Set if the entity has work, and its node knows why that does not run. */
   readonly holder?: Holder | undefined;

@@ -2,6 +2,7 @@
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
+import { describe } from '../../src/api/reports/log.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
@@ -23,13 +24,17 @@ async function haltedOrder() {
     invoke: [invoke('ann'), invoke('bob')],
   });
   const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore() });
+  const logged: string[] = [];
+  node.cluster.events$.subscribe((event) => {
+    if (event.type === 'entity.halted') logged.push(describe(event));
+  });
   const order = await entities(node.cluster, defineKind({ name: 'orders', machine })).create('o');
   const halted = async () => (await order.snapshot())?.halted;
   await expect.poll(halted).toBeDefined();
   const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
   const resolve = (...args: readonly string[]) =>
     cli('resolve', 'orders/o', ...args, '--output', 'null', '--yes');
-  return { calls, cli, resolve, halted };
+  return { calls, cli, resolve, halted, logged };
 }
 
 test('`resolve` compares the key, and names the step that keeps the entity halted', async () => {
@@ -54,4 +59,22 @@ test('only the retry of one entity repeats an atMostOnce step', async () => {
   expect(calls).toEqual(['ann', 'bob']);
   expect(await cli('retry', 'orders/o')).toMatchObject({ code: 0 });
   expect(calls).toEqual(['ann', 'bob', 'ann']);
+});
+
+test('the log, `show` and `resolve` warn that a retry repeats an atMostOnce call', async () => {
+  const warning =
+    'A retry repeats the `atMostOnce` call of the step "ann", which may have taken effect. Ask the provider, and record the outcome with `resolve`.';
+  const { cli, resolve, logged } = await haltedOrder();
+  expect(logged).toEqual([`entity orders/o is halted: Error: no response. ${warning}`]);
+  const { stdout } = await cli('show', 'orders/o');
+  expect(stdout).toContain(`\n${warning}\n`);
+  expect(stdout).toContain('only if the provider has not acted: chartmesh retry orders/o\n');
+  expect((await resolve('bob')).stdout).toContain(`"ann" is unknown. ${warning} It had halted`);
+  expect(logged.join()).not.toContain('call retry(key)');
+});
+
+test('the warning ends when its step is resolved', async () => {
+  const { cli, resolve } = await haltedOrder();
+  await resolve('ann');
+  expect((await cli('show', 'orders/o')).stdout).not.toContain('A retry repeats');
 });

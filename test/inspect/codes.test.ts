@@ -24,6 +24,7 @@ const PASSED_ON = [
   'IndexValueError',
   'ScheduleChangedError',
   'StoreError',
+  'StoreSetupError',
 ];
 /** All reasons of these classes share a row. */
 const GROUPED = ['FeedError', 'StoreError'];

@@ -203,6 +203,7 @@ const view = v.object({
   isAwake: v.boolean(),
   isUnreadable: v.optional(v.boolean()),
   oldVersion: v.optional(v.number()),
+  atMostOnceSteps: v.optional(texts),
 });
 
 const newsItem = v.object({

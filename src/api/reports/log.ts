@@ -1,5 +1,6 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
 import { explainedText, isError, textOf } from '../../errors/short-text.ts';
+import { repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import { withoutRequests } from '../../inventory/http-requests.ts';
@@ -92,8 +93,8 @@ const TEXTS: Texts = {
     `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
     `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
-  'entity.halted': ({ entity, error }, redact) =>
-    `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error))}`,
+  'entity.halted': ({ entity, error, atMostOnceSteps }, redact) =>
+    `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error, atMostOnceSteps))}`,
   'entity.troubled': ({ entity, error }, redact) =>
     `entity ${entity}: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
   'step.failed': describeAttempt,
@@ -190,8 +191,9 @@ function hintOf(error: unknown): string | undefined {
 }
 
 /** The remedy for a halt. It mentions `retry`, unless the error's own hint is the whole remedy. */
-function haltRemedy(error: unknown): string {
+function haltRemedy(error: unknown, atMostOnceSteps: readonly string[] = []): string {
   if (UnreadableRecordError.is(error) || PoisonError.is(error)) return error.hint;
+  if (atMostOnceSteps.length > 0) return repetitionWarning(atMostOnceSteps);
   return [hintOf(error), HALT_REMEDY].join(' ').trim();
 }
 

@@ -45,6 +45,7 @@ import { overflowIn } from '../record/deferred-queue.ts';
 import { AT_ONCE, isQueuedDue } from '../record/due-times.ts';
 import type { EntityRecord, StoredActor, StoredChild } from '../record/entity-record.ts';
 import type { Envelope } from '../record/envelope.ts';
+import { repeatedByRetry } from '../record/halted-calls.ts';
 import { readEntry } from '../record/transition-entry.ts';
 import type { Retentions } from '../retention/retentions.ts';
 import type { EntityTable } from '../scheduler/entity-table.ts';
@@ -401,12 +402,14 @@ export function deferredIn(
   return { ...(deferred.length > 0 && { deferred }), ...overflowIn(stored) };
 }
 
-/** The entity's parent, and the notes that its history has yet to take. */
+/** The entity's parent, the notes that its history has yet to take, and what a retry repeats. */
 export function linksIn(
   record: Pick<EntityRecord, 'parent'> | undefined,
-  envelope: Pick<Envelope, 'notes'> | undefined,
-): Pick<InstanceView, 'parent' | 'notes'> {
+  envelope: Pick<Envelope, 'notes' | 'haltedCalls'> | undefined,
+): Pick<InstanceView, 'parent' | 'notes' | 'atMostOnceSteps'> {
+  const atMostOnceSteps = repeatedByRetry(envelope?.haltedCalls);
   return {
+    ...(atMostOnceSteps.length > 0 && { atMostOnceSteps }),
     ...(record?.parent && { parent: `${record.parent.kind}/${record.parent.key}` }),
     ...(envelope?.notes && { notes: envelope.notes }),
   };

@@ -63,9 +63,9 @@ export interface EntityHost extends ExpiryHost {
   rewound(): void;
   /**
    * Reports that an entity (`kind/key`) has halted, because its machine threw or its record is
-   * incompatible with the machine.
+   * incompatible with the machine. A `retry` would repeat the `atMostOnceSteps`.
    */
-  halted(entity: string, error: unknown): void;
+  halted(entity: string, error: unknown, atMostOnceSteps?: readonly string[]): void;
   /** Reports a failure that does not halt the entity. */
   troubled(entity: string, error: unknown): void;
   attemptFailed(entity: string, failure: FailedAttempt): void;

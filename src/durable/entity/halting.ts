@@ -9,7 +9,7 @@ import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import { isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { HaltingStep } from '../executor/logic/halt-watch.ts';
-import { callsAfterHalt } from '../record/halted-calls.ts';
+import { callsAfterHalt, repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { commandNotes, haltNote } from './note-taking.ts';
@@ -81,7 +81,9 @@ export class Halting {
         status === 'halted',
       );
       if (command) command.isNoted = true;
-      if (!queue.isRetrying) host.halted(record.id, withQuotable(cause, secrets));
+      if (!queue.isRetrying) {
+        host.halted(record.id, withQuotable(cause, secrets), repeatedByRetry(haltedCalls));
+      }
     }
     this.#recovery.stored(0);
     return 'marked';

@@ -3,6 +3,7 @@
  * write of its own, together with the command's receipt, so that it applies once.
  */
 import type { Execution } from '../executor/execution.ts';
+import { repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { intervene } from './intervention.ts';
 import { unreachable } from './lifecycle.ts';
@@ -45,5 +46,6 @@ export function runIntervention(
   const { unknown = [], calls } = open?.remaining() ?? {};
   if (halted === null || unknown.length === 0) return { halt: undefined };
   execution.holdAttempts();
-  return { halt: { halted: stillHaltedText(unknown, halted), haltedCalls: calls } };
+  const text = stillHaltedText(unknown, repeatedByRetry(calls), halted);
+  return { halt: { halted: text, haltedCalls: calls } };
 }

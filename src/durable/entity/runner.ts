@@ -11,6 +11,7 @@ import type { Execution, Refusal, Written } from '../executor/execution.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { Ticket } from '../machine/permits.ts';
 import { isQueuedDue } from '../record/due-times.ts';
+import { repeatedByRetry } from '../record/halted-calls.ts';
 import { Batch } from './batch.ts';
 import { DelegatedRequests } from './delegated-requests.ts';
 import type { EntityHost } from './entity-host.ts';
@@ -573,7 +574,7 @@ export class Runner {
     this.#startFailure = null;
     if (halt) {
       this.discard();
-      this.#host.halted(record.id, new Error(halt.halted ?? ''));
+      this.#host.halted(record.id, new Error(halt.halted ?? ''), repeatedByRetry(halt.haltedCalls));
       return 'stored';
     }
     if (wasStopped) queue.dropRows(true);

@@ -32,3 +32,8 @@ export function callsAfterHalt(
   if (added && !kept.some(isAdded)) return [...kept, added];
   return kept.length === calls.length ? known : kept;
 }
+
+/** The paths of the `atMostOnce` steps that may have had an effect, and that a `retry` repeats. */
+export function repeatedByRetry(calls: readonly HaltedCall[] = []): readonly string[] {
+  return calls.filter(({ error }) => error !== null).map(({ path }) => path);
+}

@@ -4,7 +4,7 @@
  */
 import type { NodeRun, Obstacle, Serving } from '../../actors/actors.ts';
 import { textOf } from '../../errors/short-text.ts';
-import { EntitiesLeftBehindError, StoreError } from '../../errors/stores.ts';
+import { EntitiesLeftBehindError, StoreError, StoreSetupError } from '../../errors/stores.ts';
 import { BlockReports } from '../admin/block-reports.ts';
 import { hasLeftEntities } from '../admin/left-behind.ts';
 import { CrashIsolation } from '../entity/crash-isolation.ts';
@@ -196,6 +196,8 @@ export class RunEntities {
       await server.moves?.admit(kind);
       await this.moved.admit(kind, store, server.session);
     } catch (error) {
+      // A kind of child entities has no caller to get this error, and `started` is optional.
+      if (error instanceof StoreSetupError) this.#nodeRun.reporter.entityTroubled(kind, error);
       const others = [...this.#wanted].filter(([name]) => name !== kind);
       const isUnused =
         server.table.kinds.length === 0 && others.every(([, each]) => each.store !== store);

@@ -223,7 +223,7 @@ export class StoreEntities {
         refTo,
         retentions,
         troubled,
-        halted: (entity, error) => reporter.entityHalted(entity, error),
+        halted: (...halt) => reporter.entityHalted(...halt),
         attemptFailed: (entity, failure) => reporter.attemptFailed(entity, failure),
         dead: (entity, event, error) => node.deadLetters.unanswerable(entity, event, error),
         posted,

@@ -91,7 +91,8 @@ export function failureText(
 function hintOf(error: unknown): string | undefined {
   if (error instanceof ConnectError) return REMEDIES[error.reason] ?? error.hint;
   if (error instanceof EntityError && error.reason === 'halted') {
-    return `Remove the cause, then run: chartmesh retry ${quoted(error.entity)}`;
+    // Only `show` knows whether a retry would repeat the call of an `atMostOnce` step.
+    return `For the ways to resume it, run: chartmesh show ${quoted(error.entity)}`;
   }
   if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
     return 'Run `chartmesh doctor`, or raise --timeout. Only an event with --once is safe to repeat.';

@@ -155,7 +155,7 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
 /** For `doctor`, which has room for more than the usual remedy. */
 export function remedyLines({ trouble, remedy }: KindTrouble): readonly string[] {
   const otherwise =
-    'If a retry cannot succeed, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
+    'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
   return trouble === 'halted' ? [remedy, otherwise] : [remedy];
 }
 

@@ -130,7 +130,7 @@ test('only `send` advises a rerun with the same `--once`', { tags: 'slow' }, asy
   );
   expect((await cli(...args)).stderr).toContain('only for those that lack the event');
   expect((await cli('ask', 'orders/o-0', 'order:note')).stderr).toContain(
-    'Remove the cause, then run: chartmesh retry orders/o-0',
+    'For the ways to resume it, run: chartmesh show orders/o-0',
   );
 });
 

@@ -59,7 +59,7 @@ test('`ls` and `doctor` report halted entities, and fail for them only with `--s
     'orders: 1 halted',
     '  1 by: no currency: EURO (orders/o-1)',
     `  ${remedy}`,
-    '  If a retry cannot succeed, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.',
+    '  If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.',
     `no problem in the nodes; nodes that answer: ${node.id}\n`,
   ].join('\n');
   expect(await cli('doctor')).toEqual({ code: 0, stdout, stderr: '' });

@@ -48,7 +48,8 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
     .poll(async () => (await orders.get('o').snapshot())?.steps?.[0]?.status, { timeout: 30_000 })
     .toBe('paused');
   const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
-  expect(stdout.split('\n').slice(1, 6)).toEqual([
+  expect(stdout.split('\n').slice(1, 7)).toEqual([
+    'held: the step 2.(machine) waits for a permit of its concurrency',
     'runs: failing, endless, endless, hold',
     'failing: attempt 2 in 2 h; last error: Error: 503\uFFFD',
     'endless: attempt 1 runs',

@@ -64,6 +64,6 @@ test('`doctor` does not say that a halted step is retried, and names the other r
   expect(stdout).toContain('carriers: 1 failed attempt of the step book');
   expect(stdout).not.toContain('is retried');
   expect(stdout).toContain(
-    '  If a retry cannot succeed, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.\n',
+    '  If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.\n',
   );
 });

@@ -1,9 +1,8 @@
 /** The search of docs/production/runbook.md for parents whose children a restore has lost. */
-import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { createMachine, setup } from 'xstate';
+import { run } from '../../campaigns/support/child-process.mjs';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { runEntity } from '../../src/machine.ts';
 import { blockOf } from '../readme/blocks.ts';
@@ -44,7 +43,7 @@ test('the loop prints only the parent of a lost child, which `resolve` then free
   const loop = blockOf('docs/production/runbook.md', 'while read').replace('10m', '0s');
   const npx = `npx() { shift; "${process.execPath}" "${MAIN}" "$@" --timeout 60; }`;
   const env = { CHARTMESH_SEEDS: node.id };
-  const { stdout } = await promisify(execFile)('sh', ['-c', `${npx}\n${loop}`], {
+  const { stdout } = await run('sh', ['-c', `${npx}\n${loop}`], {
     env: { ...process.env, ...env },
   });
   expect(stdout).toBe('orders/o-1\n');

@@ -164,6 +164,8 @@ export interface RowPage {
 export interface Matches {
   readonly count: number;
   readonly isAtLeast: boolean;
+  /** When the count was read. Set only while the store is too slow for a current one. */
+  readonly countedAt?: number;
 }
 
 /** A view whose lists may lack something. */

@@ -24,9 +24,14 @@ export async function matchesOf(
   // A sort leaves out the entities without a value, and no store filters by cause.
   if (!page.sort.startsWith('@') || filters.cause) return null;
   const names = Object.keys(filters).join();
-  if (total.total !== null && names === '') return { count: total.total, isAtLeast: hasCap(total) };
+  const age = total.countedAt !== undefined && { countedAt: total.countedAt };
+  if (total.total !== null && names === '') {
+    return { count: total.total, isAtLeast: hasCap(total), ...age };
+  }
   const state = names === 'state' ? total.states[filters.state ?? ''] : undefined;
-  if (total.total !== null && state) return { count: state.count, isAtLeast: !!state.isCapped };
+  if (total.total !== null && state) {
+    return { count: state.count, isAtLeast: !!state.isCapped, ...age };
+  }
   const kind = kindOf(machine);
   if (kind === undefined) return null;
   const count = async () => {
@@ -40,5 +45,9 @@ export async function matchesOf(
     .matches(`${queryOf({ machine, ...filters })}`)
     .get(count, () => KEEP_MS);
   if (known === undefined) return null;
-  return { count: Math.min(known.value, MAX_COUNTED), isAtLeast: known.value >= MAX_COUNTED };
+  return {
+    count: Math.min(known.value, MAX_COUNTED),
+    isAtLeast: known.value >= MAX_COUNTED,
+    ...(known.isLate && { countedAt: known.at }),
+  };
 }

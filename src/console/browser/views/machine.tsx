@@ -124,13 +124,20 @@ function Table({ view: { page, matches, failures }, place }: { view: MachineView
     );
   }
   const none = page.next === null && !place.after ? 'Nothing matches' : 'No match on this page';
-  const { count = 0, isAtLeast = false } = matches ?? {};
+  const { count = 0, isAtLeast = false, countedAt } = matches ?? {};
   const sum = `${isAtLeast || failures.length > 0 ? 'At least ' : ''}${counted(count, 'match', 'matches')}`;
   return (
     <>
       {page.rows.length > 0 ? (
         <>
-          <p class="matches soft">{matches ? sum : 'The number of matches is not known'}</p>
+          <p class="matches soft">
+            {matches ? sum : 'The number of matches is not known'}
+            {countedAt !== undefined && (
+              <>
+                , counted <Age since={countedAt} /> ago
+              </>
+            )}
+          </p>
           <Rows rows={page.rows} />
         </>
       ) : failures.length > 0 ? (

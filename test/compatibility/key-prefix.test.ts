@@ -22,7 +22,7 @@ async function start(build: Build, file: string) {
 
 describeRelease('e7da767b', 'lists with release', () => {
   describeSqlite('in SQLite', () => {
-    test('its node refuses a key prefix as not served, and answers without one', async () => {
+    test('its node refuses later filters as not served, and answers without them', async () => {
       const file = newFile();
       const old = await start('e7da767b', file);
       const kind = old.defineKind({ name: 'orders', machine: createMachine({}) });
@@ -32,6 +32,9 @@ describeRelease('e7da767b', 'lists with release', () => {
       const refused = { name: 'EntityError', reason: 'not_served' };
       await expect(orders.list({ keyPrefix: 'x' })).rejects.toMatchObject(refused);
       await expect(orders.count({ keyPrefix: 'x' })).rejects.toMatchObject(refused);
+      const ofConsole = Object({ internal: { versionBelow: 1 } });
+      await expect(orders.list(ofConsole)).rejects.toMatchObject(refused);
+      await expect(orders.count(ofConsole)).rejects.toMatchObject(refused);
       expect(await orders.count({ keyPrefix: undefined })).toBe(1);
     });
   });

@@ -381,3 +381,12 @@ test('an error of this package is logged with its code and hint, and without a s
     /: "CLUSTER_NOT_STARTED: [^\\]+\. Call Cluster\.start\(\) and await it first\."$/,
   );
 });
+
+test.each(['list', 'count'])(
+  'a browser cannot call `%s`, so no filter of it arrives',
+  async (call) => {
+    const shop = await Shop.open();
+    const request = requestOf(call, { kind: 'orders', internal: { countUpTo: 1 } });
+    expect(await shop.answerTo(request)).toEqual(refusal(404, 'missing'));
+  },
+);

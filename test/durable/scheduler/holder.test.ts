@@ -1,6 +1,7 @@
 /** What `EntityTable.inspect` names as the holder of an entity that has work. */
 import { expect, onTestFinished, test } from 'vitest';
-import { type AnyStateMachine, createMachine, setup } from 'xstate';
+import { type AnyStateMachine, createMachine, fromCallback, setup } from 'xstate';
+import { viewLines } from '../../../src/cli/view-lines.ts';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';
@@ -57,6 +58,31 @@ test('maxAwake holds a due entity while the slots are taken', async () => {
   await sim.settle(jobs.get('j-0').ask({ type: 'go' }));
   await sim.advance(70_000);
   expect(await holderOf('j-1')).toEqual({ type: 'max_awake' });
+});
+
+test('after repeated crashes, isolation holds all suspects but one, and `show` says so', {
+  tags: 'slow',
+}, async () => {
+  let starts = 0;
+  const work = fromCallback(() => {
+    starts += 1;
+  });
+  const { sim, cluster, create } = await serve(createMachine({ invoke: { src: work } }));
+  await create(2);
+  for (let crash = 0; crash < 5; crash += 1) {
+    sim.kill('n1', { power: false });
+    starts = 0;
+    sim.start('n1');
+    await sim.until(() => starts > 0, { withinMs: 60_000 });
+    await sim.advance(200);
+  }
+  const reader = new InventoryReader(cluster());
+  const shown = ['j-0', 'j-1'].map((key) => reader.show({ machine: 'entity:jobs', key }));
+  const held = (await sim.settle(Promise.all(shown))).filter((view) => view?.holder);
+  expect(held).toMatchObject([{ holder: { type: 'isolation' } }]);
+  expect(viewLines(Object({ id: 'jobs/j', view: held[0], work: [], now: 0 }))).toContain(
+    'held: it waits for its turn in crash isolation, since a process died or lost its lease during its work',
+  );
 });
 
 test('a shard that moves holds the step that may not start', async () => {

@@ -8,6 +8,7 @@ import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { durationText } from './durations.ts';
+import { hidingOf } from './entity-secrets.ts';
 import { NoEffectError, UsageError } from './failures.ts';
 import { oneLine } from './printer.ts';
 import { counted, ProgressLine } from './progress.ts';
@@ -39,19 +40,28 @@ export async function letters(call: Call): Promise<void> {
   for (const text of call.kind ? [call.kind] : (await all()).map(({ kind }) => kind)) {
     const { kind, pages } = await lettersOf(call, text);
     for await (const page of pages()) {
-      print(call, kind, page, hide);
+      print(call, kind, await redacted(call, kind, page, hide));
       if (printer.unread?.aborted) return;
     }
   }
   // The head of an empty table.
-  print(call, '', [], hide);
+  print(call, '', []);
 }
 
-function print({ printer }: Call, kind: string, page: readonly EntityDeadLetter[], hide: Hide) {
-  const now = systemClock.wallNow();
-  const rows = page.map(({ key, ...letter }) => {
-    return { entity: `${kind}/${key}`, ...letter, error: hide.text(letter.error) };
+/** What a machine has thrown may also quote its context, which a dead letter does not have. */
+async function redacted(call: Call, kind: string, page: readonly EntityDeadLetter[], hide: Hide) {
+  const keys = new Set(page.filter(({ reason }) => reason === 'threw').map(({ key }) => key));
+  const read = async (key: string) => [key, await hidingOf(call, hide, `${kind}/${key}`)] as const;
+  const own = new Map(await Promise.all([...keys].map(read)));
+  return page.map((letter) => {
+    const text = (letter.reason === 'threw' && own.get(letter.key)) || hide.text;
+    return { ...letter, error: text(letter.error) };
   });
+}
+
+function print({ printer }: Call, kind: string, page: readonly EntityDeadLetter[]) {
+  const now = systemClock.wallNow();
+  const rows = page.map(({ key, ...letter }) => ({ entity: `${kind}/${key}`, ...letter }));
   printer.list(
     rows,
     {

@@ -1,4 +1,5 @@
 /** One call of the program: joins the cluster as a guest, runs a command and leaves. */
+import { EntityError } from '../errors/durable.ts';
 import { ClusterError } from '../errors.ts';
 import { RELEASE } from '../inspect/diagnosis.ts';
 import {
@@ -14,6 +15,7 @@ import {
 } from './arguments.ts';
 import type { BaseCall, Command, Examination, Surroundings } from './call.ts';
 import { COMMANDS } from './commands.ts';
+import { hidingOf } from './entity-secrets.ts';
 import { readEvent, readJson, textFor } from './events.ts';
 import { exitCodeOf, failureText, NotFoundError, UsageError } from './failures.ts';
 import { HELP, helpFor } from './help.ts';
@@ -128,7 +130,13 @@ async function inCluster(
       .catch(async (error: unknown) => {
         // The cause may be an error of the application, with one of its `secretNames`.
         const hasCause = error instanceof ClusterError && error.cause !== undefined;
-        if (hasCause) hideWith((await hiding({ guest, flags, options: NAMES_WAIT })).text);
+        if (!hasCause) throw error;
+        const asked = { guest, flags, options: NAMES_WAIT };
+        const hide = await hiding(asked);
+        const isOfMachine = EntityError.is(error) && ['threw', 'halted'].includes(error.reason);
+        const own =
+          isOfMachine && hidingOf({ ...asked, options: call.options }, hide, error.entity);
+        hideWith(own ? await own : hide.text);
         throw error;
       })
       .finally(() => guest.stop());

@@ -21,10 +21,9 @@ export const watch: Command = {
   takes: ['TARGET'],
   run: async (call) => {
     const { ref, entity } = await findTarget(call.guest, call.target, call.options);
-    const lines = new Lines(
-      call,
-      'nodeId' in ref ? ref.nodeId : undefined,
-      (await hiding(call)).value,
+    const hide = await hiding(call);
+    const lines = new Lines(call, 'nodeId' in ref ? ref.nodeId : undefined, (state) =>
+      hide.about(state).value(state),
     );
     if (entity && (await glance(entity.ref)) === 'missing') {
       const hint = 'The first line comes with its first event.';

@@ -48,8 +48,8 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
      * The reason why the entity has halted, or why its record cannot be read. The field is absent
      * for a healthy entity.
      *
-     * The text is for people, so do not parse it. Each value of a secret field of the context or
-     * of a step's input is replaced by `[hidden]`, also where it occurs by coincidence.
+     * The text may quote secrets of the context or of a step's input. If it does, an item of `list`
+     * also has it without them, as `redactedHalted`.
      */
     readonly halted?: string;
     /** The entity whose `runEntity` has created this one, as `kind/key`. */
@@ -356,6 +356,8 @@ export type Listed<TKind extends AnyKind> = StateOf<TKind> & {
   readonly key: string;
   /** When the entity entered its current state. */
   readonly since: Date;
+  /** `halted` without the secrets that it quotes from the entity. Absent if it quotes none. */
+  readonly redactedHalted?: string;
 };
 
 /**

@@ -36,7 +36,7 @@ export interface Format {
   /** Returns the copy of a value that is not hidden, by calling `enter` for a container. */
   convert(value: unknown, enter: Enter): unknown;
   /** Returns the replacement for the value of a secret field. Default: `HIDDEN`. */
-  hide?(value: unknown): unknown;
+  hide?(value: unknown, name: string): unknown;
   /** Strings are shortened before they are searched. Default: false. */
   readonly shortensStrings?: boolean;
   /** Secret values that are hidden where an error quotes them. */
@@ -58,7 +58,7 @@ export function redacted(value: unknown, isSecret: IsSecret, format: Format): un
       const visit = (each: unknown, key: unknown) => {
         if (isList || key === undefined) return copy(each, isErrorPart);
         const name = typeof key === 'string' ? key : textOf(key);
-        if (each != null && isSecret(name)) return hide(each);
+        if (each != null && isSecret(name)) return hide(each, name);
         if (isRequest(name, each) && (isErrorPart || isResponse(container))) {
           return copy(requestLine(each), true);
         }
@@ -134,6 +134,31 @@ function sizeText(container: object): string {
 /** Shorter secrets would also match parts of other words in the text of an error. */
 const MIN_QUOTED_LENGTH = 3;
 
+/** A secret of this length does not occur by coincidence, so it is also hidden inside a word. */
+const UNIQUE_LENGTH = 8;
+const LETTER = /[\p{L}\p{N}]/u;
+/** Matches the words that make a number a count, as in `maxTokens` or `email_count`. */
+const COUNT = /\b(tokens|emails|cards|max|min|count|limit|total|attempts|retries)\b/i;
+
+/** Splits a text at each quotation of the secret. */
+function splitAt(text: string, secret: string): readonly string[] {
+  if (secret.length >= UNIQUE_LENGTH) return text.split(secret);
+  const isInWord = (at: number) => LETTER.test(text.charAt(at - 1)) && LETTER.test(text.charAt(at));
+  const parts: string[] = [];
+  let from = 0;
+  for (let at = text.indexOf(secret); at >= 0; at = text.indexOf(secret, Math.max(from, at + 1))) {
+    if (isInWord(at) || isInWord(at + secret.length)) continue;
+    parts.push(text.slice(from, at));
+    from = at + secret.length;
+  }
+  return [...parts, text.slice(from)];
+}
+
+function isCount(value: unknown, name: unknown): boolean {
+  if (typeof value !== 'number' || typeof name !== 'string') return false;
+  return COUNT.test(name.replace(/_|(?<=[a-z])(?=[A-Z])/g, ' '));
+}
+
 /** Redacts an error about this event. Schemas and guards often quote the value that they refuse. */
 export function redactedError(error: string, event: unknown, isSecret: IsSecret): string {
   return redactedText(withoutQuoted(error, secretsIn(event, isSecret)), isSecret);
@@ -147,19 +172,19 @@ export function withoutQuoted(text: string, secrets: readonly string[]): string 
   const hide = (part: string, [secret, ...others]: readonly string[]): string =>
     secret === undefined
       ? part
-      : part
-          .split(secret)
+      : splitAt(part, secret)
           .map((between) => hide(between, others))
           .join(HIDDEN);
   // A secret such as `den` must not match inside an earlier `[hidden]`.
   return hide(text, [HIDDEN, ...quoted]);
 }
 
-/** The strings and numbers in the secret fields of a decoded value, at any depth. */
+/** The strings and numbers in the secret fields of a decoded value, at any depth, but no counts. */
 export function secretsIn(value: unknown, isSecret: IsSecret): string[] {
   const secrets: string[] = [];
   const walk = decodedWalk(() => undefined);
-  const hide = (part: unknown): unknown => {
+  const hide = (part: unknown, name: unknown): unknown => {
+    if (isCount(part, name)) return undefined;
     if (typeof part === 'string' || typeof part === 'number') secrets.push(`${part}`);
     return isData(part) ? walk.into(part, hide) : undefined;
   };

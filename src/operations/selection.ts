@@ -38,7 +38,7 @@ export interface IndexedEntity {
   readonly key: string;
   readonly since: number;
   readonly value: StateValue;
-  /** Not redacted. */
+  /** Only the secrets that it quotes from the entity are hidden. */
   readonly halted: string | null;
   /** Set if all its steps wait for a permit. */
   readonly isQueued?: true;
@@ -57,7 +57,8 @@ export async function listIndexed(
     const page = { after: index === first ? after : '', limit: limit - entities.length };
     const items = await handle.list({ ...filter, where, ...page }, options);
     for (const item of items) {
-      const { value, status, halted, steps } = fieldsOf(item);
+      const { value, status, steps } = fieldsOf(item);
+      const halted = fieldsOf(item).redactedHalted ?? fieldsOf(item).halted;
       const isQueued = Array.isArray(steps) && steps.every((step) => step.status === 'queued');
       entities.push({
         key: item.key,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { createMachine, fromPromise } from 'xstate';
 import { run } from '../../src/cli/run.ts';
 import { defineKind, entities, memoryStore, sqliteStore } from '../../src/durable/index.ts';
-import { hidden, isSecretName, shown } from '../../src/inventory/redaction.ts';
+import { hidden, isSecretName, redactedError, shown } from '../../src/inventory/redaction.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { describeSqlite, newFile } from '../support/sqlite.ts';
@@ -72,6 +72,63 @@ test('`history` and the error of a command redact the `secretNames` in strings',
   expect((await cli('history', 'gifts/g')).stdout).toContain(redacted);
   expect((await cli('retry', 'orders/o-1')).stderr).toContain(redacted);
   expect((await cli('retry', 'orders/o-1', '--reveal')).stderr).toContain(text);
+});
+
+test.each([
+  [{ maxTokens: 500, email_count: 503 }, 'HTTP 500 or 503', 'HTTP 500 or 503'],
+  [{ cvv: 123 }, '123, not 41234 or a123: (123)', '[hidden], not 41234 or a123: ([hidden])'],
+  [{ cardAccount: 4711, cards: [4712] }, '4711 4712', '[hidden] [hidden]'],
+  [{ token: 'k3y4j9x2' }, 'Bearer%20k3y4j9x2', 'Bearer%20[hidden]'],
+])('with %j, the error %j is shown as %j', (value, error, expected) => {
+  expect(redactedError(error, value, isSecretName)).toBe(expected);
+});
+
+test('programs get the whole error of a halt, and lists hide what it quotes', {
+  tags: 'slow',
+}, async () => {
+  const node = await LocalNode.start({ store: memoryStore() });
+  const whole = 'HTTP 500: DE8937 is closed for 0170123';
+  const machine = createMachine({
+    context: { iban: 'DE8937', mobile: '0170123', maxTokens: 500 },
+    invoke: { src: 'pay', input: ({ context }) => ({ phone: context.mobile }) },
+  }).provide({ actors: { pay: fromPromise(() => Promise.reject(new Error(whole))) } });
+  const index = { bank: () => 'b' };
+  const loans = entities(node.cluster, defineKind({ name: 'loans', machine, index }));
+  const loan = await loans.create('l');
+  await expect.poll(() => loan.snapshot()).toHaveProperty('halted', expect.stringContaining(whole));
+  expect(await loans.list()).toMatchObject([{ halted: expect.stringContaining(whole) }]);
+
+  const cli = (...args) => callProgram(args, { CHARTMESH_SEEDS: node.id });
+  for (const filter of [[], ['--where', 'bank=b']]) {
+    const { stdout } = await cli('ls', 'entities', 'loans', '--cause', 'HTTP 500', ...filter);
+    expect(stdout).toContain('HTTP 500: [hidden] is closed for [hidden]');
+  }
+  expect((await cli('send', 'loans/l', 'go')).stderr).toContain('[hidden] is closed');
+  expect((await cli('send', 'loans/l', 'go', '--reveal')).stderr).toContain(whole);
+});
+
+test('`ask`, `send` and `ls dead-letters` hide what a machine quotes of its context', {
+  tags: 'slow',
+}, async () => {
+  const node = await LocalNode.start({ store: memoryStore() });
+  const guard = ({ context }) => {
+    throw new Error(`account ${context.iban} is closed`);
+  };
+  const machine = createMachine({ context: { iban: 'DE8937' }, on: { pay: { guard } } });
+  const loans = entities(node.cluster, defineKind({ name: 'loans', machine }));
+  await (await loans.create('l')).post({ type: 'pay' });
+  await expect.poll(() => loans.deadLetters()).toHaveLength(1);
+
+  for (const args of [
+    ['ask', 'loans/l', 'pay'],
+    ['send', 'loans/l', 'pay'],
+    ['ls', 'dead-letters'],
+  ]) {
+    const printed = async (...more) =>
+      JSON.stringify(await callProgram([...args, ...more], { CHARTMESH_SEEDS: node.id }));
+    expect(await printed()).toContain('account [hidden] is closed');
+    expect(await printed('--reveal')).toContain('account DE8937 is closed');
+  }
 });
 
 describeSqlite('`history`', () => {

@@ -225,7 +225,9 @@ export class StoredKind implements StoredInstances {
       .flatMap(({ items }) => items)
       .map((item) => {
         const { key, since } = item;
-        const { value = '', halted = null } = item as { value?: StateValue; halted?: string };
+        const listed = item as { value?: StateValue; halted?: string; redactedHalted?: string };
+        const { value = '' } = listed;
+        const halted = listed.redactedHalted ?? listed.halted ?? null;
         const node = host.ownerOf(this.#kind.name, key);
         const state = positionText(value);
         return [{ key, node, state, since: since.getTime(), due: null, halted }, key] as const;

@@ -9,6 +9,7 @@ import { withoutUrlPasswords } from '../../inventory/redacted-text.ts';
 import { isSecretName, withoutQuoted } from '../../inventory/redaction.ts';
 import type { Refusal } from '../executor/execution.ts';
 import type { HaltingStep } from '../executor/logic/halt-watch.ts';
+import { wholeError } from '../record/halt-error.ts';
 import { callsAfterHalt, repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { type Result, unreachable } from './lifecycle.ts';
@@ -54,16 +55,20 @@ export class Halting {
     // Build the error message to store. For the status `halted`, include the messages of the
     // error's `cause` chain. For `unreadable`, the error's own message already explains the cause.
     const text = status === 'halted' ? explainedText(cause) : thrownText(cause);
-    // Lists read this column without the record, so they could not hide what the error quotes.
+    const whole = withoutUrlPasswords(text).replaceAll('\0', '\uFFFD');
     const secrets = this.#secrets();
     const halted = withoutUrlPasswords(withoutQuoted(text, secrets)).replaceAll('\0', '\uFFFD');
     const { columns } = record.row ?? unreachable();
-    const isMarked = columns.status === status && columns.halted === halted;
+    const haltError = halted === whole ? undefined : { redacted: halted, whole };
+    const isMarked =
+      columns.status === status &&
+      columns.halted === halted &&
+      wholeError(halted, record.readableEnvelope?.haltError) === whole;
     // A `retry` may fail before its first write. The history must show that too.
     const command = queue.isRetrying && status === 'halted' ? queue.firstCall : undefined;
     const retried = command ? commandNotes(command, host) : [];
     const known = record.readableEnvelope?.haltedCalls;
-    const call = step ? { path: step.path, error: step.hadNoEffect ? null : halted } : null;
+    const call = step ? { path: step.path, error: step.hadNoEffect ? null : whole } : null;
     const haltedCalls = callsAfterHalt(known, call, wasRepeating);
     const hasNews =
       haltedCalls !== known || (retried.length > 0 && assignment.kind.keepHistoryMs !== null);
@@ -77,7 +82,7 @@ export class Halting {
       // able to read the record.
       await record.rewrite(
         { status, halted, attempts: 0 },
-        { ...NO_PARTS, notes, haltedCalls },
+        { ...NO_PARTS, notes, haltedCalls, haltError },
         status === 'halted',
       );
       if (command) command.isNoted = true;
@@ -109,7 +114,7 @@ export class Halting {
     const { record, queue, host, assignment } = parts;
     const { reason, cause } = this.cause ?? {
       reason: 'halted',
-      cause: new Error(record.halted ?? ''),
+      cause: new Error(wholeError(record.halted, record.readableEnvelope?.haltError) ?? ''),
     };
     const outcome = failed(reason, 'no', cause);
     queue.settleOpen(outcome);

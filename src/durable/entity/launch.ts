@@ -1,4 +1,5 @@
 /** Restores an entity's machine from its record, or starts a new one. */
+
 import type { AnyActorRef } from 'xstate';
 import { secretsOfActor, withQuotable } from '../../inventory/quoted-secrets.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
@@ -11,6 +12,7 @@ import { TransitionLog } from '../executor/transition-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
+import { wholeError } from '../record/halt-error.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { isLeftRunning, wasKeptAwake } from './kept-awake.ts';
 import type { Repair } from './repair/request.ts';
@@ -87,7 +89,7 @@ export function launch(
     resumption: {
       calls: envelope?.haltedCalls ?? [],
       repeats: given.repeats,
-      error: row?.columns.halted,
+      error: wholeError(row?.columns.halted ?? null, envelope?.haltError),
     },
     wake,
     delegated,

@@ -85,6 +85,7 @@ export function nextRow(
     lastTransition: transitions?.last ?? before?.lastTransition,
     notes: transitions ? undefined : notes,
     haltedCalls: halted === null ? undefined : (kept?.haltedCalls ?? before?.haltedCalls),
+    haltError: before?.haltError?.redacted === halted ? before.haltError : undefined,
   };
   const bytes = envelopes.write(envelope, written.format);
   const working = isOver ? 'done' : 'active';
@@ -104,7 +105,7 @@ export function nextRow(
   // is a slice of a larger buffer that other records share, and the envelope would keep that
   // whole buffer alive.
   envelope.record =
-    envelope.lastTransition || envelope.notes || envelope.haltedCalls
+    envelope.lastTransition || envelope.notes || envelope.haltedCalls || envelope.haltError
       ? envelopes.read(bytes).record
       : bytes.subarray(bytes.length - body.length);
   const row = { body: bytes, due: halted === null ? envelope.due : null, columns };

@@ -4,6 +4,7 @@ import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { overflowIn } from '../record/deferred-queue.ts';
 import type { StoredDelay } from '../record/entity-record.ts';
+import { wholeError } from '../record/halt-error.ts';
 import type { Tag } from '../store/entity-store.ts';
 import type { EntityHost } from './entity-host.ts';
 import type { EntityKind } from './kind.ts';
@@ -89,7 +90,7 @@ function readState(
   { envelopes, form }: Pick<EntityHost, 'envelopes' | 'form'>,
 ): ShownState {
   if (!row?.body) return noState(tag);
-  const { record, version } = envelopes.read(row.body);
+  const { record, version, haltError } = envelopes.read(row.body);
   const stored = form.read(record);
   // Migrate the record in memory. The stored record keeps its old version until the next write, but
   // callers expect the current version.
@@ -99,7 +100,7 @@ function readState(
   // Monitoring then keeps working, and operators see what to migrate.
   const incompatibilities = reconciled?.incompatibilities.filter(halts) ?? [];
   const halted =
-    row.columns.halted ??
+    wholeError(row.columns.halted, haltError) ??
     (incompatibilities.length > 0 ? unreadable(null, incompatibilities).message : null);
   const revision = row.columns.revision ?? 0;
   return {

@@ -59,6 +59,7 @@ export interface Parts {
   readonly notes?: readonly StoredNote[] | undefined;
   /** For `rewrite`: replaces the list in the envelope of a halted entity. */
   readonly haltedCalls?: readonly HaltedCall[] | undefined;
+  readonly haltError?: Envelope['haltError'];
   /**
    * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
    * with the same input is recognised. Only the write that creates the entity sets it.
@@ -326,10 +327,11 @@ export class StoredEntity {
   ): Promise<void> {
     const row = this.#sameRow();
     const notes = this.#notesWith(parts);
-    const { haltedCalls } = parts;
-    const fields = (notes || haltedCalls) && {
+    const { haltedCalls, haltError } = parts;
+    const fields = (notes || haltedCalls || haltError) && {
       ...(notes && { notes }),
       ...(haltedCalls && { haltedCalls }),
+      ...(haltError && { haltError }),
     };
     const body = fields && row.body ? this.#host.envelopes.withFields(row.body, fields) : row.body;
     const rewritten = {

@@ -217,7 +217,10 @@ function itemOf(record: Loaded, cursor: string | null, host: ListHost): ListedIt
   const { key, columns } = record;
   const state = stateOf(record, host);
   const own = { key, since: new Date(columns.since), revision: columns.revision ?? 0 };
-  const item = { ...state, ...own, ...(cursor !== null && { cursor }) };
+  // Operators' lists need the column: an item lacks the steps' inputs, which an error may quote.
+  const isRedacted = columns.halted !== null && columns.halted !== fieldsOf(state).halted;
+  const redacted = isRedacted && { redactedHalted: columns.halted };
+  const item = { ...state, ...own, ...redacted, ...(cursor !== null && { cursor }) };
   const isLarge = record.body.length > host.maxBytes / 2;
   if (!isLarge || fits(item, host)) return item;
   const position = cursor === null ? 'its key' : JSON.stringify(cursor);

@@ -7,6 +7,7 @@
 import type { Foreign } from '../../codec/foreign.ts';
 import { UnreadableRecordError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
+import type { HaltError } from './halt-error.ts';
 import type { HaltedCall } from './halted-calls.ts';
 import type { StoredNote } from './notes.ts';
 import { RecordCodec } from './record-codec.ts';
@@ -17,7 +18,8 @@ import { RecordCodec } from './record-codec.ts';
  *
  * An envelope is the array `[format, version, inputHash, isOver, state, since, due, record]`. An
  * entity with a history or a feed appends the `seq` and `at` of its last transition, and then its
- * notes, if it has any. A halted entity may append a list of calls (`halted-calls.ts`) after them.
+ * notes, if it has any. A halted entity may append a list of calls (`halted-calls.ts`) after them,
+ * and then its whole error (`halt-error.ts`).
  * - Format 1 is only read. It has a copy of the column `halted` in place of `inputHash`.
  * - Format 2 is the normal one.
  * - Format 3 has the layout of format 2, and marks a record with deferred events. A release that
@@ -63,6 +65,8 @@ export interface Envelope {
   readonly notes?: readonly StoredNote[] | undefined;
   /** Only for a halted entity. Earlier releases drop the list when they write. */
   readonly haltedCalls?: readonly HaltedCall[] | undefined;
+  /** Only for a halted entity whose error quotes a secret. */
+  readonly haltError?: HaltError | undefined;
 }
 
 export const NOTHING_FOREIGN: Foreign = { toParts: () => null, fromParts: () => undefined };
@@ -78,6 +82,7 @@ export class EnvelopeCodec {
       lastTransition?.at,
       envelope.notes,
       envelope.haltedCalls,
+      envelope.haltError,
     ];
     while (trailing.length > 0 && trailing.at(-1) === undefined) trailing.pop();
     return this.#codec.write(parts.concat(trailing));
@@ -92,13 +97,13 @@ export class EnvelopeCodec {
     const parts = this.#codec.read(bytes);
     const list = Array.isArray(parts) ? parts : [];
     const [format, version, hash, isOver, state, since, due, record, ...trailing] = list;
-    const [seq, at, notes, haltedCalls] = trailing;
+    const [seq, at, notes, haltedCalls, haltError] = trailing;
     if (!READABLE_FORMATS.includes(format) || !(record instanceof Uint8Array)) {
       throw new UnreadableRecordError(`it has format ${preview(format)}, not 1, 2, 3 or 4`);
     }
     const inputHash = format === 1 ? null : hash;
     const lastTransition = seq === undefined ? undefined : { seq, at };
-    const optional = { lastTransition, notes, haltedCalls };
+    const optional = { lastTransition, notes, haltedCalls, haltError };
     return { version, inputHash, isOver, state, since, due, record, ...optional };
   }
 
@@ -108,7 +113,10 @@ export class EnvelopeCodec {
   }
 
   /** Replaces these fields in readable bytes. Format 1 has no place for them, and is unchanged. */
-  withFields(bytes: Uint8Array, fields: Pick<Envelope, 'notes' | 'haltedCalls'>): Uint8Array {
+  withFields(
+    bytes: Uint8Array,
+    fields: Pick<Envelope, 'notes' | 'haltedCalls' | 'haltError'>,
+  ): Uint8Array {
     const format = this.formatOf(bytes);
     return format === 1 ? bytes : this.write({ ...this.read(bytes), ...fields }, format);
   }

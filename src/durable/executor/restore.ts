@@ -94,9 +94,10 @@ export function startWork({ at, delays, invocations }: Start, tree: ActorTree, h
     }
   };
   for (const { name, type, node } of delays) {
-    const delay = computed(name, own(node.machine.implementations.delays, name) ?? Number(name));
+    const given = computed(name, own(node.machine.implementations.delays, name) ?? name);
+    const delay = isNumeric(given) ? Number(given) : given;
     if (!isValidDelay(delay)) {
-      throw new UnreadableRecordError(invalidDelay(`the delay '${name}'`, delay).reason);
+      throw new UnreadableRecordError(invalidDelay(`the delay '${name}'`, given).reason);
     }
     host.schedule(self, { id: type, event: { type }, delay });
   }
@@ -107,6 +108,11 @@ export function startWork({ at, delays, invocations }: Start, tree: ActorTree, h
     return logic ? { ...options, logic, input: computed(src, definition.input) } : [];
   });
   if (all.length > 0) self.send(invoking(all));
+}
+
+/** Migrations accept a delay such as `"5000"`, as database drivers return it for large integers. */
+function isNumeric(delay: unknown): boolean {
+  return typeof delay === 'bigint' || (typeof delay === 'string' && delay.trim() !== '');
 }
 
 interface Repeating {

@@ -39,17 +39,35 @@ describe('a transition fails, and names the delay', { tags: 'slow' }, () => {
   });
 });
 
-test('a migration does not start a delay that is no number', { tags: 'slow' }, async () => {
-  const old = kindOf(waiting({}));
-  const site = await KindSite.start([old]);
-  await site.create(old, 'p');
-  await site.ask(old, 'p', 'plan');
-  const { machine } = kindOf(after, { due: () => null });
-  const migrate = { 1: { start: { delays: ['due'] } } } as never;
-  const next = defineKind({ name: 'posts', machine, version: 2, migrate });
-  expect(await site.run(check(next, { store: site.sim.store }))).toMatchObject({
-    ok: false,
-    findings: [{ remedy: expect.stringContaining("the delay 'due' must be a number") }],
+describe('a migration', { tags: 'slow' }, () => {
+  async function starting(delay: unknown) {
+    const old = kindOf(waiting({}));
+    const site = await KindSite.start([old]);
+    await site.create(old, 'p');
+    await site.ask(old, 'p', 'plan');
+    const { machine } = kindOf(after, { due: () => delay });
+    const migrate = { 1: { start: { delays: ['due'] } } } as never;
+    return { site, next: defineKind({ name: 'posts', machine, version: 2, migrate }) };
+  }
+
+  test.each([null, '', 'soon'])('does not start the delay %j', async (delay) => {
+    const { site, next } = await starting(delay);
+    expect(await site.run(check(next, { store: site.sim.store }))).toMatchObject({
+      ok: false,
+      findings: [{ remedy: expect.stringContaining("the delay 'due' must be a number") }],
+    });
+  });
+
+  test.each(['600000', 600_000n])('converts the numeric delay %o', async (delay) => {
+    const { site, next } = await starting(delay);
+    site.kinds = [next];
+    await site.crash();
+    await site.ask(next, 'p', 'wake');
+    await site.sim.skip(500_000);
+    expect((await site.snapshot(next, 'p')).value).toBe('planned');
+    await site.sim.skip(100_000);
+    await site.sim.advance(5_000);
+    expect((await site.snapshot(next, 'p')).value).toBe('sent');
   });
 });
 

@@ -4,6 +4,7 @@ import { emptiedByJson } from '../client/json.ts';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
+import { withSteps } from '../durable/machine/no-attempt.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { ClusterError, preview } from '../errors.ts';
 import { WEB } from '../limits/web.ts';
@@ -155,9 +156,10 @@ export class Views {
 
   #snapshotOf(seen: Seen, value: StateValue, type?: string): AnyMachineSnapshot {
     const byType = this.#snapshots.get(seen) ?? new Map<string | undefined, AnyMachineSnapshot>();
+    const { context, steps = [] } = seen.state;
     const snapshot =
       byType.get(type) ??
-      this.exposure.machine.resolveState({ value, context: ownContext(seen.state.context) });
+      withSteps(this.exposure.machine.resolveState({ value, context: ownContext(context) }), steps);
     this.#snapshots.set(seen, byType.set(type, snapshot));
     return snapshot;
   }

@@ -1,5 +1,5 @@
 /** The guard `hasNoAttempt`, for entities and for plain XState. */
-import type { AnyActorRef } from 'xstate';
+import type { AnyActorRef, AnyMachineSnapshot } from 'xstate';
 import { InvalidArgumentError } from '../../errors/actors.ts';
 import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -21,7 +21,7 @@ export const unattempted = new WeakSet<object>();
  *
  * `id` is that of an `invoke` or a `spawnChild` of the same machine. The guard does not pass during
  * a backoff, for a step that was stored as a promise, or if no step with this id is active. `check`
- * warns of an id that it cannot find. A page's `can` sees no steps, and takes the guard as false.
+ * warns of an id that it cannot find.
  *
  * @example
  * ```ts
@@ -59,6 +59,21 @@ export function hasNoAttempt(id: string): () => boolean {
 /** The id that was passed to `hasNoAttempt`; undefined for any other guard. */
 export function guardedStepOf(guard: unknown): string | undefined {
   return typeof guard === 'function' ? Reflect.get(guard, STEP_ID) : undefined;
+}
+
+/**
+ * Gives a snapshot from `resolveState`, which has no children, what `hasNoAttempt` reads of the
+ * stored steps.
+ */
+export function withSteps(
+  snapshot: AnyMachineSnapshot,
+  steps: readonly { readonly id: string; readonly attempt: number }[],
+): AnyMachineSnapshot {
+  const children = steps.map((step) => [
+    step.id,
+    { getSnapshot: () => ({ status: 'active', step }) },
+  ]);
+  return Object.assign(snapshot, { children: Object.fromEntries(children) });
 }
 
 function isUnattempted(actor: AnyActorRef | undefined): boolean {

@@ -55,7 +55,7 @@ export function returnUnawaited(
   const children = execution?.generation === generation ? execution.children : null;
   if (children?.awaits(id)) return;
   // An operator who has ended the invocation of a halted parent has decided against its child.
-  if (body === null || children?.wasAwaitedAtHalt(id)) {
+  if (body === null || children?.wasEndedByOperator(id)) {
     const what = `A child that the entity no longer waits for was not created: ${answer.refused}`;
     troubled(entity, new NotDurableError(what, 'Fix the cause if it also affects other children.'));
     return;

@@ -11,10 +11,14 @@ import { forChild } from '../record/child-message.ts';
 import type { Answer, StoredActor } from '../record/entity-record.ts';
 import { forwardedId } from '../record/request-id.ts';
 import { ActorTree } from './actor-tree.ts';
+import type { Asks, Reply } from './asks.ts';
 import { askAgain, awaitsAnswer, requestIdOf, resultOf } from './logic/ask-logic.ts';
 import { hostOf } from './logic/hosts.ts';
 import type { OutgoingMessages } from './outgoing-messages.ts';
 import type { Tracing } from './tracing.ts';
+
+/** How long a halted entity remembers that an operator has ended the wait for a child. */
+const RESOLUTION_KEPT_MS = 90 * 86_400_000;
 
 /** The snapshot of a `runEntity` invocation that has sent its request. */
 type Invocation = Pick<StoredActor, 'key' | 'asked' | 'cancel' | 'trace'>;
@@ -23,6 +27,7 @@ type Invocation = Pick<StoredActor, 'key' | 'asked' | 'cancel' | 'trace'>;
 interface Execution {
   readonly generation: string;
   readonly root: AnyActorRef;
+  readonly asks: Pick<Asks, 'begin' | 'close' | 'get'>;
   readonly messages: Pick<OutgoingMessages, 'post'>;
   readonly tracing: Pick<Tracing, 'within'>;
   withClock<T>(run: () => T): T;
@@ -47,8 +52,27 @@ export class ChildEntities {
   }
 
   /** Whether the request `id` was open in the halted entity that this execution resumes. */
-  wasAwaitedAtHalt(id: string): boolean {
+  #wasAwaitedAtHalt(id: string): boolean {
     return this.#restored?.has(id) === true && hostOf(this.#execution.root).wasHalted;
+  }
+
+  /**
+   * Called after a resolution. It remembers the children with `cancel: null` that a halted entity
+   * has just stopped waiting for. Their refusals stay in the inbox while the entity stays halted,
+   * so another execution may receive them. The memory is a receipt, which all releases keep.
+   */
+  noteResolution(now: number, nothing: Reply): void {
+    const { asks } = this.#execution;
+    for (const [id, { cancel }] of this.#restored ?? []) {
+      if (cancel !== null || !this.#wasAwaitedAtHalt(id) || this.awaits(id)) continue;
+      const until = now + RESOLUTION_KEPT_MS;
+      asks.close(asks.begin({ id: resolutionId(id), print: null, until, back: null }), nothing);
+    }
+  }
+
+  /** Whether an operator has ended the request `id`, given that no invocation awaits it. */
+  wasEndedByOperator(id: string): boolean {
+    return this.#wasAwaitedAtHalt(id) || this.#execution.asks.get(resolutionId(id)) !== undefined;
   }
 
   /**
@@ -56,7 +80,7 @@ export class ChildEntities {
    * older than the `retry` and would halt the entity again. Its cause may have been fixed since.
    */
   createAgain(id: string, answer: Answer): boolean {
-    if (!('refused' in answer) || !this.wasAwaitedAtHalt(id)) return false;
+    if (!('refused' in answer) || !this.#wasAwaitedAtHalt(id)) return false;
     const invocation = this.#invocation(id);
     const state = invocation?.getSnapshot();
     if (invocation === undefined || answer.by !== state.asked) return false;
@@ -119,6 +143,10 @@ function messageFor(life: string, invocation: Invocation, event: EventObject, is
   const run = forwardedId({ life, id: idOf(invocation) });
   const to = { kind: asked.slice(0, slash), key: asked.slice(slash + 1) };
   return { to, wrapped: forChild({ run, event, isCancel }) };
+}
+
+function resolutionId(id: string): string {
+  return `resolved${id}`;
 }
 
 function idOf({ key = '' }: Invocation): string {

@@ -455,6 +455,8 @@ export class Execution implements ActorsOwner {
     const found = resolvableIn(this.#actors.tree, choice);
     if (found instanceof Error) return { reason: 'unexpected', cause: found };
     this.#end(found, by, () => found.send({ type: RESOLVED, data: result }));
+    const { clock, form } = this.#host;
+    if (!this.invalidation) this.children.noteResolution(clock.wallNow(), form.nothing);
     return this.invalidation;
   }
 

@@ -2,14 +2,19 @@
 import { describe, expect, test } from 'vitest';
 import { assign, createMachine, sendParent, sendTo } from 'xstate';
 import { defineKind, memoryStore } from '../../../src/durable/index.ts';
-import { runEntity } from '../../../src/machine.ts';
+import { runEntity, step } from '../../../src/machine.ts';
 import { KindSite, machineWith } from './kind-site.ts';
 import { fail } from './site.ts';
 
 const CANCEL = { type: 'cancel' };
 
 /** An order whose parcel throws as it starts, until `fix` is called. */
-async function shop({ cancel = null as typeof CANCEL | null, shipping = {}, stores = {} } = {}) {
+async function shop({
+  cancel = null as typeof CANCEL | null,
+  shipping = {},
+  stores = {},
+  root = {},
+} = {}) {
   let isFixed = false;
   const parcels = defineKind({
     name: 'parcels',
@@ -22,7 +27,8 @@ async function shop({ cancel = null as typeof CANCEL | null, shipping = {}, stor
     const invoke = { id: 'ship', src: 'ship', input: { key: 'p' }, ...(onError && { onError }) };
     const states = { shipping: { invoke, on: { leave: 'idle' }, ...shipping }, idle: {} };
     const ship = runEntity('parcels', { cancel });
-    const machine = machineWith({ ship }, { initial: 'shipping', states });
+    const pay = step(() => new Promise(() => {}));
+    const machine = machineWith({ ship, pay }, { initial: 'shipping', states, ...root });
     return defineKind({ name: 'orders', machine });
   };
   const orders = orderOf();
@@ -94,6 +100,19 @@ describe('a parent that the refusal has halted', { tags: 'slow' }, () => {
       undefined,
       [],
     ]);
+  });
+
+  test('leaves no dead letter if a payment keeps it halted after `resolve`', async () => {
+    const root = { invoke: { id: 'pay', src: 'pay' } };
+    const { site, orders, halted, parcel } = await shop({ root });
+    const resolve = (id: string) => site.run(site.of(orders).resolve('o', id, { output: null }));
+    await site.create(orders, 'o');
+    await resolve('ship');
+    expect(await halted()).toContain('the step "pay" is unknown');
+    await site.crash();
+    await resolve('pay');
+    expect([await halted(), await parcel()]).toEqual([undefined, undefined]);
+    expect(await site.letters()).toEqual([]);
   });
 
   test('creates no child when it is forgotten', async () => {

@@ -184,8 +184,10 @@ export class Entry {
   settle(outcome: Outcome): void {
     const { caller, delivered } = this;
     this.caller = null;
-    // The entity's next owner must know that this `retry` may have repeated a step.
-    const mayHaveRun = delivered !== 'no' || (this.hasBegun && mayRepeatSteps(this.request));
+    // The entity's next owner must not repeat a step for a `retry` that may have done so here, or
+    // that was queued before a halt.
+    const isSpent = mayRepeatSteps(this.request) && (this.hasBegun || !this.repeatsSteps);
+    const mayHaveRun = delivered !== 'no' || isSpent;
     if (outcome.type === 'moved' && mayHaveRun) caller?.settle({ type: 'moved', mayHaveRun });
     else if (delivered === 'no' || outcome.type !== 'failed') caller?.settle(outcome);
     else caller?.settle(outcome.delivered === 'no' ? { ...outcome, delivered } : outcome);

@@ -57,3 +57,15 @@ test('a retry that has begun may have repeated a step if its entity moves', () =
   queue.close({ type: 'moved' });
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
 });
+
+test('a retry that was queued before a halt repeats no step at the next owner either', () => {
+  const queue = new Queue();
+  const outcomes: Outcome[] = [];
+  const settle = (outcome: Outcome) => void outcomes.push(outcome);
+  const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
+  queue.add({ type: 'retry', id: 'before', repeats: true }, caller);
+  queue.forbidRepeats();
+  queue.add({ type: 'retry', id: 'after', repeats: true }, caller);
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
+});

@@ -262,7 +262,7 @@ With --output the machine takes \`onDone\`. The value is any JSON, '@FILE', or -
 input, and is not compared with the type of the step. Pass null for a step without an output.
 With --error the machine takes \`onError\`, with an error for which \`isDefiniteFailure\` passes.
 
-The command resolves only the call whose key it shows, and not a later call of the same step.
+The command resolves only the call that it shows, and not a later call of the same step.
 In a script, pass the key that you have looked up as --idempotency-key.
 
 While another step may have had an effect, the entity stays halted, and the command names that

@@ -2,6 +2,7 @@
 import { isStillHalted } from '../durable/entity/still-halted.ts';
 import type { Resolution } from '../durable/resolve.ts';
 import { shortened } from '../errors/short-text.ts';
+import { ClusterError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { BaseCall, Call, Command } from './call.ts';
@@ -16,6 +17,11 @@ import { checkEntity, findEntity, operatorOf } from './targets.ts';
 /** The question must stay in view, however large the output is. */
 const MAX_OUTCOME_LENGTH = 500;
 
+class ChangedError extends ClusterError {
+  readonly code = 'DECLINED';
+  readonly hint = 'Run the command again to see the call that it would end.';
+}
+
 export const resolve: Command = {
   takes: ['ENTITY', 'STEP'],
   takesKeyApart: true,
@@ -27,6 +33,11 @@ export const resolve: Command = {
     const { ref, handle } = await findEntity(guest, target);
     const { lines, idempotencyKey } = await planOf(call, ref, resolution);
     await confirm(call, lines);
+    // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
+    if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {
+      const fact = `nothing was done, since the step ${step} of ${target} has changed meanwhile`;
+      throw new ChangedError(fact);
+    }
     const by = operatorOf(call);
     await handle.resolve(ref.key, step, resolution, { ...options, by, idempotencyKey });
     const done = `the step ${step} of ${target} is resolved`;
@@ -79,9 +90,9 @@ async function planOf(
   const [work, other] = atPath.length > 0 ? atPath : all.filter(({ name }) => name === step);
   // The entity refuses a name that is unknown or ambiguous, and lists the right ones.
   const only = other === undefined ? work : undefined;
-  const shownKey = only?.entity === null ? only.key : null;
-  const idempotencyKey = call.flags['idempotency-key'] ?? shownKey ?? undefined;
-  const lines = idempotencyKey ? [plan, `idempotency key: ${idempotencyKey}`] : [plan];
+  const shownKey = call.flags['idempotency-key'] ?? only?.key;
+  const lines = shownKey ? [plan, `idempotency key: ${shownKey}`] : [plan];
+  const idempotencyKey = shownKey ?? only?.idempotencyKey;
   if (!only?.entity) return { lines, idempotencyKey };
   const effect = only.isChild
     ? `The child ${only.entity} gets its cancel event, if it has one, and its output is dropped.`

@@ -24,7 +24,9 @@ export function checkForOlderNode(
   if (snapshot === undefined || found.length > 1) return;
   const subject = `The call resolve() for ${entity}`;
   const key = steps.find((each) => each === found[0])?.key;
-  if (idempotencyKey !== undefined && key !== idempotencyKey) {
+  // The older owner shows no key of an `askEntity` or a `runEntity`, so there is none to compare.
+  const isQuestion = questions.some((each) => each === found[0]);
+  if (idempotencyKey !== undefined && key !== idempotencyKey && !isQuestion) {
     const cause = otherKeyError(step, key, idempotencyKey);
     throw new EntityError(entity, 'unexpected', 'no', { cause, subject });
   }

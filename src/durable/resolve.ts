@@ -14,8 +14,9 @@ export interface ResolveOptions extends AskOptions {
   /** Who resolves the step, as recorded in the history. */
   readonly by?: string | undefined;
   /**
-   * The `key` of the call that you have looked up, from `snapshot().steps`. If the step has another
-   * key by now, as for the next instalment, `resolve` fails as `unexpected` and changes nothing.
+   * The key of the call that you have looked up: `key` in `snapshot().steps`, or `idempotencyKey`
+   * in `questions`. If the step has another key by now, as for the next instalment, `resolve` fails
+   * as `unexpected` and changes nothing.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -35,6 +35,11 @@ export interface InvocationView {
   readonly id?: string;
   /** The idempotency key of a step. Missing from nodes of earlier releases. */
   readonly key?: string;
+  /**
+   * The key of an `askEntity` or a `runEntity`, for `resolve`. It is not in `key`, because a
+   * console of release 0.3.0 would look for a step with that key.
+   */
+  readonly idempotencyKey?: string;
   /** `asking`, or for a step `queued`, `running`, `paused` or `halted`. */
   readonly status: string;
   /** Set for a `runEntity`. */

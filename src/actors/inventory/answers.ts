@@ -141,6 +141,7 @@ const work = v.object({
   name: v.string(),
   id: v.exactOptional(v.string()),
   key: v.exactOptional(v.string()),
+  idempotencyKey: v.exactOptional(v.string()),
   isChild: v.exactOptional(v.literal(true)),
   status: v.string(),
   entity: textOrNull,

@@ -2,6 +2,7 @@
 import * as v from 'valibot';
 import type { RepairPlan } from '../../durable/entity/repair.ts';
 import { isStillHalted } from '../../durable/entity/still-halted.ts';
+import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
@@ -33,7 +34,7 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   if (!state) return GONE;
   // The step may have ended and begun again, as a call that the user has not looked up. The entity
   // compares the key too, since that may also happen after this read.
-  if ((state.steps?.find(({ id }) => id === step)?.key ?? null) !== idempotencyKey) {
+  if (!isShownCall(state, step, idempotencyKey)) {
     return { noEffect: 'The step with this idempotency key has already ended.' };
   }
   const outcome = error === undefined ? { output } : { error };
@@ -45,6 +46,13 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
     .snapshot()
     .catch(() => undefined);
   return isStillHalted(after?.halted) ? { remark: call.world.hide(after.halted) } : {};
+}
+
+/** Nodes and pages of release 0.3.0 know no key of an `askEntity` or a `runEntity`. */
+function isShownCall({ steps, questions }: OpenWork, step: string, key: string | null): boolean {
+  const question = questions?.find(({ id }) => id === step);
+  if (question) return key === null || key === (question.idempotencyKey ?? key);
+  return key === (steps?.find(({ id }) => id === step)?.key ?? null);
 }
 
 export async function send(call: Call, body: unknown): Promise<Outcome> {

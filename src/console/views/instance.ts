@@ -84,7 +84,8 @@ async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
 }
 
 function workOf(user: ConsoleUser, work: FollowedWork): Work {
-  const { name, id = name, key = null, entity, status, attempt, lastError, retryAt } = work;
+  const { name, id = name, entity, status, attempt, lastError, retryAt } = work;
+  const key = work.key ?? work.idempotencyKey ?? null;
   const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };
   if (entity === null) return { ...own, progress: work.progress };
   const link = linkTo(user, entity);

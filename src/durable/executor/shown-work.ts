@@ -25,6 +25,11 @@ export interface OpenQuestion extends Invoked {
   readonly entity: string;
   /** Set for a `runEntity`. */
   readonly isChild?: true;
+  /**
+   * Identifies this request for `resolve`. Missing if the entity's node runs release 0.3.0 or
+   * earlier.
+   */
+  readonly idempotencyKey?: string;
 }
 
 /** The unfinished work of an entity. Empty lists are omitted. */
@@ -44,8 +49,10 @@ export function openWorkOf(root: StoredActor, isHalted: boolean): OpenWork {
       const id = way + own;
       if (step) steps.push({ id, name, key, ...withoutBookkeeping(step), ...halted });
       else if (asked === undefined) visit(snapshot, `${id}/`);
-      else
-        questions.push({ id, name, entity: asked, ...(cancel !== undefined && { isChild: true }) });
+      else {
+        const question = { id, name, entity: asked, idempotencyKey: key };
+        questions.push(cancel === undefined ? question : { ...question, isChild: true });
+      }
     }
   };
   visit(root, '');

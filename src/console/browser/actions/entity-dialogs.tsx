@@ -63,7 +63,7 @@ export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) 
       isDisabled={isFailure === undefined}
       submit={submit}
     >
-      {work.idempotencyKey === null ? (
+      {work.awaited || work.idempotencyKey === null ? (
         <p>
           The entity stops waiting, and continues with the outcome that you enter. The real reply is
           dropped, and an unfinished child entity is cancelled.

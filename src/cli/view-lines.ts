@@ -5,6 +5,7 @@ import { repetitionWarning } from '../errors/steps.ts';
 import { type AwaitedEntity, blockersIn, type FollowedWork } from '../inventory/awaited.ts';
 import type { Chart } from '../inventory/chart.ts';
 import { holderText } from '../inventory/holder.ts';
+import { formerEventLabel } from '../inventory/labels.ts';
 import { withPath } from '../inventory/path-words.ts';
 import type { InstanceView, NoteView } from '../inventory/view.ts';
 import { dueText, durationText } from './durations.ts';
@@ -30,7 +31,7 @@ export function viewLines(shown: Shown): readonly string[] {
   const { id, view, work, chart, now } = shown;
   const { state, since, node, halted, delays, invocations, events, context, steps } = view;
   const known: Chart['names'] = { ...chart?.names, [ANSWERED]: 'the timeout of a request' };
-  const nameOf = (event: string) => (known[event] ?? event) || 'unknown';
+  const nameOf = (event: string) => (known[event] ?? formerEventLabel(event)) || 'unknown';
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
   lines.push(...blockerLines(work));
@@ -50,8 +51,9 @@ export function viewLines(shown: Shown): readonly string[] {
   const names = invocations.map(({ name }) => name).join(', ');
   if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
   lines.push(...work.flatMap((each) => workLines(each, shown)));
-  // A halted entity refuses all events.
-  if (events.length > 0 && halted === null) lines.push(`waits for: ${events.join(', ')}`);
+  // A halted or finished entity refuses all events.
+  const isListening = halted === null && view.status === 'active';
+  if (events.length > 0 && isListening) lines.push(`waits for: ${events.join(', ')}`);
   if (context !== undefined) lines.push(...valueLines('context: ', context));
   if (shown.hasHistory) lines.push(`for its history, run: chartmesh history ${quoted(id)}`);
   else if (!view.hasAllSteps) lines.push('earlier transitions are not known');

@@ -2,6 +2,7 @@
 
 import type { AnyStateNode } from 'xstate';
 import { fieldsOf } from '../fields.ts';
+import { afterIn } from '../xstate/ids.ts';
 import { AFTER_PREFIX, guardsIn, INLINE_PREFIX } from '../xstate/logic.ts';
 
 const UNITS = [
@@ -25,6 +26,16 @@ export function eventLabel(node: AnyStateNode, type: string): string {
     if (type === `xstate.snapshot.${id}`) return `${name} changed`;
   }
   return type.startsWith('xstate.done.state.') ? 'done' : type;
+}
+
+/**
+ * The label of an event that the chart does not name. A stored timer or a history entry keeps the
+ * type of its `after` event when a deploy renames the state.
+ */
+export function formerEventLabel(type: string): string {
+  if (!type.startsWith(AFTER_PREFIX)) return type;
+  const { delay } = afterIn(type, []);
+  return `after ${/^[\d.]+$/.test(delay) ? spanText(Number(delay)) : delay}`;
 }
 
 /** The delay of an `after` event, in milliseconds or by name. Null for other events. */

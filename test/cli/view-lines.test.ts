@@ -35,3 +35,23 @@ test.each<[string, AwaitedEntity, boolean]>([
     `  shows/gig  ${text}`,
   ]);
 });
+
+function linesOf(changes: Partial<InstanceView>) {
+  const shown = { id: 'orders/a', work: [], chart: undefined, hasHistory: false };
+  return viewLines({ ...shown, view: { ...view, ...changes }, isFromStore: false, now: 0 }).slice(
+    1,
+  );
+}
+
+test('a finished entity does not wait for the events of the root of its machine', () => {
+  expect(linesOf({ events: ['cancel'] })).toEqual(['waits for: cancel']);
+  expect(linesOf({ events: ['cancel'], status: 'done' })).toEqual([]);
+});
+
+test.each([
+  ['reminder', 'after reminder'],
+  ['60000', 'after 1 min'],
+])('the timer %s of a state that a deploy has renamed keeps its label', (delay, label) => {
+  const delays = [{ event: `xstate.after.${delay}.order.open`, due: 2_000 }];
+  expect(linesOf({ delays })).toEqual([`planned: ${label}, in 2 s`]);
+});

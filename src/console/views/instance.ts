@@ -5,6 +5,7 @@ import type { FollowedWork } from '../../inventory/awaited.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { isAtRest } from '../../inventory/finished-states.ts';
 import { holderText } from '../../inventory/holder.ts';
+import { logicName } from '../../inventory/labels.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
@@ -84,7 +85,8 @@ async function storedPartsOf(call: Call, view: FoundView, total: MachineTotal) {
 }
 
 function workOf(user: ConsoleUser, work: FollowedWork): Work {
-  const { name, id = name, entity, status, attempt, lastError, retryAt } = work;
+  const { id = work.name, entity, status, attempt, lastError, retryAt } = work;
+  const name = logicName(work.name, id);
   const key = work.key ?? work.idempotencyKey ?? null;
   const own = { id, name, status, attempt, lastError, retryAt, idempotencyKey: key };
   if (entity === null) return { ...own, progress: work.progress };

@@ -3,6 +3,7 @@ import type { HistoryEntry } from '../../durable/record/transition-entry.ts';
 import { fieldsOf } from '../../fields.ts';
 import type { Chart } from '../../inventory/chart.ts';
 import { pathOfEntry } from '../../inventory/history.ts';
+import { formerEventLabel } from '../../inventory/labels.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { guardsOf } from '../../inventory/path-words.ts';
 import { shown } from '../../inventory/redaction.ts';
@@ -92,5 +93,6 @@ export function labelOf({ names }: Chart, event: string): string {
   if (Object.hasOwn(names, event) && !names[event]?.startsWith('xstate.'))
     return names[event] ?? '';
   const [, outcome, id] = /^xstate\.(done|error)\.actor\.(.+)$/s.exec(event) ?? [];
-  return id === undefined ? event : `${id} ${outcome === 'done' ? 'done' : 'failed'}`;
+  if (id === undefined) return formerEventLabel(event);
+  return `${id} ${outcome === 'done' ? 'done' : 'failed'}`;
 }

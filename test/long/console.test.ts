@@ -122,6 +122,7 @@ describeBrowser('the console in a browser', () => {
     shop.outage.isOn = false;
     await confirm(page, 'Retry 500 entities');
     await page.getByText('500 of 500 done').waitFor();
+    await page.getByText('A retried entity may halt again.').waitFor();
     await confirm(page, 'Close');
     await problem.waitFor({ state: 'detached' });
     // The charge with another cause was left alone.

@@ -51,6 +51,7 @@ export function RetryAllDialog({ place }: { place: Place }) {
       place={halted}
       routes={['keys', 'retry-many']}
       options={retryOptions}
+      afterwards="A retried entity may halt again. The overview shows those that do."
     >
       <Selection place={halted} />
       <p>

@@ -38,7 +38,7 @@ export function RetryDialog({ entity, error }: { entity: Entity; error: string }
       <p>
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
         it halts again. An <code>atMostOnce</code> step that has halted it is called again, unless
-        you reset its attempts.
+        you select the option below.
       </p>
       <RetryFields />
     </Dialog>
@@ -147,7 +147,7 @@ export function ForgetDialog({ entity }: { entity: Entity }) {
     >
       <p>
         The entity is deleted permanently, with its state, history and dead letters. Its unfinished
-        child entities are cancelled.
+        child entities are cancelled, but a halted one only once it is retried.
       </p>
       <ForgetFields />
     </Dialog>

@@ -161,7 +161,15 @@ function scrollToMiddle(area: HTMLElement, [x, y]: readonly [number, number]): v
   area.scrollTop = y * area.scrollHeight - area.clientHeight / 2;
 }
 
-const FOCUSED = ['.leaf.marked', '.chosen', '.leaf.current', '.stuck', '.leaf.occupied'];
+const FOCUSED = [
+  '.leaf.marked',
+  '.chosen',
+  '.leaf.current',
+  '.leaf.halted',
+  '.leaf.blocked',
+  '.stuck',
+  '.leaf.occupied',
+];
 
 function scrollToFocus(area: HTMLElement | null): void {
   const target = FOCUSED.map((selector) => area?.querySelector(selector)).find(Boolean);

@@ -153,3 +153,8 @@ export function By({ by }: { by: Sender }) {
     </span>
   );
 }
+
+/** Lets a long path wrap after a dot, instead of inside the name of a state. */
+export function StatePath({ path }: { path: string }) {
+  return <>{path.split(/(?<=\.)/).map((name) => [name, <wbr key={name} />])}</>;
+}

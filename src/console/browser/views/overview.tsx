@@ -1,6 +1,6 @@
 /** The first view: what is broken, and what each kind is doing. */
 import type { MachineSummary, Overview } from '../../protocol/views.ts';
-import { Badge, Empty, Heading, Unknown } from '../parts/elements.tsx';
+import { Badge, Empty, Heading, StatePath, Unknown } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { capSign, counted, number, titleOf } from '../parts/words.ts';
 import { Problems } from './problems.tsx';
@@ -82,7 +82,9 @@ function Tile({ machine, total, halted, states }: MachineSummary) {
           .map(({ id, path, count, isCapped, stuck, obstacle }) => (
             <li key={id}>
               <a href={href({ machine, state: id })}>
-                <span title={path}>{path}</span>
+                <span title={path}>
+                  <StatePath path={path} />
+                </span>
                 <span class={`bar ${obstacle ?? (stuck > 0 ? 'stuck' : '')}`}>
                   <i style={{ width: `${(100 * count) / most}%` }} />
                 </span>

@@ -1,7 +1,7 @@
 /** A table of instances. */
 import { kindOf } from '../../protocol/place.ts';
 import type { Row } from '../../protocol/views.ts';
-import { Age, Badge } from '../parts/elements.tsx';
+import { Age, Badge, StatePath } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 
 export function placeOfRow({ machine, key, node }: Row) {
@@ -31,7 +31,7 @@ export function Rows({ rows }: { rows: readonly Row[] }) {
             </td>
             <td>
               <span class={row.isFinished ? 'soft' : ''} title={row.state}>
-                {row.shortState}
+                <StatePath path={row.shortState} />
               </span>{' '}
               {row.halted !== null && <Badge tone="alarm">halted</Badge>}
               {row.blocker && <Badge tone="warn">blocked</Badge>}

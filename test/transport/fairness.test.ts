@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { systemPorts } from '../../src/api/config/cluster-ports.ts';
 import type { Link, Network } from '../../src/ports.ts';
 import { tcpNetwork } from '../../src/transport/tcp.ts';
@@ -96,12 +96,13 @@ async function heardTogether(strangerMs: number, turnMs: number): Promise<string
   const links = await Promise.all(['a', 'b', 'c', 'm'].map(() => linked(network)));
   links[3]?.accepted.keep();
   let heard = '';
+  let nowMs = 0;
   for (const { accepted } of links) {
     accepted.open({
       ...silent,
       data: (chunk) => {
         heard += String.fromCharCode(...chunk);
-        if (!heard.endsWith('m')) work(strangerMs);
+        if (!heard.endsWith('m')) nowMs += strangerMs;
       },
     });
   }
@@ -109,15 +110,19 @@ async function heardTogether(strangerMs: number, turnMs: number): Promise<string
     dialled.write(Buffer.from('abcm').subarray(at, at + 1));
   // All data has arrived after this time.
   work(5);
+  // With the real clock, a read would seem long whenever the system suspends this process.
+  nowMs = performance.now();
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
   await new Promise<void>((resolve) => {
     const nextTurn = () => {
       if (heard !== '') heard += '|';
       if (heard.includes('c')) return resolve();
-      work(turnMs);
+      nowMs += turnMs;
       setImmediate(nextTurn);
     };
     nextTurn();
   });
+  clock.mockRestore();
   for (const { dialled, accepted, close } of links) {
     dialled.destroy();
     accepted.destroy();

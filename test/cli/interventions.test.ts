@@ -101,13 +101,16 @@ test('`history` and `show` print the notes since the last transition', async () 
   expect(stdout.match(/"seq":\d|\n/g)).toEqual(['"seq":1', '\n', '"seq":2', '\n']);
 });
 
-test('`history` hides a secret in the author of a note, except with --reveal', async () => {
+test('`history` shows the email address of an author, and a secret only with --reveal', async () => {
   const { cli, env } = await blockedOrder();
-  await callProgram(['retry', 'carriers/a', '--event', 'cancel'], { ...env, USER: 'ada@a.test' });
+  await callProgram(['retry', 'carriers/a', '--event', 'cancel'], {
+    ...env,
+    USER: 'ada@a.test token=t0p',
+  });
   const retried = async (...flags: string[]) =>
     steady((await cli('history', 'carriers/a', ...flags)).stdout).at(-2);
-  expect(await retried()).toBe('     TIME  (retried)  chartmesh:[hidden]');
-  expect(await retried('--reveal')).toBe('     TIME  (retried)  chartmesh:ada@a.test');
+  expect(await retried()).toBe('     TIME  (retried)  chartmesh:ada@a.test token=[hidden]');
+  expect(await retried('--reveal')).toBe('     TIME  (retried)  chartmesh:ada@a.test token=t0p');
 });
 
 test('`post` stores an event for a halted entity, which runs once for one --once', async () => {

@@ -22,7 +22,7 @@ const KILLS = [
   ['insert into chartmesh_inbox.*overriding', 'after'],
   ['set cargo = null', 'before'],
   ['"lastId"', 'after'],
-  ['sha256.*from chartmesh_history', 'after'],
+  ['count.* filter .*from chartmesh_history', 'after'],
   ['"taken"', 'before'],
   ['"taken"', 'after'],
   ['insert into chartmesh_shard', 'before'],

@@ -98,7 +98,7 @@ test('programs get the whole error of a halt, and lists hide what it quotes', {
   await expect.poll(() => loan.snapshot()).toHaveProperty('halted', expect.stringContaining(whole));
   expect(await loans.list()).toMatchObject([{ halted: expect.stringContaining(whole) }]);
 
-  const cli = (...args) => callProgram(args, { CHARTMESH_SEEDS: node.id });
+  const cli = (...args: string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
   for (const filter of [[], ['--where', 'bank=b']]) {
     const { stdout } = await cli('ls', 'entities', 'loans', '--cause', 'HTTP 500', ...filter);
     expect(stdout).toContain('HTTP 500: [hidden] is closed for [hidden]');
@@ -111,7 +111,7 @@ test('`ask`, `send` and `ls dead-letters` hide what a machine quotes of its cont
   tags: 'slow',
 }, async () => {
   const node = await LocalNode.start({ store: memoryStore() });
-  const guard = ({ context }) => {
+  const guard = ({ context }: { context: Record<string, unknown> }) => {
     throw new Error(`account ${context.iban} is closed`);
   };
   const machine = createMachine({ context: { iban: 'DE8937' }, on: { pay: { guard } } });
@@ -124,7 +124,7 @@ test('`ask`, `send` and `ls dead-letters` hide what a machine quotes of its cont
     ['send', 'loans/l', 'pay'],
     ['ls', 'dead-letters'],
   ]) {
-    const printed = async (...more) =>
+    const printed = async (...more: string[]) =>
       JSON.stringify(await callProgram([...args, ...more], { CHARTMESH_SEEDS: node.id }));
     expect(await printed()).toContain('account [hidden] is closed');
     expect(await printed('--reveal')).toContain('account DE8937 is closed');

@@ -139,6 +139,10 @@ class WatchedPlane implements DataPlane {
     this.#watch(session.peerId, () => this.#node.gone(session));
   }
 
+  turnedAway(session: Session): void {
+    this.#node.turnedAway(session);
+  }
+
   /** Reports the association that ends during the call, if any. */
   #watch(peerId: NodeId, call: () => void): void {
     const line = this.#node.association(peerId);

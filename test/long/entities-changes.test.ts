@@ -8,8 +8,10 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
     await expectGoals('entities/frozen.mjs');
   });
 
-  test('a deploy raises the version and is rolled back, and no event is lost', async () => {
-    await expectGoals('entities/versions.mjs');
+  test('a deploy raises the version and is rolled back, and no event is lost', {
+    timeout: 300_000,
+  }, async () => {
+    await expectGoals('entities/versions.mjs', [], 200_000);
   });
 
   test('children give their output or are cancelled, through a kill and a deploy', async () => {

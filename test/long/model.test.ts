@@ -1,11 +1,10 @@
 import { test } from 'vitest';
 import { expectGoals } from '../support/campaign.ts';
 
-// Together these seeds cover each kind of scenario and fault. Each test has only a few, to end in
-// time.
-test.each(['1..4', '5..8', '9..12', '14'])(
-  'generated machines, workloads and faults of the seeds %s agree with the reference model',
-  async (seeds) => {
-    await expectGoals('model/run.mjs', ['--seeds', seeds]);
-  },
-);
+// Together these seeds cover each kind of scenario and fault. Each takes up to 20 CPU seconds.
+for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 14]) {
+  const name = `generated machines, workloads and faults of seed ${seed} agree with the reference model`;
+  test(name, { tags: seed <= 4 ? [] : 'full' }, () =>
+    expectGoals('model/run.mjs', ['--seeds', `${seed}`]),
+  );
+}

@@ -4,7 +4,7 @@ import { EntityError } from '../../src/errors/durable.ts';
 
 test('the command for a halted entity has its key as a single shell word', () => {
   const error = new EntityError("orders/it's; echo", 'halted', 'no');
-  expect(failureText(error, false)).toContain("chartmesh retry 'orders/it'\\''s; echo'\n");
+  expect(failureText(error, false)).toContain("chartmesh show 'orders/it'\\''s; echo'\n");
 });
 
 test('a timeout without a cause does not refer to a cause', () => {

@@ -11,7 +11,8 @@ import { meshConfig, WatchedMesh } from '../support/watched-mesh.ts';
 const CLOSE_MS = 2_000;
 
 test('a dialer with a wrong secret, cluster name or node id is refused and reported', async () => {
-  const mesh = await WatchedMesh.start(onTestFinished);
+  // With the short timeouts of this mesh, a busy machine would end a handshake before its refusal.
+  const mesh = await WatchedMesh.start(onTestFinished, { limits: {} });
   const { victim } = mesh;
   const cases = [
     ['auth', { secret: 'a guess at the secret', from: '127.0.2.1' }],

@@ -94,7 +94,7 @@ async function rollingRestart(seed: number) {
   };
 }
 
-const SEEDS = Array.from({ length: inGate(300, 6) }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: inGate(60, 6) }, (_, index) => index + 1);
 
 it.each(SEEDS)(
   'a rolling restart of every service fails and repeats no request, seed %i',

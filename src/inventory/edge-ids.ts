@@ -29,7 +29,7 @@ function computeIds({ edges }: Chart): readonly number[] {
     totals.set(key, position);
     return position;
   });
-  // Edges that differ only in an inline guard have the same key, and are told apart by position.
+  // Edges that differ only in an inline guard have the same key, so their position identifies them.
   // The total is hashed too, because adding or removing one of them shifts the positions.
   return keys.map((key, index) => hashOf(`${key}${positions[index]}/${totals.get(key)}`));
 }

@@ -1,4 +1,4 @@
-/** A shorter retention that has not reached all older data, and how operators are told of it. */
+/** A shorter retention that has not reached all older data, and its report for operators. */
 import { DURABLE } from '../limits/durable.ts';
 
 export interface PendingShortening {

@@ -400,7 +400,7 @@ export interface ClusterView {
     /** Absent for a node without a link to the console's process. */
     readonly metadata?: Readonly<Record<string, string>> | undefined;
     readonly upSince: number | null;
-    /** Of chartmesh. Null if the node does not answer. */
+    /** The version of chartmesh. Null if the node does not answer. */
     readonly release: string | null;
     /** The kinds that it serves. `isOlder`: another node has a higher version. */
     readonly kinds: readonly {

@@ -115,7 +115,12 @@ export class Selection {
     const needsRow = [status, before, notBefore, versionBelow].some((each) => each != null);
     const isUngrouped = !isWanted && !needsRow && fields.length <= 1;
     const conditions = {
-      ...{ kind: name, skippedStates, skippedSorts, fields, status, before },
+      kind: name,
+      skippedStates,
+      skippedSorts,
+      fields,
+      status,
+      before,
       ...(keyPrefix !== undefined && { keyPrefix }),
       ...(notBefore !== undefined && { notBefore }),
       ...(versionBelow !== undefined && { versionBelow }),

@@ -28,6 +28,11 @@ export const STEPS = {
    * steps of other entities must survive those.
    */
   attemptsDespiteCrashes: 10,
+  /**
+   * A checkpoint excuses an attempt only up to this attempt number, so that a step whose reports
+   * change without real progress, as with a timestamp, still gives up.
+   */
+  maxExcusedAttempts: 1_000,
   /** An attempt that still holds its permit this long after its timeout has ignored its signal. */
   unsettledMs: 60_000,
   /**

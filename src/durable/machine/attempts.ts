@@ -42,20 +42,32 @@ export interface StepArgs<TInput, TProgress = unknown> {
    *
    * A report has at most 1 MiB, and is discarded when the step ends. It is not an event, so it has
    * no history or feed entry. A crash loses up to `reportMs` of reports. A report just before a
-   * throw, a timeout or a hand-over is kept. An interrupted attempt that has changed the progress
-   * does not count against `retries`.
+   * throw, a timeout or a hand-over is kept.
+   *
+   * An attempt has advanced if it has read `progress`, as by destructuring or spreading these
+   * arguments, and its last report differs from that value. If such an attempt is interrupted, it
+   * does not count against `retries`. Unless the option `retries` is given, it also resets the
+   * count and the backoff. Both hold for the first 1,000 attempts, and never with `atMostOnce`.
    *
    * @throws for a value that cannot be stored
    */
   report(progress: TProgress): void;
 }
 
+/** The arguments of an attempt, before `watchingProgress` passes them to the step's function. */
+export interface RunArgs extends StepArgs<unknown> {
+  /** `isResumable` is true if the step's function has read `progress`. */
+  report(progress: unknown, isResumable?: boolean): void;
+}
+
 /** A step's function and its options, with the defaults filled in. */
 export interface StepRules {
-  run(args: StepArgs<unknown>): PromiseLike<unknown>;
+  run(args: RunArgs): PromiseLike<unknown>;
   /** Computes the idempotency key. Without it, each invocation gets a generated key. */
   readonly key?: ((args: { readonly input: unknown }) => string) | undefined;
   readonly retries: number;
+  /** True if the option `retries` was not given. An attempt that advances then resets the count. */
+  readonly hasDefaultRetries: boolean;
   readonly atMostOnce: boolean;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
@@ -88,7 +100,7 @@ export interface AttemptOwner {
    * Called when the attempt reports progress. It is never called once the attempt is over, so a
    * late report cannot replace that of a newer attempt.
    */
-  reported(progress: unknown): void;
+  reported(progress: unknown, isResumable: boolean): void;
   /**
    * Called when the step's function has settled, which may be long after the timeout or abort.
    * `pauseMs` is how long its error pauses the step's limit (`pauseOnRetryAfter`), or else 0.
@@ -127,8 +139,8 @@ export function runAttempt<TTimer>(
     owner.settled(pauseMs);
     end(finish);
   };
-  const report = (value: unknown) => {
-    if (phase !== 'over') owner.reported(value);
+  const report = (value: unknown, isResumable = false) => {
+    if (phase !== 'over') owner.reported(value, isResumable);
   };
   new Promise((resolve) => resolve(run({ input, key, attempt, signal, progress, report }))).then(
     (output) => settle(() => owner.succeeded(output)),

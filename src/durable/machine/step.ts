@@ -15,12 +15,14 @@ import { plainDate, plainKey } from '../../system/plain.ts';
 import { type ActorClock, clockOf } from '../../xstate/actors.ts';
 import {
   isLastError,
+  type RunArgs,
   retryDelayMs,
   runAttempt,
   type StepArgs,
   type StepRules,
   type Timers,
 } from './attempts.ts';
+import { comparable, mayBeExcused, watchingProgress } from './checkpoints.ts';
 import { type AnyLimit, isLimit } from './limit.ts';
 import { LocalPermits } from './local-permits.ts';
 import { unattempted } from './no-attempt.ts';
@@ -38,7 +40,10 @@ export interface StepOptions<TInput = unknown> {
   readonly key?: ((args: { readonly input: TInput }) => string) | undefined;
   /**
    * The number of retries. An error with `retryable: false` is not retried. `Infinity` never gives
-   * up. Default: 10.
+   * up. Default: 10 since the last attempt that has advanced.
+   *
+   * Without this option, an attempt that fails after a new checkpoint (see `report`) counts as the
+   * first one. With it, each error and each timeout counts, even if the value is 10.
    */
   readonly retries?: number | undefined;
   /**
@@ -126,10 +131,10 @@ const RULES = Symbol.for('chartmesh.step');
  * - Its machine throws, or reaches a state that cannot be stored, before the result is stored.
  * - It outlasts the time that a stopping node gives it.
  *
- * Slow or failing writes repeat no attempt. Only the first two cases count against `retries`. Once
- * `retries` is used up and at least ten attempts have counted, `onError` gets a `StepError` with
- * the reason `interrupted`. An attempt that crashes its process every time halts its entity with a
- * `PoisonError`.
+ * Slow or failing writes repeat no attempt. Only the first two cases count against `retries`, and
+ * only if the attempt has stored no new checkpoint. Once `retries` is used up and at least ten
+ * attempts have counted, `onError` gets a `StepError` with the reason `interrupted`. An attempt
+ * that crashes its process every time halts its entity with a `PoisonError`.
  *
  * In plain XState, a step retries in memory, without jitter. It uses the actor's clock, which a
  * test can replace with XState's `SimulatedClock`.
@@ -164,13 +169,18 @@ export function step<TOutput, TInput = unknown, TProgress = unknown>(
   if (typeof run !== 'function') {
     throw new InvalidArgumentError(`step takes a function, got ${preview(run)}`, 'run');
   }
-  const rules: StepRules = { run, ...withDefaults(checked(options as StepOptions)) };
+  const watched = watchingProgress(run as StepRules['run']);
+  return stepWith({ run: watched, ...withDefaults(checked(options as StepOptions)) });
+}
+
+/** Creates a step from rules that are already checked, such as those of the step it replaces. */
+export function stepWith<TOutput, TInput>(rules: StepRules): PromiseActorLogic<TOutput, TInput> {
   const logic = fromPromise<TOutput, TInput>(async ({ input, self, signal }) => {
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
     if (rules.atMostOnce && !unattempted.has(self)) throw new StepError(key, 1, 'interrupted');
     const clock = clockOf(self);
     const permits = plainPermitsOf(rules, clock);
-    const attempt = (args: StepArgs<unknown>) => {
+    const attempt = (args: RunArgs) => {
       unattempted.delete(self);
       return rules.run(args);
     };
@@ -228,15 +238,21 @@ function runWithRetries(
     const position = positionOf(rules, input, 0);
     let cancel: () => void;
     let progress: unknown;
-    const reported = (value: unknown) => {
-      progress = structuredClone(value);
-    };
+    let counted = 0;
     const queue = (attempt: number) => {
+      const before = comparable(progress);
+      let isCheckpoint = false;
+      const reported = (value: unknown, isResumable: boolean) => {
+        progress = structuredClone(value);
+        isCheckpoint = isResumable && mayBeExcused(rules, attempt);
+      };
       const failed = (error: unknown) => {
-        if (signal.aborted || isLastError(rules, attempt, error)) return reject(error);
+        const hasAdvanced = isCheckpoint && comparable(progress) !== before;
+        counted = hasAdvanced && rules.hasDefaultRetries ? 1 : counted + 1;
+        if (signal.aborted || isLastError(rules, counted, error)) return reject(error);
         const timer = timers.setTimeout(
           () => queue(attempt + 1),
-          retryDelayMs(rules, attempt, error, 0),
+          retryDelayMs(rules, counted, error, 0),
         );
         cancel = () => timers.clearTimeout(timer);
       };
@@ -346,7 +362,8 @@ function withDefaults(options: StepOptions): Omit<StepRules, 'run'> {
   } = options;
   if (maxDelayMs >= minDelayMs) {
     const queueing = { concurrency, limit, group, priority };
-    return { key, retries, atMostOnce, minDelayMs, maxDelayMs, timeoutMs, reportMs, ...queueing };
+    const counting = { retries, hasDefaultRetries: options.retries === undefined, atMostOnce };
+    return { key, ...counting, minDelayMs, maxDelayMs, timeoutMs, reportMs, ...queueing };
   }
   const reason = `maxDelayMs must be at least minDelayMs, ${minDelayMs}, got ${maxDelayMs}`;
   throw new InvalidArgumentError(reason, 'maxDelayMs');

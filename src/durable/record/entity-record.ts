@@ -71,7 +71,7 @@ export interface StoredStep extends StepProgress {
   /** How many of the attempts do not count against `retries`. Missing means 0. */
   readonly uncounted?: number;
   /**
-   * True if the latest attempt has reported new `progress`. If such an attempt is interrupted by a
+   * True if the latest attempt has saved a new checkpoint. If such an attempt is interrupted by a
    * crash, it does not count against `retries`.
    */
   readonly hasAdvanced?: boolean;

@@ -69,7 +69,8 @@ export async function startJobs(run: (attempt: Attempt) => unknown, options: Job
             reject(args.signal.reason);
           };
         });
-      const attempt = { ...args, node, at: sim.clock.now(), takes };
+      // A spread would read `progress`, and so turn each report into a checkpoint.
+      const attempt = Object.assign(args, { node, at: sim.clock.now(), takes });
       attempts.push(attempt);
       return run(attempt);
     }, stepOptions);

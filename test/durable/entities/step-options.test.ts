@@ -33,7 +33,7 @@ describe('progress', () => {
     ]);
   });
 
-  test('lets a step that advances outlast any number of crashes', { tags: 'slow' }, async () => {
+  test('lets a step that advances outlast many crashes', { tags: 'slow' }, async () => {
     const { sim, attempts, create, crash, stateOf } = await startJobs(importing(700), {
       retries: 0,
     });
@@ -45,8 +45,8 @@ describe('progress', () => {
 
   test('that stays the same does not let a step outlast crashes', { tags: 'slow' }, async () => {
     const { attempts, create, crash, stateOf } = await startJobs(
-      ({ report, takes }) => {
-        report({ page: 1 });
+      ({ progress, report, takes }) => {
+        report(progress ?? { page: 1 });
         return takes(50_000);
       },
       { retries: 0 },

@@ -4,11 +4,13 @@
  * pass its shard's `AttemptGate`, which holds attempts back while the shard moves to another node.
  */
 
+import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import type { Timer } from '../../../ports.ts';
 import { type AttemptArgs, isLimited, runAttempt, type StepRules } from '../../machine/attempts.ts';
+import { mayBeExcused } from '../../machine/checkpoints.ts';
 import { Ticket, type TicketHolder } from '../../machine/permits.ts';
 import type { Position } from '../../machine/ticket-queue.ts';
 import type { EffectHost } from './effects.ts';
@@ -72,6 +74,8 @@ export class StepAttempt implements TicketHolder {
   #report: Uint8Array | null = null;
   #reportTimer: Timer = null;
   #isReportedAsUnsettled = false;
+  /** The `progress` from which the attempt has resumed. Null if its reports are no checkpoints. */
+  #resumed: { readonly from: unknown } | null = null;
 
   constructor(rules: StepRules, scope: AnyActorScope, host: EffectHost, position: Position) {
     this.#position = position;
@@ -188,7 +192,11 @@ export class StepAttempt implements TicketHolder {
           span?.end(true, error instanceof StepError ? error.reason : undefined);
           this.#finish(STEP_EVENT.failed, error);
         },
-        reported: (value) => this.#keepReport(value),
+        reported: (value, isResumable) => {
+          this.#keepReport(value);
+          if (!isResumable || !mayBeExcused(this.#rules, attempt)) return;
+          this.#resumed ??= { from: progress };
+        },
         settled: (pauseMs) => {
           attempts.end(name);
           this.takeTicket()?.release(pauseMs);
@@ -241,6 +249,11 @@ export class StepAttempt implements TicketHolder {
     this.#dropReport();
     if (bytes) this.advancedAt = this.#host.clock.wallNow();
     return bytes && { progress: this.#host.codec.read(bytes) };
+  }
+
+  /** Whether this report is a checkpoint that differs from the one that the attempt was given. */
+  isAdvance(progress: unknown): boolean {
+    return this.#resumed !== null && !isDeepStrictEqual(progress, this.#resumed.from);
   }
 
   #keepReport(value: unknown): void {

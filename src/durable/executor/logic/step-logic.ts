@@ -13,7 +13,6 @@
  * The number of an attempt is stored before that attempt starts. So a restored step knows whether
  * it may have run, which is all that `atMostOnce` needs.
  */
-import { isDeepStrictEqual } from 'node:util';
 import type { AnyActorLogic, AnyActorScope } from 'xstate';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
@@ -131,7 +130,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     if (step.status === 'queued' && attempts.has(scope.self)) return begin(state, scope);
     if (step.status !== 'running') return queue(state, step, scope);
     const error = new StepError(state.key, step.attempt, 'interrupted');
-    const interrupted = step.hasAdvanced ? withUncounted(step) : step;
+    const interrupted = step.hasAdvanced ? withUncounted(withCredit(step)) : step;
     const maxAttempts = Math.max(rules.retries + 1, STEPS.attemptsDespiteCrashes);
     // The step was running when its process died. Fail it if that was its last allowed attempt. If
     // an operator has just resumed the halted entity with `retry`, allow one more attempt anyway.
@@ -154,10 +153,17 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
   };
 
   const withReport = ({ step = UNSTARTED }: CodeState, scope: AnyActorScope): StoredStep => {
-    const report = attempts.get(scope.self)?.takeReport();
-    if (!report || isDeepStrictEqual(report.progress, step.progress)) return step;
-    return { ...step, progress: report.progress, hasAdvanced: true };
+    const attempt = attempts.get(scope.self);
+    const report = attempt?.takeReport();
+    if (!report) return step;
+    const { hasAdvanced: _, ...kept } = step;
+    const advance = attempt?.isAdvance(report.progress) && { hasAdvanced: true };
+    return { ...kept, progress: report.progress, ...advance };
   };
+
+  /** With the default `retries`, an attempt that has advanced counts as the first one. */
+  const withCredit = (step: StoredStep): StoredStep =>
+    step.hasAdvanced && rules.hasDefaultRetries ? withAllRetries(step) : step;
 
   const finish = (state: CodeState, scope: AnyActorScope, result: InvocationResult): CodeState => {
     attempts.get(scope.self)?.closeOnceStored();
@@ -168,7 +174,7 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     attempts.get(scope.self)?.closeOnceStored();
     const host = hostOf(scope);
     // Drop `queuedAt`, so that the retry goes to the end of the queue.
-    const { queuedAt: _, ...step } = withReport(state, scope);
+    const { queuedAt: _, ...step } = withCredit(withReport(state, scope));
     const counted = countOf(step);
     const { attempt } = step;
     if (isLastError(rules, counted, error)) return giveUp(state, scope, attempt, error);
@@ -194,8 +200,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     const step = withReport(state, scope);
     // The step stays `running`, so the next owner reports the interruption, as after a crash.
     if (hasStarted && rules.atMostOnce) return { ...state, step };
-    const rest = hasStarted ? withUncounted(step) : { ...step, attempt: step.attempt - 1 };
-    return queue(state, rest, scope);
+    if (hasStarted) return queue(state, withUncounted(withCredit(step)), scope);
+    return queue(state, { ...step, attempt: step.attempt - 1 }, scope);
   };
 
   return {

@@ -24,6 +24,8 @@ interface OpenCall {
   readonly timeoutAtMs: number;
   /** The entity whose step has made the call. */
   readonly caller: string | null;
+  /** How many retries follow if this attempt and all later ones fail. */
+  readonly retriesLeft: number;
   resolve(output: unknown): void;
   reject(error: unknown): void;
 }
@@ -84,8 +86,12 @@ export class Calls {
     const args = { ...given, key: normalize(given.key) };
     const { key, signal, input, attempt, progress } = args;
     const failures = this.#outages.get(key);
+    const uncounted = this.#host.stored.uncounted(caller, given.key);
+    const retries = step.atMostOnce ? 0 : Math.min(step.retries, EXPLORE.maxOutageRetries);
+    const retriesLeft = retries + 1 - (attempt - uncounted);
     if (failures !== undefined) {
-      this.#setOutage(key, failures - 1);
+      // A checkpoint of the outage's first attempt has given the step further retries.
+      this.#setOutage(key, uncounted > 0 ? retriesLeft : failures - 1);
       return Promise.reject(noResponse());
     }
     return new Promise((resolve, reject) => {
@@ -95,6 +101,7 @@ export class Calls {
       const call = {
         timeoutAtMs: this.#host.now() + step.timeoutMs,
         caller,
+        retriesLeft,
         resolve: closing(resolve),
         reject: closing(reject),
       };
@@ -124,10 +131,7 @@ export class Calls {
 
   #request(step: FakedStep, args: StepArgs<unknown>, call: OpenCall, fault?: string): void {
     const { hasEffect = true, isOutage = false } = FAULTS[fault ?? ''] ?? {};
-    if (isOutage) {
-      const retries = step.atMostOnce ? 0 : Math.min(step.retries, EXPLORE.maxOutageRetries);
-      this.#setOutage(args.key, retries + 1 - args.attempt);
-    }
+    if (isOutage) this.#setOutage(args.key, call.retriesLeft);
     const running = { name: step.name, signal: args.signal };
     if (this.#open.has(call)) this.#running.add(running);
     // By default the response comes before the moves that the fake adds, such as a webhook.

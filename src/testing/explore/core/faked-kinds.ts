@@ -1,10 +1,11 @@
 /** Copies the kinds of a scenario, with a fake in place of all logic that could reach a service. */
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { type AnyKind, kindWith } from '../../../durable/kind.ts';
-import type { StepArgs, StepRules } from '../../../durable/machine/attempts.ts';
+import type { RunArgs, StepRules } from '../../../durable/machine/attempts.ts';
+import { watchingProgress } from '../../../durable/machine/checkpoints.ts';
 import { askedBy } from '../../../durable/machine/other-entities.ts';
 import { runBy } from '../../../durable/machine/run-entity.ts';
-import { rulesOf, step } from '../../../durable/machine/step.ts';
+import { rulesOf, step, stepWith } from '../../../durable/machine/step.ts';
 import { adviceFor } from '../../../errors/unknown-name.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
@@ -27,7 +28,7 @@ export interface FakedStep extends Omit<StepRules, 'run'> {
   readonly fake: Fake;
 }
 
-type Call = (step: FakedStep, args: StepArgs<unknown>) => Promise<unknown>;
+type Call = (step: FakedStep, args: RunArgs) => Promise<unknown>;
 
 export class FakedKinds {
   readonly kinds: readonly AnyKind[];
@@ -80,10 +81,8 @@ export class FakedKinds {
     this.#faked.add(name);
     if (typeof fake !== 'function') return fake;
     const { run: _, ...options } = rulesOf(logic) ?? PROMISE_RULES;
-    const faked = { ...options, name, fake };
-    // `step` refuses `concurrency` beside `limit`, even with its default value.
-    const concurrency = Number.isFinite(options.concurrency) ? options.concurrency : undefined;
-    return step((args) => this.#call(faked, args), { ...options, concurrency });
+    const faked = { ...options, name, fake: watchingProgress(fake) };
+    return stepWith({ ...options, run: (args) => this.#call(faked, args) });
   }
 
   #copy(machine: AnyStateMachine, path: readonly string[]): AnyStateMachine {

@@ -70,6 +70,12 @@ export class StoredEntities {
     return stored.shown;
   }
 
+  /** How many attempts of the entity's step with this key do not count against `retries`. */
+  uncounted(entity: string | null, key: string): number {
+    const root = this.#entities.get(entity ?? '')?.record?.root;
+    return root ? uncountedIn(root, key) : 0;
+  }
+
   /** A line for each entity, with its state and context. */
   get summary(): string[] {
     return [...this.#entities].flatMap(([id, { record }]) => {
@@ -140,6 +146,12 @@ export function deadlinesOf({ body, due }: WriteRequest): number[] {
   const own = record ? [...record.delays.map((delay) => delay.due), ...retriesOf(record.root)] : [];
   // Smaller values of `due` are no dates, but mark work that is in progress.
   return due !== null && due > AT_ONCE ? [...own, due] : own;
+}
+
+function uncountedIn({ key, step, children = {} }: StoredActor, wanted: string): number {
+  if (key === wanted) return step?.uncounted ?? 0;
+  const below = Object.values(children).map(({ snapshot }) => uncountedIn(snapshot, wanted));
+  return Math.max(0, ...below);
 }
 
 function retriesOf({ step, children = {} }: StoredActor): number[] {

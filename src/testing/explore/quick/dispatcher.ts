@@ -199,8 +199,10 @@ export class Dispatcher {
     const queue = (input: Input & { slot: number }) => {
       this.#tasks.push({ type: 'result', cell, attempt, input });
     };
-    const pass = (type: 'resolve' | 'report') => (value: unknown) =>
-      queue({ type, slot, value: environment.encode(`a result of ${step.name}`, value) });
+    const pass = (type: 'resolve' | 'report') => (result: unknown, isResumable?: boolean) => {
+      const value = environment.encode(`a result of ${step.name}`, result);
+      queue({ type, slot, value, isResumable });
+    };
     const data = environment.decode(args) as StepArgs<unknown>;
     cell.attempts[slot] = attempt;
     this.#host.calls

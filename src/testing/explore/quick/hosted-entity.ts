@@ -7,7 +7,7 @@ import type { Entity } from '../../../durable/entity/entity.ts';
 import type { EntityKind } from '../../../durable/entity/kind.ts';
 import { failed, type Outcome } from '../../../durable/entity/outcome.ts';
 import type { Request } from '../../../durable/entity/queue.ts';
-import type { StepArgs } from '../../../durable/machine/attempts.ts';
+import type { RunArgs } from '../../../durable/machine/attempts.ts';
 import { eventHash } from '../../../durable/record/event-hash.ts';
 import type { ReadRequest, WriteRequest } from '../../../durable/store/entity-store.ts';
 import { NO_NODE_ID } from '../../../durable/versions/inert-references.ts';
@@ -26,8 +26,8 @@ export const CALL_IDS = new RegExp(`"\\d+:${CALL_PREFIX}\\d+~`, 'g');
 const GENERATION_BYTES = 6;
 
 interface Attempt {
-  readonly args: StepArgs<unknown>;
-  reported?: Uint8Array;
+  readonly args: RunArgs;
+  reported?: Input;
   resolve(value: unknown): void;
   reject(error: unknown): void;
 }
@@ -68,7 +68,7 @@ export class HostedEntity {
   /** What an idle entity has in memory and not on its disk. */
   get memory(): unknown {
     const attempts = this.#attempts.flatMap((each, slot) =>
-      each ? [slot, each.args.key, each.reported] : [],
+      each ? [slot, each.args.key, each.args.progress, each.reported] : [],
     );
     return [attempts, this.#calls.flatMap((each, slot) => (each ? [slot, each] : []))];
   }
@@ -85,7 +85,7 @@ export class HostedEntity {
   }
 
   /** Called in place of a step's function. The run makes the call, and returns its result. */
-  attempt(step: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
+  attempt(step: FakedStep, args: RunArgs): Promise<unknown> {
     const slot = freeSlot(this.#attempts);
     const { signal, report: _, ...data } = args;
     const encoded = this.#environment.encode(`the input of ${step.name}`, data);
@@ -127,8 +127,8 @@ export class HostedEntity {
     if (attempt === undefined) return;
     const value = input.type === 'reject' ? input.error : this.#environment.decode(input.value);
     if (input.type === 'report') {
-      attempt.reported = input.value;
-      attempt.args.report(value);
+      attempt.reported = input;
+      attempt.args.report(value, input.isResumable);
     } else {
       this.#attempts[input.slot] = undefined;
       attempt[input.type](value);

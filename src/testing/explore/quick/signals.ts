@@ -20,7 +20,13 @@ export type Input =
   /** With `isDown`, the rows only reach the inbox, since no process runs. */
   | { readonly type: 'rows'; readonly rows: readonly SentRow[]; readonly isDown: boolean }
   | { readonly type: 'call'; readonly slot: number; readonly call: Call }
-  | { readonly type: 'resolve' | 'report'; readonly slot: number; readonly value: Uint8Array }
+  | {
+      readonly type: 'resolve' | 'report';
+      readonly slot: number;
+      readonly value: Uint8Array;
+      /** Of a report: whether the fake has read `progress`. */
+      readonly isResumable?: boolean | undefined;
+    }
   /** An error is passed as it is, since guards may test its class. */
   | { readonly type: 'reject'; readonly slot: number; readonly error: unknown }
   /** The pending write is stored, or the next timer fires. */

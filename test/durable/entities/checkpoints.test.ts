@@ -1,0 +1,153 @@
+/** Which attempts a checkpoint excuses, in an entity and in plain XState. */
+import { describe, expect, test } from 'vitest';
+import { createActor, SimulatedClock } from 'xstate';
+import { type StepArgs, type StepOptions, step } from '../../../src/machine.ts';
+import { tick } from '../executor/world.ts';
+import { type Attempt, startJobs } from './jobs.ts';
+
+type Run = (args: StepArgs<string>) => void;
+
+/** Each runs a step whose attempts all fail, and returns the times of the attempts. */
+const engines = {
+  'an entity': async (run: Run, options: StepOptions<string>) => {
+    const { sim, attempts, create, stateOf } = await startJobs((args) => {
+      run(args);
+      throw new Error('503');
+    }, options);
+    await create('a');
+    await sim.advance(15_000);
+    expect((await stateOf('a'))?.value).toBe('failed');
+    return attempts.map(({ at }) => at);
+  },
+  'plain XState': async (run: Run, options: StepOptions<string>) => {
+    const clock = new SimulatedClock();
+    const times: number[] = [];
+    const logic = step<void, string>(async (args) => {
+      times.push(clock.now());
+      run(args);
+      throw new Error('503');
+    }, options);
+    const actor = createActor(logic, { clock, input: 'a' });
+    actor.subscribe({ error: () => {} });
+    actor.start();
+    while (clock.now() < 15_000 && actor.getSnapshot().status === 'active') {
+      await tick();
+      clock.increment(1);
+    }
+    expect(actor.getSnapshot().status).toBe('error');
+    return times;
+  },
+};
+
+/** Gets one page further in each attempt, up to the page `last`. */
+const upTo =
+  (last: number): Run =>
+  ({ progress, report }) =>
+    report(Math.min(last, Number(progress ?? 0) + 1));
+
+describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
+  const quick = { minDelayMs: 1, maxDelayMs: 1 };
+
+  test('the default retries count from the last attempt that has advanced', async () => {
+    expect(await attemptsOf(upTo(20), quick)).toHaveLength(30);
+  });
+
+  test('an attempt that has advanced resets the backoff', async () => {
+    const times = await attemptsOf(upTo(8), { minDelayMs: 10, maxDelayMs: 320 });
+    const gaps = times.slice(1).map((at, index) => at - (times[index] ?? 0));
+    expect(Math.max(...gaps.slice(0, 8))).toBeLessThan(40);
+    expect(gaps.at(-1)).toBeGreaterThan(200);
+  });
+
+  test('each error counts if retries is given, even with the default value', async () => {
+    expect(await attemptsOf(upTo(20), { ...quick, retries: 10 })).toHaveLength(11);
+  });
+
+  test('the reports of a step that ignores its progress excuse nothing', async () => {
+    const run: Run = ({ attempt, report }) => report(`answer ${attempt}`);
+    expect(await attemptsOf(run, quick)).toHaveLength(11);
+  });
+
+  test('a checkpoint that is changed in place is an advance', async () => {
+    const run: Run = ({ progress = new Set(), report }) => {
+      const seen = progress as Set<number>;
+      report(seen.add(Math.min(seen.size, 4)));
+    };
+    expect(await attemptsOf(run, quick)).toHaveLength(15);
+  });
+
+  test('checkpoints excuse nothing with atMostOnce', async () => {
+    const run: Run = (args) => {
+      upTo(20)(args);
+      throw Object.assign(new Error('429'), { delivered: 'no' });
+    };
+    expect(await attemptsOf(run, { ...quick, atMostOnce: true })).toHaveLength(11);
+  });
+
+  test('checkpoints excuse only the first 1,000 attempts', { tags: 'slow' }, async () => {
+    expect(await attemptsOf(upTo(5_000), quick)).toHaveLength(1_010);
+  });
+});
+
+test('an attempt that ends at the checkpoint where it began has not advanced', async () => {
+  const { sim, attempts, create } = await startJobs(
+    async ({ progress, report, takes }) => {
+      report('connecting');
+      await takes(50);
+      report(progress);
+      throw new Error('503');
+    },
+    { minDelayMs: 1, maxDelayMs: 1, reportMs: 10 },
+  );
+  await create('a');
+  await sim.advance(3_000);
+  expect(attempts).toHaveLength(11);
+});
+
+test('timeouts cut a long step into attempts, and end it only once it hangs', async () => {
+  const { sim, attempts, create, stateOf } = await startJobs(
+    async ({ progress, report, takes }) => {
+      for (let page = Number(progress ?? 0); page < 30; page += 1) {
+        await takes(100);
+        report(page + 1);
+      }
+      await takes(50_000);
+    },
+    { timeoutMs: 250, minDelayMs: 1, maxDelayMs: 1 },
+  );
+  await create('a');
+  await sim.advance(10_000);
+  expect([attempts.length, (await stateOf('a'))?.value]).toEqual([25, 'failed']);
+});
+
+describe('crashes', { tags: 'slow' }, () => {
+  test('count for a step that streams its output, and starts anew each time', async () => {
+    const streaming = ({ attempt, report, takes }: Attempt) => {
+      report(`answer ${attempt}`);
+      return takes(50_000);
+    };
+    const { attempts, create, crash, stateOf } = await startJobs(streaming);
+    await create('a');
+    for (let count = 0; count < 12; count += 1) await crash('n1', 5_000);
+    expect([attempts.length, (await stateOf('a'))?.value]).toEqual([11, 'failed']);
+  });
+
+  test.for(['crash', 'redeploy'] as const)(
+    'a %s after a checkpoint resets the count',
+    async (how) => {
+      const jobs = await startJobs(
+        ({ attempt, progress, report, takes }) => {
+          if (attempt !== 10) throw new Error('503');
+          report(Number(progress ?? 0) + 1);
+          return takes(50_000);
+        },
+        { minDelayMs: 1, maxDelayMs: 1 },
+      );
+      await jobs.create('a');
+      await jobs.sim.advance(3_000);
+      await jobs[how]();
+      await jobs.sim.advance(8_000);
+      expect(jobs.attempts).toHaveLength(21);
+    },
+  );
+});

@@ -15,6 +15,7 @@ import { bundle, check } from './sim/bundle.mjs';
 import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { MUTANTS } from './sim/mutants.mjs';
+import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { runSeeds } from './sim/workers.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
@@ -33,7 +34,9 @@ const HANG_MS = 120_000;
 const RECORD = 'docs/figures/simulation-mutants.json';
 
 // Checks all edits first, to report a changed source immediately.
-for (const { edits } of [...MUTANTS, ...KIND_MUTANTS, ...COMPOSITION_MUTANTS]) check(edits);
+for (const { edits } of [...MUTANTS, ...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS]) {
+  check(edits);
+}
 if (options.check) process.exit();
 mkdirSync('.tmp/mutants', { recursive: true });
 const recorded = recordedSeeds();

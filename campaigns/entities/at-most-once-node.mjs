@@ -1,9 +1,8 @@
 // One node of the campaign in at-most-once.mjs, written as a user writes it.
-import pg from 'pg';
 import { assign, setup } from 'xstate';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { Cluster } from '../../dist/index.js';
+import { defineKind } from '../../dist/durable/index.js';
 import { step } from '../../dist/machine.js';
+import { runCommands, startNode } from './user-node.mjs';
 
 async function post({ input: { url }, signal }) {
   const { ok, status } = await fetch(url, { method: 'POST', signal });
@@ -34,23 +33,7 @@ function kindWith(stepOptions) {
   return defineKind({ name: 'posts', machine, requireNames: true });
 }
 
-const commands = {
-  /** Answers once the modules are loaded, which takes longer than the start. */
-  load: () => {},
-  async start(config, { postgres, stepOptions }) {
-    await Cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
-    await entities(Cluster, kindWith(stepOptions)).started;
-    return Cluster.getLocalNodeId();
-  },
-  stop: () => Cluster.stop(),
-};
-
-process.on('message', async ({ number, command, args }) => {
-  try {
-    process.send({ type: 'reply', number, value: await commands[command](...args) });
-  } catch (error) {
-    process.send({ type: 'reply', number, error: String(error?.stack ?? error) });
-  }
+runCommands({
+  start: (config, { postgres, stepOptions }) =>
+    startNode(config, postgres, [kindWith(stepOptions)]),
 });
-// Like a container after its stop, the process ends without waiting for calls that still run.
-process.on('disconnect', () => process.exit());

@@ -1,11 +1,10 @@
 // One node of the campaign in children.mjs, written as a user writes it, with default options.
 import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import pg from 'pg';
 import { assign, setup } from 'xstate';
-import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { Cluster } from '../../dist/index.js';
+import { defineKind } from '../../dist/durable/index.js';
 import { now, runEntity, step } from '../../dist/machine.js';
+import { runCommands, startNode } from './user-node.mjs';
 
 const PACKING_MS = 100;
 /** A shipment outlives its `cancel` by this time, so that it would count a second one. */
@@ -59,23 +58,10 @@ const order = setup({
   },
 });
 
-const commands = {
-  /** Answers once the modules are loaded, which takes longer than the start. */
-  load: () => {},
-  async start(config, postgres) {
-    await Cluster.start({ ...config, store: postgresStore(new pg.Pool(postgres)) });
-    await entities(Cluster, defineKind({ name: 'shipments', machine: shipment })).started;
-    await entities(Cluster, defineKind({ name: 'orders', machine: order })).started;
-    return Cluster.getLocalNodeId();
-  },
-  stop: () => Cluster.stop(),
-};
-
-process.on('message', async ({ number, command, args }) => {
-  try {
-    process.send({ type: 'reply', number, value: await commands[command](...args) });
-  } catch (error) {
-    process.send({ type: 'reply', number, error: String(error?.stack ?? error) });
-  }
+runCommands({
+  start: (config, postgres) =>
+    startNode(config, postgres, [
+      defineKind({ name: 'shipments', machine: shipment }),
+      defineKind({ name: 'orders', machine: order }),
+    ]),
 });
-process.on('disconnect', () => process.exit());

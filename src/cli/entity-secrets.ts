@@ -23,3 +23,13 @@ export async function hidingOf(
     return hasNone ? hide.text : () => WITHHELD;
   }
 }
+
+/** The function that redacts the causes of `error`, which an entity's machine may have thrown. */
+export async function hidingOfError(
+  call: Pick<Call, 'guest' | 'options' | 'flags'>,
+  hide: Hide,
+  error: unknown,
+): Promise<Hide['text']> {
+  const isOfMachine = EntityError.is(error) && ['threw', 'halted'].includes(error.reason);
+  return isOfMachine ? hidingOf(call, hide, error.entity) : hide.text;
+}

@@ -6,6 +6,7 @@ import type { FailureGroup } from '../operations/failure-tally.ts';
 import { type Handle, handleOf } from '../operations/handles.ts';
 import type { Call } from './call.ts';
 import { confirm } from './confirm.ts';
+import { hidingOfError } from './entity-secrets.ts';
 import { NoEffectError, NotFoundError, UsageError } from './failures.ts';
 import { counted, ProgressLine } from './progress.ts';
 import { hiding } from './secrets.ts';
@@ -58,7 +59,10 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
   const listing = { ...call, kind, reader: await readerFor(call, kind) };
   const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
-  const bulk = new Bulk(selected, (await hiding(call)).text);
+  const hide = await hiding(call);
+  const bulk = new Bulk(selected, async (text, error) =>
+    (await hidingOfError(call, hide, error))(text),
+  );
   if (selected.size === 0) {
     const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
     const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}`;

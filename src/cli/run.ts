@@ -1,5 +1,4 @@
 /** One call of the program: joins the cluster as a guest, runs a command and leaves. */
-import { EntityError } from '../errors/durable.ts';
 import { ClusterError } from '../errors.ts';
 import { RELEASE } from '../inspect/diagnosis.ts';
 import {
@@ -15,7 +14,7 @@ import {
 } from './arguments.ts';
 import type { BaseCall, Command, Examination, Surroundings } from './call.ts';
 import { COMMANDS } from './commands.ts';
-import { hidingOf } from './entity-secrets.ts';
+import { hidingOfError } from './entity-secrets.ts';
 import { readEvent, readJson, textFor } from './events.ts';
 import { exitCodeOf, failureText, NotFoundError, UsageError } from './failures.ts';
 import { HELP, helpFor } from './help.ts';
@@ -133,10 +132,7 @@ async function inCluster(
         if (!hasCause) throw error;
         const asked = { guest, flags, options: NAMES_WAIT };
         const hide = await hiding(asked);
-        const isOfMachine = EntityError.is(error) && ['threw', 'halted'].includes(error.reason);
-        const own =
-          isOfMachine && hidingOf({ ...asked, options: call.options }, hide, error.entity);
-        hideWith(own ? await own : hide.text);
+        hideWith(await hidingOfError({ ...asked, options: call.options }, hide, error));
         throw error;
       })
       .finally(() => guest.stop());

@@ -16,17 +16,20 @@ export interface BulkAction {
   onProgress?(): void;
 }
 
+/** Redacts the text of an error. Never rejects. */
+type HideError = (text: string, error: unknown) => string | Promise<string>;
+
 /** One action on the confirmed entities, with the counts of its outcomes. */
 export class Bulk {
   /** The ids of the confirmed entities that have not had their turn. */
   readonly #left: Set<string>;
   readonly #counts: { matched: number; done: number; noEffect: number; failed: number };
-  readonly #hide: (text: string) => string;
+  readonly #hide: HideError;
   readonly #failures = new FailureTally();
   #unmatched = 0;
 
-  /** Takes over `ids`, each of them `kind/key`. `hide` redacts the text of an error. */
-  constructor(ids: Set<string>, hide: (text: string) => string) {
+  /** Takes over `ids`, each of them `kind/key`. */
+  constructor(ids: Set<string>, hide: HideError) {
     this.#left = ids;
     this.#hide = hide;
     this.#counts = { matched: ids.size, done: 0, noEffect: 0, failed: 0 };
@@ -45,7 +48,7 @@ export class Bulk {
         // Each further entity would fail in the same way.
         if (error instanceof EntityError && error.reason === 'not_allowed') throw error;
         this.#counts.failed += 1;
-        this.#failures.add(kind, key, this.#hide(unquotedText(causeOf(error), error)));
+        this.#failures.add(kind, key, await this.#hide(unquotedText(causeOf(error), error), error));
       }
       onProgress?.();
     };

@@ -107,7 +107,7 @@ test('programs get the whole error of a halt, and lists hide what it quotes', {
   expect((await cli('send', 'loans/l', 'go', '--reveal')).stderr).toContain(whole);
 });
 
-test('`ask`, `send` and `ls dead-letters` hide what a machine quotes of its context', {
+test('`ask`, `send`, a bulk `send` and `ls dead-letters` hide what a machine quotes of its context', {
   tags: 'slow',
 }, async () => {
   const node = await LocalNode.start({ store: memoryStore() });
@@ -122,6 +122,7 @@ test('`ask`, `send` and `ls dead-letters` hide what a machine quotes of its cont
   for (const args of [
     ['ask', 'loans/l', 'pay'],
     ['send', 'loans/l', 'pay'],
+    ['send', 'loans', 'pay', '--key-prefix', 'l', '--yes'],
     ['ls', 'dead-letters'],
   ]) {
     const printed = async (...more: string[]) =>

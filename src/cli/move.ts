@@ -37,6 +37,7 @@ export const move: StoreCommand = {
     if (kind.includes('/')) throw new UsageError('move takes a whole kind: leave out the key');
     const subject = { cluster: flags['cluster-name'] ?? CLUSTER_DEFAULTS.CLUSTER_NAME, kind };
     const [from, to] = [await openStore(store), flags.to ? await openStore(flags.to) : null];
+    if (to && !flags.cancel) noteMissingSchema(call, from, to);
     const line = new ProgressLine(around.stderr, flags.json);
     const report: Transfer['report'] = (table, rows, stage) =>
       line.show(`${table}: ${counted(rows, 'row')} ${stage}`);
@@ -60,6 +61,18 @@ export const move: StoreCommand = {
     }
   },
 };
+
+/** Comes before any connection, since opening the target creates its tables. */
+function noteMissingSchema(call: BaseCall, from: OpenStore, to: OpenStore): void {
+  const schema = from.postgres?.schema;
+  if (!schema || to.postgres?.schema) return;
+  call.note(
+    new NoEffectError(
+      `the source has the schema ${preview(schema)}, but --to has no ?schema=, so the kind goes to the default schema of ${to.label}`,
+      'If the new store has the option `schema`, add ?schema=NAME to --to.',
+    ),
+  );
+}
 
 async function run(call: BaseCall, given: Transfer, plan: Plan): Promise<Moved> {
   const { source, target, subject } = given;

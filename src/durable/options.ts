@@ -66,7 +66,10 @@ export interface Tuning {
    * option leaves stored replies and dead letters until they expire.
    */
   readonly forgetAfterMs?: number | undefined;
-  /** How long an idempotency key (`once`) is remembered, to deduplicate retries. Default: a day. */
+  /**
+   * How long an idempotency key (`once`) is remembered, to deduplicate retries. A node warns of a
+   * value below a minute. Default: a day.
+   */
   readonly onceForMs?: number | undefined;
   /**
    * How long a stopping node may take to hand its entities over to other nodes. The entities'

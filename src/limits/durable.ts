@@ -30,6 +30,8 @@ export const DURABLE = {
   missingLinkMs: 5_000,
   /** Default deduplication window: the reply to an event with `once` is kept for a day. */
   onceForMs: 86_400_000,
+  /** A shorter `onceForMs` is warned of: it may end before a retry after a timeout or a fail-over. */
+  shortOnceForMs: 60_000,
   /**
    * Deduplication window (90 days) for messages that a sender's format 1 record may still hold.
    * Such a sender may deliver its last messages twice if it stays halted for longer.

@@ -26,6 +26,7 @@ import { failed, MOVED, type Outcome } from '../entity/outcome.ts';
 import type { EventRequest, Request } from '../entity/queue.ts';
 import { Refusals } from '../entity/refusals.ts';
 import { shardOf } from '../entity/shard-of.ts';
+import { shortOnceWarningsOf } from '../entity/short-once.ts';
 import { noState, type ShownState } from '../entity/shown-state.ts';
 import { mistakeWarningsOf } from '../executor/logic/definition-mistakes.ts';
 import { RecordForm } from '../executor/record-form.ts';
@@ -500,7 +501,8 @@ export class StoreEntities {
   serve(kind: EntityKind): void {
     this.table.serve(kind);
     this.#feeds.serve(kind);
-    for (const warning of mistakeWarningsOf(kind.machine.source, kind.name))
+    const mistakes = mistakeWarningsOf(kind.machine.source, kind.name);
+    for (const warning of [...mistakes, ...shortOnceWarningsOf(kind)])
       this.#nodeRun.reporter.entityTroubled(kind.name, warning);
     const { inventory } = this.#nodeRun.node;
     if (inventory === null) return;

@@ -99,3 +99,11 @@ test.each([
   const { troubles } = await KindSite.start([kind]);
   expect(troubles).toEqual(findings.map(({ text }) => expect.stringContaining(text)));
 });
+
+test.each([
+  [30, [expect.stringContaining("'posts' remembers an idempotency key for only 30 ms")]],
+  [60_000, []],
+])('a node warns of an onceForMs below a minute: %i', async (onceForMs, warnings) => {
+  const kind = defineKind({ name: 'posts', machine: createMachine({}), onceForMs });
+  expect((await KindSite.start([kind])).troubles).toEqual(warnings);
+});

@@ -35,7 +35,8 @@ export function viewLines(shown: Shown): readonly string[] {
   const lines = [`${id}  ${state} for ${durationText(now - since)}${node ? `, on ${node}` : ''}`];
   if (halted !== null) lines.push(`${view.isUnreadable ? 'unreadable' : 'halted'}: ${halted}`);
   lines.push(...blockerLines(work));
-  if (view.holder) lines.push(`held: ${holderText(view.holder, shown.pausedLimits ?? [])}`);
+  if (view.holder)
+    lines.push(`held: ${holderText(view.holder, invocations, shown.pausedLimits ?? [])}`);
   if (view.parent !== undefined) lines.push(`parent: ${view.parent}`);
   if (view.oldVersion !== undefined) lines.push(`stored with the old version ${view.oldVersion}`);
   const planned = halted === null ? 'planned' : 'planned, but held up';

@@ -1,4 +1,5 @@
 /** What keeps an entity from running although it has work, for `show` and the console. */
+import { isGeneratedId, logicName } from './labels.ts';
 
 export interface QueuedStep {
   /** The id of the step's invocation, as `resolve` takes it. */
@@ -12,7 +13,14 @@ export type Holder =
   | { readonly type: 'ownership' | 'wake_queue' | 'load_window' | 'max_awake' | 'isolation' }
   /** `error` is that of the failed read or write, if the node has kept it. */
   | { readonly type: 'backoff'; readonly error: string | null }
-  | { readonly type: 'permit'; readonly steps: readonly QueuedStep[] };
+  | { readonly type: 'permit'; readonly steps: readonly QueuedStep[] }
+  /** The handlers of these feeds have failed for the entity. That holds only its entries. */
+  | { readonly type: 'feed'; readonly feeds: readonly string[] };
+
+/** The part of an `Invocation` that names its steps. */
+interface Named {
+  readonly work?: readonly { readonly id?: string; readonly name: string }[] | undefined;
+}
 
 const TEXTS = {
   ownership: 'its shard is moving to another node, which will run it',
@@ -28,14 +36,31 @@ const TEXTS = {
 const MAX_NAMED = 3;
 
 /** `paused`: the names of the limits that are known to be paused. */
-export function holderText(holder: Holder, paused: readonly string[]): string {
+export function holderText(
+  holder: Holder,
+  invocations: readonly Named[],
+  paused: readonly string[],
+): string {
+  if (holder.type === 'feed') return holder.feeds.map(feedText).join('; ');
   if (holder.type === 'backoff' && holder.error) return `${TEXTS.backoff}: ${holder.error}`;
   if (holder.type !== 'permit') return TEXTS[holder.type];
-  const named = holder.steps.slice(0, MAX_NAMED).map(({ step, limit }) => {
+  const named = holder.steps.slice(0, MAX_NAMED).map(({ step: path, limit }) => {
+    const step = stepLabel(path, invocations);
     if (limit === null) return `the step ${step} waits for a permit of its concurrency`;
     const pause = paused.includes(limit) ? ', which is paused' : '';
     return `the step ${step} waits for a permit of the limit ${limit}${pause}`;
   });
   const more = holder.steps.length - named.length;
   return [...named, ...(more > 0 ? [`${more} more wait`] : [])].join('; ');
+}
+
+function feedText(feed: string): string {
+  return `the handler of the feed ${feed} fails for this entity, so its later entries wait`;
+}
+
+/** The path of a step, or its name if XState has generated a part of the path. */
+function stepLabel(path: string, invocations: readonly Named[]): string {
+  const ids = path.split('/');
+  const step = invocations.flatMap(({ work = [] }) => work).find(({ id }) => id === path);
+  return step && ids.some(isGeneratedId) ? logicName(step.name, ids.at(-1) ?? path) : path;
 }

@@ -51,7 +51,12 @@ export function delayOf(node: AnyStateNode, type: string): number | string | nul
  */
 export function logicName(src: unknown, id: string): string {
   if (typeof src === 'string' && !src.startsWith(INLINE_PREFIX)) return src;
-  return /^\d+\./.test(id) ? 'task' : id;
+  return isGeneratedId(id) ? 'task' : id;
+}
+
+/** Whether XState has made up the id of an invocation, such as `0.order.paying`. */
+export function isGeneratedId(id: string): boolean {
+  return /^\d+\./.test(id);
 }
 
 /** The name of a guard, or `guard` for an anonymous function. */

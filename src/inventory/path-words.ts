@@ -17,10 +17,19 @@ export function guardLabel({ edges }: Chart, index: number): string | null {
   return isAmbiguous ? `${INLINE} ${siblings.indexOf(edge) + 1}` : INLINE;
 }
 
-/** The guards that passed. A lone inline guard is left out, since it explains nothing. */
+/**
+ * The guards that passed. A lone inline guard is left out, since it explains nothing. The guard of
+ * an `always` or of a raised event says so, as in `always: isLarge`.
+ */
 export function guardsOf(chart: Chart, edges: readonly number[]): readonly string[] {
-  const labels = edges.flatMap((edge) => guardLabel(chart, edge) ?? []);
-  return [...new Set(labels)].filter((label) => label !== INLINE);
+  const [first] = edges.flatMap((index) => chart.edges[index] ?? []);
+  const labels = edges.flatMap((index) => {
+    const [edge, guard] = [chart.edges[index], guardLabel(chart, index)];
+    if (edge === undefined || guard === null || guard === INLINE) return [];
+    if (edge.event === '') return `always: ${guard}`;
+    return edge.event === first?.event ? guard : `${edge.label}: ${guard}`;
+  });
+  return [...new Set(labels)];
 }
 
 /** The paths of the states that the edges entered, except those in the resulting `state`. */

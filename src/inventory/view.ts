@@ -93,7 +93,7 @@ export interface InstanceView extends InstanceRow {
   /** The `atMostOnce` steps that a `retry` would call again. Missing if there are none. */
   readonly atMostOnceSteps?: readonly string[] | undefined;
   readonly status: string;
-  /** Set if the entity has work, and its node knows why that does not run. */
+  /** Set if its node knows why the entity's work does not run, or else if a feed fails for it. */
   readonly holder?: Holder | undefined;
   /** Whether the entity's record does not fit the machine. `halted` has the reason. */
   readonly isUnreadable?: boolean | undefined;

@@ -1,7 +1,7 @@
 /** `chartmesh show` with nodes of this process. */
 import { expect, test } from 'vitest';
-import { type AnyActorLogic, setup } from 'xstate';
-import { entities, memoryStore } from '../../src/durable/index.ts';
+import { type AnyActorLogic, createMachine, setup } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { askEntity, step } from '../../src/machine.ts';
 import { startEnd } from '../actors/actor-pair.ts';
 import { callProgram } from '../support/call-program.ts';
@@ -49,11 +49,24 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
     .toBe('paused');
   const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
   expect(stdout.split('\n').slice(1, 7)).toEqual([
-    'held: the step 2.(machine) waits for a permit of its concurrency',
+    'held: the step endless waits for a permit of its concurrency',
     'runs: failing, endless, endless, hold',
     'failing: attempt 2 in 2 h; last error: Error: 503\uFFFD',
     'endless: attempt 1 runs',
     'endless: attempt 1 waits for a permit',
     'hold: waits for the answer of shows/gig',
   ]);
+});
+
+test('an entity names the feed that fails for it', { tags: 'slow' }, async () => {
+  const node = await LocalNode.start({ store: memoryStore() });
+  const kind = defineKind({ name: 'loans', machine: createMachine({}), feeds: ['ledger', 'mail'] });
+  const loans = entities(node.cluster, kind);
+  loans.feed('ledger', () => Promise.reject(new Error('no column')));
+  await loans.create('l');
+  await expect
+    .poll(async () => (await callProgram(['show', 'loans/l', '--seed', node.id])).stdout)
+    .toContain(
+      '\nheld: the handler of the feed ledger fails for this entity, so its later entries wait\n',
+    );
 });

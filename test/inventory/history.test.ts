@@ -50,6 +50,19 @@ test('in words, a path has its named guards and the states that it left at once'
   });
 });
 
+test("in words, the guards of `always` and of a raised event are not the event's own", () => {
+  const states = {
+    open: { on: { pay: { guard: 'isCovered', target: 'booked' } } },
+    booked: { always: { guard: 'isLarge', target: 'checking' } },
+    checking: { on: { approve: { guard: 'isKnown', target: 'paid' } } },
+    paid: {},
+  };
+  const chart = chartOf(createMachine({ initial: 'open', states }));
+  expect(withPath(chart, [0, 1, 2], { event: 'pay', state: 'paid' }).event).toBe(
+    'pay [isCovered] [always: isLarge] [approve: isKnown]',
+  );
+});
+
 describe('an entry of an earlier release', () => {
   const chart = chartWith({
     on: {

@@ -166,6 +166,7 @@ const holder = v.variant('type', [
     type: v.picklist(['ownership', 'wake_queue', 'load_window', 'max_awake', 'isolation']),
   }),
   v.object({ type: v.literal('backoff'), error: textOrNull }),
+  v.object({ type: v.literal('feed'), feeds: texts }),
   v.object({
     type: v.literal('permit'),
     steps: v.array(v.object({ step: v.string(), limit: textOrNull })),

@@ -49,7 +49,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     status: statusOf(view),
     chart: total.chart,
     oldVersion: view.oldVersion ?? null,
-    holder: view.holder ? holderText(view.holder, pausedIn(call)) : null,
+    holder: view.holder ? holderText(view.holder, view.invocations, pausedIn(call)) : null,
     states: view.states,
     expectedMs: exceededMs(call, total, chart, view),
     context: view.context,

@@ -52,6 +52,7 @@ import type { EntityTable } from '../scheduler/entity-table.ts';
 import type { HistoryRow } from '../store/entity-store.ts';
 import type { StuckCount } from '../store/statistics.ts';
 import { CachedResult } from '../support/cached-result.ts';
+import { feedHolderOf } from './feed-holder.ts';
 import { KindHealth } from './kind-health.ts';
 import { MissingSingletons } from './missing-singletons.ts';
 
@@ -242,11 +243,14 @@ export class StoredKind implements StoredInstances {
       if (this.#host.isServed(name, key)) return null;
       throw new Error('the node of the entity is lost, and another one has yet to take over');
     }
-    const { body, due, columns, root: awake, holder } = found;
+    const { body, due, columns, root: awake } = found;
     const { envelope, record, incompatibility } = this.#read(key, body, awake !== null);
     const { state, since, version } = envelope ?? columns;
     const { root = NO_ROOT, delays = [] } = record ?? {};
     const halted = columns.halted ?? incompatibility;
+    const holder =
+      (halted === null ? found.holder : null) ??
+      (await feedHolderOf(this.#host.store, this.#kind, key));
     const isUnreadable =
       columns.halted === null ? incompatibility !== null : columns.status === 'unreadable';
     const ids = this.#idsIn(currentValueOf(this.#kind, state, version) ?? valueIn(state));
@@ -272,7 +276,7 @@ export class StoredKind implements StoredInstances {
       invocations: invocationsIn(root, machine, key, halted !== null).map((each) =>
         this.#withInvoker(each, ids),
       ),
-      ...(holder && halted === null && { holder }),
+      ...(holder && { holder }),
       ...linksIn(record, envelope),
       events: this.#machine ? eventsFrom(this.#machine.chart, ids) : [],
       steps: instance ? stepsOf(instance, offset) : [],

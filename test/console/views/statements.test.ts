@@ -108,8 +108,15 @@ test('a failing feed has its error and its keys, until it recovers', { tags: 'sl
     { detail: 'Its handler fails for 2 loans: no column for [hidden]' },
   ]);
   expect(JSON.stringify(await view('cluster'))).not.toContain(IBAN);
+  const holderOf = async (key: string) =>
+    (await view<InstanceView>('instance', { ...LOAN, key })).holder;
+  expect([await holderOf('l-1'), await holderOf('l-2')]).toEqual([
+    'the handler of the feed ledger fails for this entity, so its later entries wait',
+    null,
+  ]);
   isBroken = false;
   await sim.advance(30_000);
+  expect(await holderOf('l-1')).toBeNull();
   expect((await view<FeedsView>('feeds')).feeds).toMatchObject([{ heldUp: 0, failure: null }]);
 });
 

@@ -64,6 +64,8 @@ function exportSection(written, tables) {
     .replaceAll('\n***\n', '')
     .replace(/<a id="[^"]*"><\/a> /g, '')
     .replace(/^(#+) `abstract` /gm, '$1 ')
+    // Markdown needs no escape inside a word, where it hides a name from a search of the text.
+    .replace(/(?<=[A-Za-z\d])\\_(?=[A-Za-z\d])/g, '_')
     .split(/^(?=#+ )/m);
   const generated = tables.get(headingsOf(top)[0].name);
   if (generated) return blocks(top.replace(/```ts\n.*?```\n\n?/s, '').trim(), generated);

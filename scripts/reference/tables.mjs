@@ -1,4 +1,5 @@
 // The tables of events, warnings, metrics, limits and commented unions.
+import { readdirSync, readFileSync } from 'node:fs';
 import { blocks, code, table } from './markdown.mjs';
 
 /** A table that says more than TypeDoc's text for this export, or null. */
@@ -22,12 +23,34 @@ export function tableOf(source, declaration) {
     code(each.initializer.getText()),
     source.commentOf(each),
   ]);
+  if (declaration.name.text === 'LIMITS') return limitTables(rows);
   return rows.some(([, , comment]) => comment)
     ? table(['Name', 'Default', 'Description'], rows)
     : table(
         ['Name', 'Default'],
         rows.map((row) => row.slice(0, 2)),
       );
+}
+
+/** The limits that the guide tells its readers about come first. */
+function limitTables(rows) {
+  const pages = readdirSync('docs', { recursive: true })
+    .filter((name) => name.endsWith('.md') && !/^(?:reference|internals)\b/.test(name))
+    .map((name) => `docs/${name}`);
+  const words = new Set(
+    ['README.md', ...pages].flatMap((page) => readFileSync(page, 'utf8').split(/\W+/)),
+  );
+  const isInGuide = ([name]) => words.has(name.slice(1, -1));
+  const head = ['Name', 'Default', 'Description'];
+  return blocks(
+    table(head, rows.filter(isInGuide)),
+    '### Advanced',
+    'No task of the guide needs these limits.',
+    table(
+      head,
+      rows.filter((row) => !isInGuide(row)),
+    ),
+  );
 }
 
 function unionTable(source, declaration, title) {

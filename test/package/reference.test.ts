@@ -1,6 +1,7 @@
 // @module-tag full
 /** docs/reference/ matches the comments of the source, and has every export. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { COMMANDS } from '../../src/cli/commands.ts';
 import {
@@ -28,19 +29,25 @@ test('the reference is up to date', { timeout: COMMANDS_LIMIT_MS }, async () => 
   expect(await check.exit(COMMANDS_LIMIT_MS), check.log).toBe(0);
 });
 
-test('the reference has each export', async () => {
-  const headings = new Set(
-    allPages()
-      .replaceAll('\\', '')
-      .match(/(?<=^## (?:~~)?)\w+/gm),
+test('the reference has a heading for each exported value and type, as it is spelt', async () => {
+  const headings = new Set(allPages().match(/(?<=^## (?:~~)?)[\w$]+(?=$|[(~])/gm));
+  const { exports }: { exports: Record<string, { default?: string }> } = JSON.parse(
+    read('package.json'),
   );
-  const paths = Object.keys(JSON.parse(read('package.json')).exports);
-  const missing = [];
-  for (const path of paths.filter((each) => !each.endsWith('.json'))) {
-    const names = Object.keys(await import(path.replace('.', 'chartmesh')));
-    missing.push(...names.filter((name) => !headings.has(name)));
+  const names = [];
+  for (const [path, { default: built }] of Object.entries(exports)) {
+    if (built === undefined) continue;
+    const written = exportsIn(built.replace(/^\.\/dist(.*)\.js$/, 'src$1.ts'));
+    // Types exist only in the source. The values show that no form of export was overlooked there.
+    const values = Object.keys(await import(path.replace('.', 'chartmesh')));
+    expect(
+      values.filter((name) => !written.includes(name)),
+      path,
+    ).toEqual([]);
+    names.push(...written);
   }
-  expect(missing).toEqual([]);
+  expect(names).toEqual(expect.arrayContaining(['CLUSTER_DEFAULTS', 'Limits', 'StepArgs']));
+  expect(names.filter((name) => !headings.has(name))).toEqual([]);
 });
 
 test.each([
@@ -90,13 +97,32 @@ test('the comments of the options of `start` state the real defaults', async () 
 });
 
 test('the reference has each limit of a node, with its default', () => {
-  const rows = tableRows(section(page('configuration'), 'LIMITS'));
-  const values = rows.map(([name = '', value = '']) => [
+  const [common = [], advanced = []] = ['LIMITS', 'Advanced'].map((heading) =>
+    tableRows(section(page('configuration'), heading)),
+  );
+  expect(common.map(([name]) => name)).toContain('`maxMessageBytes`');
+  expect(advanced.map(([name]) => name)).toContain('`maxGossipEntries`');
+  const values = [...common, ...advanced].map(([name = '', value = '']) => [
     backticked(name)[0],
     Number(value.replace(/[`_]/g, '')),
   ]);
   expect(Object.fromEntries(values)).toEqual(LIMITS);
 });
+
+/** The names that a source file exports. */
+function exportsIn(file: string): string[] {
+  const code = read(file).replace(/\/\*.*?\*\/|\/\/[^\n]*/gs, '');
+  const forwarded = [...code.matchAll(/^export (?:type )?\* from '(.+)'/gm)].flatMap(
+    ([, path = '']) => exportsIn(join(dirname(file), path)),
+  );
+  const listed = [...code.matchAll(/^export (?:type )?\{([^}]*)\}/gm)].flatMap(
+    ([, list = '']) => list.match(/[\w$]+(?=\s*(?:,|$))/g) ?? [],
+  );
+  const declared = code.matchAll(
+    /^export (?:async |abstract )?(?:const|function|class|interface|type) (\w+)/gm,
+  );
+  return [...forwarded, ...listed, ...[...declared].map(([, name = '']) => name)];
+}
 
 /** From the message for an option that does not exist. */
 async function knownOptions(): Promise<string[]> {

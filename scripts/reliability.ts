@@ -6,6 +6,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import * as v from 'valibot';
+import { isClean, type Provenance } from '../campaigns/support/provenance.mjs';
 import { isFigure } from '../campaigns/support/verdict.mjs';
 import { GUARANTEES, type Summary } from './reliability/guarantees.ts';
 
@@ -23,7 +24,9 @@ const FiguresSchema = v.object({
   system: v.string(),
   node: v.string(),
   date: v.string(),
+  version: v.string(),
   commit: v.string(),
+  source: v.string(),
   rows: v.pipe(
     v.array(
       v.object({ what: v.string(), goal: v.string(), measured: v.string(), ok: v.boolean() }),
@@ -46,6 +49,23 @@ export function recordedFigures(dir = FIGURES_DIR): Figures[] {
   });
 }
 
+/** The results that cannot stand for a release: of another version, or of uncommitted code. */
+export function notOfRelease(recorded: readonly Figures[], version: string): Figures[] {
+  return recorded.filter((figures) => figures.version !== version || !isClean(figures));
+}
+
+/** The results that have not measured the present version with the present sources. */
+export function outdated(recorded: readonly Figures[], present: Provenance): Figures[] {
+  const others = notOfRelease(recorded, present.version);
+  return recorded.filter(
+    (figures) => others.includes(figures) || figures.source !== present.source,
+  );
+}
+
+export function hasFailed({ rows }: Figures): boolean {
+  return rows.some((row) => !row.ok && !isFigure(row));
+}
+
 /** A row without a goal only informs. */
 const hasGoal = ({ goal }: Row) => goal !== 'none set';
 
@@ -65,8 +85,8 @@ export function reliabilityPage(recorded: readonly Figures[]): string {
       return figures ? campaignLine(figures, summary) : [];
     });
     const head = [
-      line('test', 'guarantees', 'figures', '`npm run ...`'),
-      line('---', '---', '---', '---'),
+      line('test', 'guarantees', 'figures', 'version', '`npm run ...`'),
+      line('---', '---', '---', '---', '---'),
     ];
     return lines.length > 0 ? [`## ${title}`, text, [...head, ...lines].join('\n')] : [];
   });
@@ -84,11 +104,13 @@ fails on its guarantees. It checks more than its row shows, and every check that
 the row. \`--help\` lists its options, and \`--record\` writes all its results to \`docs/figures\`.
 \`npm run campaign\` lists further campaigns, which have no recorded result.
 
-Times, CPU load and RSS are figures: they measure the host as much as chartmesh. A figure that was
-above the goal that its campaign sets is always shown, with that goal.
+Each row is from one run, and shows the version that it measured. In a release, all rows have the
+version of that release. Between releases, "before" or "after" a version means a commit of that
+time, and "modified" means that the code had uncommitted changes.
 
-Each result is from one run, whose commit is named in its file. Times depend on the machine and on
-the load of its host, so do not compare them between rows. The machine is:
+Times, CPU load and RSS are figures, and cannot fail a campaign: they measure the host as much as
+chartmesh, so do not compare them between rows. A row shows its main figures, and any that was
+unusually high. The machine is:
 ${listOf(campaigns, 'machine')}; ${listOf(campaigns, 'system')}; Node.js ${listOf(campaigns, 'node')}.`;
 }
 
@@ -104,7 +126,7 @@ function campaignLine(figures: Figures, { about, shown }: Summary): string {
   const textOf = (row: Row) => {
     // After a colon, a count lists its cases.
     const [measured = ''] = row.measured.split(': ');
-    const goal = row.ok ? '' : ` (goal: ${row.goal})`;
+    const goal = row.ok || isFigure(row) ? '' : ` (goal: ${row.goal})`;
     return `${labels.get(row) ?? row.what}: ${rounded(measured)}${goal}`;
   };
   const checks = figures.rows.filter((row) => !isFigure(row));
@@ -112,6 +134,7 @@ function campaignLine(figures: Figures, { about, shown }: Summary): string {
     about,
     [verdictOn(checks), ...rows.filter((row) => !isFigure(row)).map(textOf)].join('; '),
     rows.filter(isFigure).map(textOf).join('; '),
+    isClean(figures) ? figures.version : `${figures.version}, modified`,
     `\`${figures.command.replace('npm run ', '')}\``,
   );
 }

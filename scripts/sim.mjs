@@ -47,7 +47,8 @@ import { mkdirSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { flag, range, readOptions, text, whole } from '../campaigns/support/options.mjs';
-import { commit, report } from '../campaigns/support/report.mjs';
+import { provenance } from '../campaigns/support/provenance.mjs';
+import { report } from '../campaigns/support/report.mjs';
 import { bundle } from './sim/bundle.mjs';
 import { MUTANTS } from './sim/mutants.mjs';
 import { runSeeds } from './sim/workers.mjs';
@@ -136,7 +137,7 @@ async function campaign(from, to) {
     if (result.breach !== null) {
       failures.push(result);
       const { seed, text, hash } = result;
-      console.log(`\nFAILED seed ${seed} of commit ${commit()}: ${text}`);
+      console.log(`\nFAILED seed ${seed} of commit ${provenance().commit}: ${text}`);
       console.log(`  trace ${hash}\n  replay: npm run sim -- --seed ${seed}${again}\n`);
     }
     if (performance.now() - saidMs > 5_000) {

@@ -22,6 +22,7 @@ const chosen = options({
 const NOISE_BYTES = 65_536;
 const NOISE_SUPPLY_BYTES = 8 * MEBIBYTE;
 const SETTLE_MS = 30_000;
+const MAX_GROWTH_BYTES = 4 * MEBIBYTE;
 /** With the default limits, the same frames would take more than an hour. */
 const OPEN_DOORS = {
   acceptsPerSecond: 1_000_000,
@@ -48,7 +49,7 @@ async function attacked(mesh) {
   await mesh.takeRequests();
   const quiet = [await mesh.watchRequests(() => wait(chosen.base * 1_000))];
   const memoryBefore = await memory(mesh);
-  const enough = enoughMemory(memoryBefore);
+  const enough = memoryBefore + MAX_GROWTH_BYTES;
   await mesh.reset();
   const noisy = (chosen.noise * MEBIBYTE) / NOISE_BYTES;
   const all = chosen.frames + noisy;
@@ -113,7 +114,7 @@ async function attacked(mesh) {
         figures.longestStallMs <= 150,
       ),
       goal(
-        chosen.isShort ? 'heap after a collection' : 'resident memory within 30 s',
+        'heap after a collection',
         `at most ${mib(enough)}, from ${mib(memoryBefore)} before`,
         mib(after.bytes),
         after.bytes <= enough,
@@ -129,7 +130,7 @@ async function attacked(mesh) {
             `The barest listener is in the same process, gets the same frames for ${chosen.base} s before each part, answers greetings with as many bytes and checks proofs with as much cryptography, and does nothing else: ${series(bareAttacks)}.`,
           ]
         : []),
-      `Base: median ${ms(base.p50Ms)}, longest ${ms(base.longestMs)}; during: median ${ms(during.p50Ms)}, longest ${ms(during.longestMs)}. Memory was back after ${ms(after.afterMs)}, at its peak ${mib(figures.rssBytes)}.`,
+      `Base: median ${ms(base.p50Ms)}, longest ${ms(base.longestMs)}; during: median ${ms(during.p50Ms)}, longest ${ms(during.longestMs)}. The heap was measured after ${ms(after.afterMs)}; the RSS at the end of the attack was ${mib(figures.rssBytes)}.`,
     ],
   };
 }
@@ -163,16 +164,10 @@ function together(spans) {
   };
 }
 
-/**
- * A process needs seconds to reach its full size, so the short form measures the used heap instead.
- */
+/** The live heap. The RSS would also count the space that V8 keeps in reserve. */
 async function memory(mesh) {
-  const [{ heldBytes, rssBytes }] = await mesh.figures(chosen.isShort);
-  return chosen.isShort ? heldBytes : rssBytes;
-}
-
-function enoughMemory(beforeBytes) {
-  return chosen.isShort ? beforeBytes + 4 * MEBIBYTE : beforeBytes * 1.1;
+  const [{ heldBytes }] = await mesh.figures(true);
+  return heldBytes;
 }
 
 /** Waits until the memory is low enough, or until the time limit. */

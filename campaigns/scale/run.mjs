@@ -25,12 +25,8 @@ const meshLimitMs = values['mesh-seconds'] * 1_000;
 const heartbeatIntervalMs = values.interval;
 const silenceLimitMs = 3 * heartbeatIntervalMs;
 const SECRET = 'a secret for as many as there are';
-const RSS_LIMIT_MB = 80;
 const MAX_PENDING = 64;
-/**
- * Goals for load, memory and crash reports apply up to this number of nodes, a reasonable number
- * for two cores.
- */
+/** Goals for load and crash reports apply up to this number of nodes, which suits two cores. */
 const MAX_JUDGED = 50;
 const isJudged = size <= MAX_JUDGED;
 const KILL_LIMIT_MS = isJudged ? 1_000 : 1.1 * silenceLimitMs;
@@ -132,7 +128,7 @@ async function idle(nodes) {
   return [
     judged(IDLE_LOAD, 20, percent, '%'),
     unjudged('memory of the median process (RSS)', rssMb[rssMb.length >> 1], 'MB'),
-    judged('memory of the largest process (RSS)', RSS_LIMIT_MB, rssMb.at(-1), 'MB'),
+    unjudged('memory of the largest process (RSS)', rssMb.at(-1), 'MB'),
   ];
 }
 

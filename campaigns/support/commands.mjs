@@ -36,6 +36,7 @@ export const COMMANDS = {
     'scale-100': 'campaigns/scale/run.mjs --nodes 100 --mesh-seconds 30 --freeze',
     timing: 'campaigns/timing/run.mjs',
     'tls-join': 'campaigns/tls/join.mjs',
+    all: '--import tsx scripts/all-campaigns.mjs',
   },
   bench: {
     backlogs: 'bench/backlogs/run.mjs',

@@ -1,10 +1,10 @@
 // Prints the measurements of a campaign as a table. With `--record`, also writes them as JSON for
 // docs/internals/reliability.md (`npm run docs:reliability`).
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { arch, cpus, release, totalmem, type } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { npmCommand } from './npm-command.mjs';
+import { provenance } from './provenance.mjs';
 import { isFigure } from './verdict.mjs';
 
 const FIGURES_DIR = fileURLToPath(new URL('../../docs/figures/', import.meta.url));
@@ -68,26 +68,8 @@ export function circumstances() {
     system: `${type()} ${release()}`,
     node: process.version,
     date: new Date().toISOString().slice(0, 10),
-    commit: commit(),
+    ...provenance(),
   };
-}
-
-/** Files written by campaigns. */
-const WRITTEN = [':!docs/figures', ':!docs/internals/reliability.md'];
-
-/** The present commit, with a `+` when the working files differ from the commit. */
-export function commit() {
-  try {
-    const [hash, changes] = [
-      ['rev-parse', '--short', 'HEAD'],
-      ['status', '--porcelain', '-uno', '--', '.', ...WRITTEN],
-    ].map((args) =>
-      execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }),
-    );
-    return `${hash.trim()}${changes.trim() === '' ? '' : '+'}`;
-  } catch {
-    return 'unknown';
-  }
 }
 
 function gibibytes(bytes) {

@@ -1,1 +1,0 @@
-export function save(record: object, folder?: string): void;

@@ -1,0 +1,66 @@
+// `npm run campaign -- all`: runs each campaign of docs/internals/reliability.md in turn, with the
+// command that its row shows, and fails if one of them has failed.
+//
+// With `--record` it skips the results that were recorded for this version and these sources, so an
+// interrupted run can be resumed, and then writes the page. `--list` only prints what would run.
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { spawn } from '../campaigns/support/child-process.mjs';
+import { flag, readOptions } from '../campaigns/support/options.mjs';
+import { isClean, provenance } from '../campaigns/support/provenance.mjs';
+import { hasFailed, outdated, PAGE_PATH, recordedFigures, reliabilityPage } from './reliability.ts';
+
+process.chdir(fileURLToPath(new URL('..', import.meta.url)));
+const { record, list } = readOptions({ record: flag, list: flag });
+
+const due = record ? outdated(recordedFigures(), provenance()) : recordedFigures();
+if (list) {
+  for (const { command } of due) console.log(command);
+  process.exit();
+}
+
+// Ctrl-C reaches the campaign too, which gets the time to stop its servers.
+let isInterrupted = false;
+process.on('SIGINT', () => {
+  isInterrupted = true;
+});
+
+const failed = new Set();
+for (const [index, { command }] of due.entries()) {
+  if (record && !isClean(provenance())) {
+    console.error('Results of uncommitted code do not count: commit your changes, and run again.');
+    process.exit(2);
+  }
+  console.log(`\n[${index + 1} of ${due.length}] ${command}`);
+  const startedMs = performance.now();
+  const status = await run(command);
+  if (isInterrupted) process.exit(130);
+  if (status !== 0) failed.add(command);
+  const seconds = Math.round((performance.now() - startedMs) / 1_000);
+  console.log(
+    `[${index + 1} of ${due.length}] ${status === 0 ? 'passed' : 'FAILED'}, ${seconds} s`,
+  );
+}
+
+const missing = [];
+if (record) {
+  const recorded = recordedFigures();
+  writeFileSync(PAGE_PATH, reliabilityPage(recorded));
+  const stale = outdated(recorded, provenance());
+  missing.push(...stale.map(({ command }) => command));
+  // A recorded failure stays a failure when the run is resumed.
+  for (const each of recorded)
+    if (!stale.includes(each) && hasFailed(each)) failed.add(each.command);
+}
+for (const command of failed) console.error(`failed: ${command}`);
+for (const command of missing) console.error(`no result for this code: ${command}`);
+if (failed.size + missing.length > 0) process.exitCode = 1;
+else console.log('\nAll campaigns have passed.');
+
+async function run(command) {
+  const words = command.split(' ').filter((word, at) => at > 1 && word !== '--');
+  const args = ['scripts/run.mjs', ...words, ...(record ? ['--record'] : [])];
+  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
+  return status;
+}

@@ -1,14 +1,20 @@
 /** `ls limits`, `pause` and `resume`. */
-import { limits } from '../durable/limits.ts';
+import { limits, surveyLimits } from '../durable/limits.ts';
 import type { Rate } from '../durable/machine/limit.ts';
 import type { LimitStatus } from '../durable/permits/limit-queries.ts';
+import { ClusterError } from '../errors.ts';
 import { systemClock } from '../system/clock.ts';
 import type { Call, Command } from './call.ts';
 import { durationText, readDuration } from './durations.ts';
 import { operatorOf } from './targets.ts';
 
-export async function listLimits({ guest, kind, options, printer }: Call): Promise<void> {
-  const all = await limits(guest).list(options);
+class UnlistedLimitsError extends ClusterError {
+  readonly code = 'UNLISTED_LIMITS';
+  readonly hint = 'The function `limit` of those steps shows which other limits they can use.';
+}
+
+export async function listLimits({ guest, kind, options, printer, note }: Call): Promise<void> {
+  const { limits: all, gaps } = await surveyLimits(guest, options);
   const rateText = ({ count, perMs }: Rate) => `${count} per ${perMs / 1_000} s`;
   printer.list(
     all.filter(({ kinds }) => kind === '' || kinds.includes(kind)),
@@ -23,6 +29,9 @@ export async function listLimits({ guest, kind, options, printer }: Call): Promi
     },
     ['limit'],
   );
+  for (const gap of gaps) {
+    if (kind === '' || kind === gap.kind) note(new UnlistedLimitsError(gap.text));
+  }
 }
 
 function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {

@@ -3,10 +3,11 @@ import type { AskOptions } from '../actors/association/association.ts';
 import { checkAskOptions } from '../actors/association/deadlines.ts';
 import { InvalidEntityOptionError } from '../errors/durable.ts';
 import { preview } from '../errors.ts';
+import { PERMITS } from '../limits/steps.ts';
 import { announcedKinds, serviceOf } from './entities.ts';
 import { checkBy } from './entity/checked-strings.ts';
 import type { EntityCluster } from './entity-types.ts';
-import { checkPauseMs, type LimitStatus } from './permits/limit-queries.ts';
+import { checkPauseMs, type KindLimits, type LimitStatus } from './permits/limit-queries.ts';
 
 export interface PauseOptions extends AskOptions {
   /** How long the pause lasts, up to 24 days. Default: until `resume`. */
@@ -17,7 +18,8 @@ export interface PauseOptions extends AskOptions {
 
 export interface Limits {
   /**
-   * The limits that the steps of all served kinds use, by name.
+   * The limits that the steps of all served kinds use, by name. A limit that a step chooses from its
+   * input is listed once a step has chosen it, and up to 200 such limits for each kind.
    *
    * @throws EntityError, with the reason `not_served` while a node of release 0.2.0 answers
    */
@@ -28,7 +30,8 @@ export interface Limits {
    * retry and no timeout of a step, but the machine's own delays still fire. The pause is stored,
    * so it outlasts restarts.
    *
-   * @throws InvalidEntityOptionError if no served kind uses the limit; EntityError
+   * @throws InvalidEntityOptionError if no served kind uses the limit, or no step has chosen it yet;
+   * EntityError
    */
   pause(name: string, options?: PauseOptions): Promise<void>;
   /**
@@ -57,22 +60,6 @@ export interface Limits {
 export function limits(cluster: EntityCluster): Limits {
   const { router } = serviceOf(cluster);
 
-  async function list(options: AskOptions = {}): Promise<LimitStatus[]> {
-    checkAskOptions(options);
-    const kinds = (await announcedKinds(cluster)).toSorted();
-    const answers = await Promise.all(
-      kinds.map((kind) => router.query(kind, 'limits', {}, options)),
-    );
-    const found = new Map<string, LimitStatus>();
-    for (const { storeId, limits: used } of answers) {
-      for (const limit of used) {
-        const id = `${limit.name} ${storeId}`;
-        found.set(id, { ...limit, kinds: [...(found.get(id)?.kinds ?? []), ...limit.kinds] });
-      }
-    }
-    return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, limit]) => limit);
-  }
-
   /** Sends a query to each database that has a limit of this name. */
   async function change(
     query: 'pause' | 'resume',
@@ -80,19 +67,26 @@ export function limits(cluster: EntityCluster): Limits {
     args: object,
     options: AskOptions,
   ) {
-    const all = await list(options);
-    const kinds = all.flatMap((each) => (each.name === name ? each.kinds.slice(0, 1) : []));
-    if (kinds.length === 0) {
-      const names = [...new Set(all.map((each) => preview(each.name)))].join(', ') || 'none';
-      throw new InvalidEntityOptionError(
-        `no served kind uses the limit ${preview(name)}; there are ${names}`,
-      );
-    }
-    await Promise.all(kinds.map((kind) => router.query(kind, query, { name, ...args }, options)));
+    const { limits: all, gaps } = await surveyLimits(cluster, options);
+    const send = (kind: string) => router.query(kind, query, { name, ...args }, options);
+    const listed = all.filter((each) => each.name === name);
+    await Promise.all(listed.flatMap(({ kinds }) => kinds.slice(0, 1)).map(send));
+    // A kind whose steps choose their limits may use one that it does not list, as after `move`.
+    const others = gaps.filter(({ kind }) => !listed.some(({ kinds }) => kinds.includes(kind)));
+    const found = others.map(({ kind }) =>
+      send(kind).then(
+        () => true,
+        (error) => (error instanceof InvalidEntityOptionError ? false : Promise.reject(error)),
+      ),
+    );
+    if ((await Promise.all(found)).includes(true) || listed.length > 0) return;
+    const names = [...new Set(all.map((each) => preview(each.name)))].join(', ') || 'none';
+    const problem = `no served kind uses the limit ${preview(name)}; there are ${names}`;
+    throw new InvalidEntityOptionError([problem, ...gaps.map(({ text }) => text)].join('; '));
   }
 
   return {
-    list,
+    list: async (options = {}) => (await surveyLimits(cluster, options)).limits,
     pause: async (name, given = {}) => {
       checkAskOptions(given, 'ms', 'by');
       const { ms, by, ...options } = given;
@@ -100,4 +94,41 @@ export function limits(cluster: EntityCluster): Limits {
     },
     resume: (name, options = {}) => change('resume', name, {}, options),
   };
+}
+
+export interface LimitSurvey {
+  readonly limits: LimitStatus[];
+  /** The kinds that may use further limits, each with a sentence that says why. */
+  readonly gaps: readonly { readonly kind: string; readonly text: string }[];
+}
+
+/** The result of `list`, together with what it may lack, for commands and the console. */
+export async function surveyLimits(
+  cluster: EntityCluster,
+  options: AskOptions,
+): Promise<LimitSurvey> {
+  checkAskOptions(options);
+  const { router } = serviceOf(cluster);
+  const kinds = (await announcedKinds(cluster)).toSorted();
+  const answers = await Promise.all(
+    kinds.map(async (kind) => ({ kind, ...(await router.query(kind, 'limits', {}, options)) })),
+  );
+  const found = new Map<string, LimitStatus>();
+  for (const { storeId, limits: used } of answers) {
+    for (const limit of used) {
+      const id = `${limit.name} ${storeId}`;
+      found.set(id, { ...limit, kinds: [...(found.get(id)?.kinds ?? []), ...limit.kinds] });
+    }
+  }
+  return {
+    limits: [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, limit]) => limit),
+    gaps: answers.filter(({ chooses }) => chooses).map(gapOf),
+  };
+}
+
+function gapOf({ kind, isFull }: KindLimits & { readonly kind: string }) {
+  const rule = isFull
+    ? `only ${PERMITS.maxListedLimits} of them are listed`
+    : 'a limit is unknown until a step has chosen it';
+  return { kind, text: `the steps of ${kind} choose their limits from their input, and ${rule}` };
 }

@@ -91,4 +91,14 @@ export const PERMITS = {
   maxGroupLength: 200,
   /** An entity with more queued steps stays loaded, since each permit would restore all of them. */
   maxSleepingSteps: 8,
+  /** The most chosen limits that are listed for a kind. A list reads one row for each. */
+  maxListedLimits: 200,
+  /** A node stores again that a limit is in use after this time. */
+  renewChoiceMs: 86_400_000,
+  /** A chosen limit stays listed for 30 days. Its stored time may be a day before its last use. */
+  keepChoiceMs: 31 * 86_400_000,
+  /** A node drops its idle limits from memory once it has this many. */
+  maxIdleLimits: 256,
+  /** In plain XState, a step remembers this many of the limits that it has chosen. */
+  maxPlainLimits: 10_000,
 } as const;

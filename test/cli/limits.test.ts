@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import { setup } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { limit, step } from '../../src/machine.ts';
+import { consoleOf } from '../console/client.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
@@ -113,4 +114,25 @@ test.each([
   for (let n = 10; n < 80; n += 1) await jobs.create(`j${n}`);
   await callProgram(['send', 'jobs', 'cancel', ...filter, '--yes'], { CHARTMESH_SEEDS: node.id });
   expect([await jobs.count({ in: 'cancelled' }), calls]).toEqual([70, 2]);
+});
+
+test('a limit that steps choose is unknown until it is chosen, and the list says so', async () => {
+  const send = step(async () => {}, { limit: () => limit('mail', { concurrency: 2 }) });
+  const machine = setup({ actors: { send } }).createMachine({ invoke: { src: 'send' } });
+  const node = await LocalNode.start({ guestsMayManage: true, store: memoryStore() });
+  const news = entities(node.cluster, defineKind({ name: 'news', machine }));
+  await news.started;
+  const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
+  const gap =
+    'the steps of news choose their limits from their input, and a limit is unknown until a step has chosen it';
+  expect(await cli('ls', 'limits')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(gap),
+  });
+  expect((await cli('pause', 'mail')).stderr).toContain(gap);
+  expect(await consoleOf(node.cluster).view('limits')).toEqual({ limits: [], failures: [gap] });
+
+  await news.create('a');
+  await expect.poll(async () => (await cli('ls', 'limits')).stdout).toContain('mail');
+  expect((await cli('pause', 'mail')).code).toBe(0);
 });

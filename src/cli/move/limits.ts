@@ -1,4 +1,5 @@
 /** Repeats the pauses of the source in the target, since a limit is counted in each database. */
+import { isRowOfChosenLimits } from '../../durable/permits/chosen-limits.ts';
 import { StoredLedger } from '../../durable/permits/stored-ledger.ts';
 import type { LimitSession } from '../../durable/store/limit-session.ts';
 import { preview } from '../../errors.ts';
@@ -15,7 +16,9 @@ export async function limitsIn(source: Database, cluster: string, clock: Clock) 
   if (source.columnsOf('chartmesh_limit').length === 0) return [];
   const all = 'select name, body from chartmesh_limit where cluster = $1 order by name';
   const rows = await source.read(() => source.query(all, cluster));
-  return rows.map((row) => ({ name: String(row.name), pause: pauseIn(row, clock.wallNow()) }));
+  return rows
+    .filter(({ name }) => !isRowOfChosenLimits(String(name)))
+    .map((row) => ({ name: String(row.name), pause: pauseIn(row, clock.wallNow()) }));
 }
 
 /** Resolves to the names of the paused limits. A longer pause in the target stays. */

@@ -25,7 +25,7 @@ export function frameOf({ scene, user }: Call): Omit<Frame, 'title' | 'showsComm
     problems: findingsOf(scene).length,
     deadLetters: isWhole ? troubles.reduce((sum, { deadLetters }) => sum + deadLetters, 0) : null,
     feeds: isWhole ? troubles.flatMap(({ feeds }) => feeds).length : null,
-    limits: scene.limits?.length ?? null,
+    limits: scene.limits?.length || (scene.limits && scene.limitGaps.length === 0 ? 0 : null),
     nodes: user.kinds === undefined ? mesh.nodes.length : null,
     machines: counts.machines.filter(isListed).map((total) => ({
       machine: total.machine,
@@ -57,7 +57,7 @@ export async function feeds({ scene }: Call): Promise<FeedsView> {
 
 export async function limits({ scene }: Call): Promise<LimitsView> {
   if (!scene.limits) throw scene.limitsError;
-  return { limits: scene.limits, failures: silentNodes(scene) };
+  return { limits: scene.limits, failures: [...silentNodes(scene), ...scene.limitGaps] };
 }
 
 export async function cluster({ scene, world }: Call): Promise<ClusterView> {

@@ -3,8 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { ActorsOwner } from '../../actors/actor-owners.ts';
 import type { EntityCluster } from '../../durable/entity-types.ts';
-import { type Limits, limits } from '../../durable/limits.ts';
-import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
+import { type LimitSurvey, type Limits, limits, surveyLimits } from '../../durable/limits.ts';
 import { CachedResult } from '../../durable/support/cached-result.ts';
 import { redactedText } from '../../inventory/redacted-text.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
@@ -41,10 +40,12 @@ const MAX_LETTERS = 1_000;
 export interface Scene extends Around {
   /** All kinds with halted entities. A hidden one may block the user's, and is never named. */
   readonly halted: readonly Pick<MachineTotal, 'machine' | 'halted'>[];
+  /** Why visible kinds may use limits that are not listed. */
+  readonly limitGaps: readonly string[];
 }
 
 interface Reading extends Omit<Around, 'limits'> {
-  readonly listing: { readonly all?: readonly LimitStatus[]; readonly error?: unknown };
+  readonly listing: { readonly all?: LimitSurvey; readonly error?: unknown };
 }
 
 export class World {
@@ -57,7 +58,7 @@ export class World {
   readonly #cluster: ConsoleCluster;
   readonly #reader: InventoryReader;
   readonly #reading: CachedResult<Reading>;
-  readonly #limits: CachedResult<readonly LimitStatus[]>;
+  readonly #limits: CachedResult<LimitSurvey>;
   /** Only grows, so that a node that has left or is frozen still has its secrets hidden. */
   readonly #secretNames = new Set<unknown>();
   #knowsSecrets = false;
@@ -84,7 +85,7 @@ export class World {
     };
     this.insights = new Insights(this.source, clock);
     this.#reading = new CachedResult(clock, () => this.#read(), CACHE);
-    this.#limits = new CachedResult(clock, async () => this.limits().list(QUICKLY), LIMITS_CACHE);
+    this.#limits = new CachedResult(clock, () => surveyLimits(cluster, QUICKLY), LIMITS_CACHE);
   }
 
   /** Whether any node hides fields of this name. It is complete once `sceneFor` has resolved. */
@@ -97,7 +98,10 @@ export class World {
     const all = {
       ...reading,
       halted: reading.counts.machines.filter(({ halted }) => halted > 0),
-      limits: listing.all && visibleLimits(listing.all, user),
+      limits: listing.all && visibleLimits(listing.all.limits, user),
+      limitGaps: (listing.all?.gaps ?? []).flatMap(({ kind, text }) =>
+        seesMachine(user, `entity:${kind}`) ? text : [],
+      ),
       limitsError: listing.error && visibleError(listing.error, user),
     };
     if (user.kinds === undefined) return all;
@@ -157,7 +161,8 @@ export class World {
 
   /** Never rejects: the other views must work while a kind does not answer, or runs on 0.2.0. */
   async #listing({ machines }: ClusterCounts): Promise<Reading['listing']> {
-    if (!machines.some(({ machine }) => machine.startsWith('entity:'))) return { all: [] };
+    if (!machines.some(({ machine }) => machine.startsWith('entity:')))
+      return { all: { limits: [], gaps: [] } };
     return this.#limits.get().then(
       (all) => ({ all }),
       (error: unknown) => ({ error }),

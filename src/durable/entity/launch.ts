@@ -71,7 +71,7 @@ export function launch(
     clock,
     random,
     permitSource: {
-      of: (...step) => host.permitSource.of(...step),
+      of: (rules, step, timers) => host.permitSource.of(rules, step, timers, kind.name),
       claim: given.claim,
       waited: (step, waitedMs) => counters.probe?.stepWaited(kind.name, step, waitedMs),
     },

@@ -74,9 +74,16 @@ export interface StepRules {
   readonly timeoutMs: number;
   readonly reportMs: number;
   readonly concurrency: number;
-  readonly limit?: AnyLimit | undefined;
+  readonly limit?: AnyLimit | ((args: { readonly input: unknown }) => AnyLimit) | undefined;
   readonly group?: ((args: { readonly input: unknown }) => string) | undefined;
   readonly priority?: number | ((args: { readonly input: unknown }) => number) | undefined;
+}
+
+/** The rules for one input, from `rulesFor`. Only these can ask for a permit, or run an attempt. */
+export interface AttemptRules extends StepRules {
+  readonly limit?: AnyLimit | undefined;
+  /** Set if a function has chosen the limit. */
+  readonly isChosen?: true;
 }
 
 /** Whether the step has a `limit` or a `concurrency`, so that its attempts may have to queue. */
@@ -112,7 +119,7 @@ export type AttemptArgs = Omit<StepArgs<unknown>, 'signal' | 'report'>;
 
 /** Runs one attempt within its timeout. Returns a function that aborts it. */
 export function runAttempt<TTimer>(
-  { run, timeoutMs, limit }: StepRules,
+  { run, timeoutMs, limit }: AttemptRules,
   { input, key, attempt, progress }: AttemptArgs,
   timers: Timers<TTimer>,
   owner: AttemptOwner,

@@ -82,7 +82,11 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * and its delays are late.
  *
  * In plain XState, a limit uses the actor's clock, and steps share it only if they use the same
- * object.
+ * object. A step that chooses its limit with a function keeps the first object of each name, for the
+ * 10,000 names that it has used last.
+ *
+ * All permits that are held under `perGroup` are in the limit's row, with the names of their groups.
+ * So the cost of a permit grows with the number of groups that run at once. A `concurrency` bounds it.
  *
  * @example
  * ```ts
@@ -103,7 +107,7 @@ export function limit<TRate extends Rate | readonly Rate[] = Rate>(
   options: LimitOptions<TRate>,
 ): Limit<TRate>;
 export function limit(name: string, options: LimitOptions<Rate | readonly Rate[]>): AnyLimit {
-  if (typeof name !== 'string' || !NAME.test(name)) {
+  if (!isLimitName(name)) {
     const rule = 'has 1 to 100 ASCII letters, digits and _.:/-';
     throw new InvalidArgumentError(`the name of a limit ${rule}, got ${preview(name)}`, 'name');
   }
@@ -155,6 +159,10 @@ function checkedRate(name: string, rate: Rate, maxWindowMs: number): Rate {
   checkWhole(`${name}.count`, rate.count, 1);
   checkWhole(`${name}.perMs`, rate.perMs, 1, maxWindowMs);
   return Object.freeze({ ...rate });
+}
+
+export function isLimitName(name: unknown): boolean {
+  return typeof name === 'string' && NAME.test(name);
 }
 
 export function isLimit(value: unknown): value is AnyLimit {

@@ -1,14 +1,14 @@
 /** Provides the semaphore (`Permits`) from which a step in an entity gets its permit to run. */
-import type { StepRules } from './attempts.ts';
+import type { AttemptRules } from './attempts.ts';
 import { LocalPermits, type PermitClock } from './local-permits.ts';
 import type { Permits, Ticket } from './permits.ts';
 
 export interface PermitSource {
   /**
    * Returns the semaphore of a step. `name` is the step's name, which labels the metric for the
-   * length of its queue.
+   * length of its queue. A limit that the step has chosen is listed for `kind`.
    */
-  of(step: StepRules, name: string, clock: PermitClock): Permits;
+  of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits;
   /**
    * Returns the ticket (the place in the queue for permits) that a step kept while its entity was
    * unloaded from memory. A second call returns undefined. `path` identifies the step within its
@@ -34,7 +34,7 @@ export class NodePermits implements PermitSource {
    */
   readonly #limited = new Map<WeakRef<Permits>, string>();
 
-  of(step: StepRules, name: string, clock: PermitClock): Permits {
+  of(step: AttemptRules, name: string, clock: PermitClock): Permits {
     const known = this.#permits.get(step);
     if (known) return known;
     const permits = new LocalPermits(step, clock, true);

@@ -14,6 +14,7 @@ import { FIXED } from '../../limits.ts';
 import { plainDate, plainKey } from '../../system/plain.ts';
 import { type ActorClock, clockOf } from '../../xstate/actors.ts';
 import {
+  type AttemptRules,
   isLastError,
   type RunArgs,
   retryDelayMs,
@@ -23,6 +24,7 @@ import {
   type Timers,
 } from './attempts.ts';
 import { comparable, mayBeExcused, watchingProgress } from './checkpoints.ts';
+import { checkGroup, plainRulesFor } from './chosen-limit.ts';
 import { type AnyLimit, isLimit } from './limit.ts';
 import { LocalPermits } from './local-permits.ts';
 import { unattempted } from './no-attempt.ts';
@@ -93,8 +95,21 @@ export interface StepOptions<TInput = unknown> {
   readonly reportMs?: number | undefined;
   /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;
-  /** A `limit()` for the whole cluster, in place of `concurrency`. Several steps may share it. */
-  readonly limit?: AnyLimit | undefined;
+  /**
+   * A `limit()` for the whole cluster, in place of `concurrency`, or a function that chooses one
+   * from the input. Several steps may share a limit. For the function, these rules apply:
+   *
+   * - It must depend only on the input. It is called for each attempt, and again when a queued step
+   *   is loaded. So after a deploy, a queued step follows the new choice, and keeps its age.
+   * - It may call `limit()` itself, since the name identifies a limit. If it gives one name
+   *   different options, the strictest apply while they are in use, and the node warns.
+   * - If it throws or returns no limit, the step fails with an `InvalidArgumentError`, without a
+   *   further attempt. The node logs that, and `check` finds the stored steps that would fail.
+   * - A limit is listed, and can be paused, once a step has chosen it. It stays listed for at least
+   *   30 days after the last choice, and while it is paused. Up to 200 limits are listed for a kind.
+   *   Further ones apply too, and the node warns.
+   */
+  readonly limit?: AnyLimit | ((args: { readonly input: TInput }) => AnyLimit) | undefined;
   /**
    * Computes the step's group from its input, such as a tenant. Groups that wait for permits are
    * served in turn. It requires `limit` or `concurrency`, and a limit with `perGroup` requires it.
@@ -179,13 +194,14 @@ export function stepWith<TOutput, TInput>(rules: StepRules): PromiseActorLogic<T
     const key = ownKeyOf(rules, input) ?? String(fieldsOf(self.getSnapshot()).key ?? plainKey());
     if (rules.atMostOnce && !unattempted.has(self)) throw new StepError(key, 1, 'interrupted');
     const clock = clockOf(self);
-    const permits = plainPermitsOf(rules, clock);
+    const chosen = plainRulesFor(rules, input);
+    const permits = plainPermitsOf(chosen, clock);
     const attempt = (args: RunArgs) => {
       unattempted.delete(self);
       return rules.run(args);
     };
     const args = { input, key, signal };
-    return (await runWithRetries({ ...rules, run: attempt }, permits, clock, args)) as TOutput;
+    return (await runWithRetries({ ...chosen, run: attempt }, permits, clock, args)) as TOutput;
   });
   // Put the idempotency key into the snapshot, so that it survives XState's persist and restore.
   const getInitialSnapshot: typeof logic.getInitialSnapshot = (scope, input) => {
@@ -212,7 +228,7 @@ const plainPermits = new WeakMap<object, WeakMap<object, Permits>>();
 const isTimed = ({ rate, groupRate, pauseOnRetryAfter }: AnyLimit) =>
   Boolean(rate ?? groupRate ?? pauseOnRetryAfter);
 
-function plainPermitsOf(rules: StepRules, clock: ActorClock): Permits {
+function plainPermitsOf(rules: AttemptRules, clock: ActorClock): Permits {
   const owner = rules.limit ?? rules;
   const scope = rules.limit && isTimed(rules.limit) ? clock : owner;
   const byScope = plainPermits.get(owner) ?? new WeakMap<object, Permits>();
@@ -228,7 +244,7 @@ function plainPermitsOf(rules: StepRules, clock: ActorClock): Permits {
 
 /** Runs all attempts in memory. The backoff has no jitter, so that tests can predict it. */
 function runWithRetries(
-  rules: StepRules,
+  rules: AttemptRules,
   permits: Permits,
   timers: Timers<unknown>,
   { input, key, signal }: Pick<StepArgs<unknown>, 'input' | 'key' | 'signal'>,
@@ -322,8 +338,9 @@ function checked(options: StepOptions): StepOptions {
 }
 
 function checkQueueing({ concurrency, limit, group, priority }: StepOptions): void {
-  if (limit !== undefined && !isLimit(limit)) {
-    const reason = `limit must come from limit(name, options), got ${preview(limit)}`;
+  if (limit !== undefined && typeof limit !== 'function' && !isLimit(limit)) {
+    const rule = 'come from limit(name, options), or be a function that returns such a limit';
+    const reason = `limit must ${rule}, got ${preview(limit)}`;
     throw new InvalidArgumentError(reason, 'limit');
   }
   if (limit !== undefined && concurrency !== undefined) {
@@ -335,11 +352,7 @@ function checkQueueing({ concurrency, limit, group, priority }: StepOptions): vo
     throw new InvalidArgumentError(`${name} needs limit or concurrency, or no step waits`, name);
   }
   if (priority !== undefined && typeof priority !== 'function') checkedPriority(priority);
-  for (const name of ['perGroup', 'groupRate'] as const) {
-    if (limit?.[name] === undefined || group !== undefined) continue;
-    const reason = `the limit '${limit.name}' has ${name}, so the step needs a group`;
-    throw new InvalidArgumentError(reason, 'group');
-  }
+  if (isLimit(limit)) checkGroup(limit, group);
 }
 
 /**

@@ -1,5 +1,5 @@
 /** The shared state of one `limit()`, which the store keeps as one row: its ledger. */
-import type { LimitOptions } from '../machine/limit.ts';
+import type { AnyLimit, LimitOptions } from '../machine/limit.ts';
 import type { Lane } from '../machine/ticket-queue.ts';
 
 /** Recently started attempts, as pairs of a time (rounded up) and a count, oldest first. */
@@ -73,6 +73,14 @@ export interface Ledger {
   readonly pausedUntil?: number;
   /** The operator who has paused the limit. */
   readonly pausedBy?: string;
+  /** Only in the row that lists the limits of a kind, which is otherwise an empty ledger. */
+  readonly chosen?: readonly ChosenLimit[];
+}
+
+export interface ChosenLimit {
+  readonly limit: AnyLimit;
+  /** When a node last stored that a step has chosen the limit, by the store's clock. */
+  readonly at: number;
 }
 
 export const EMPTY_LEDGER: Ledger = { at: 0, members: [], groups: [], starts: [] };

@@ -10,8 +10,9 @@ import { isMachine } from '../../xstate/machines.ts';
 import { checkBy } from '../entity/checked-strings.ts';
 import type { EntityKind } from '../entity/kind.ts';
 import { childrenOf } from '../executor/logic/action-names.ts';
-import { type AnyLimit, type Rate, ratesOf } from '../machine/limit.ts';
+import { type AnyLimit, isLimitName, type Rate, ratesOf } from '../machine/limit.ts';
 import { rulesOf } from '../machine/step.ts';
+import { chosenBy } from './chosen-limits.ts';
 import { graceMsOf, type Ledger, sum } from './ledger-state.ts';
 import type { LimitHost } from './shared-permits.ts';
 import { StoredLedger } from './stored-ledger.ts';
@@ -46,26 +47,42 @@ interface Served {
 /** The value of `pausedUntil` for a pause without an end. JSON has no infinity. */
 const FOREVER = Number.MAX_SAFE_INTEGER;
 
-export async function listLimits({ kind, store, limits }: Served) {
-  const statuses = [...limitsIn(kind.machine.source).values()].map(async (limit) => {
+/** What a node answers for one kind. Release 0.3.0 omits `chooses` and `isFull`. */
+export interface KindLimits {
+  readonly storeId: string;
+  readonly limits: readonly LimitStatus[];
+  /** Whether steps choose limits from their input. Those are unknown until they are chosen. */
+  readonly chooses?: boolean;
+  /** Whether the list of the chosen limits has no room for more. */
+  readonly isFull?: boolean;
+}
+
+export async function listLimits({ kind, store, limits }: Served): Promise<KindLimits> {
+  const { fixed, chooses } = limitsIn(kind.machine.source);
+  const chosen = chooses ? await chosenBy(kind.name, limits) : [];
+  const all = [...fixed.values(), ...chosen.filter(({ name }) => !fixed.has(name))];
+  const statuses = all.map(async (limit) => {
     const { ledger, time } = await new StoredLedger(limit.name, limits).get(true);
     return { ...statusOf(limit, ledger, time.earliest), kinds: [kind.name] };
   });
-  return { storeId: store.id, limits: (await Promise.all(statuses)) as readonly LimitStatus[] };
+  const isFull = chosen.length >= PERMITS.maxListedLimits;
+  return { storeId: store.id, limits: await Promise.all(statuses), chooses, isFull };
 }
 
-function limitsIn(root: AnyActorLogic): ReadonlyMap<string, AnyLimit> {
-  const found = new Map<string, AnyLimit>();
+function limitsIn(root: AnyActorLogic) {
+  const fixed = new Map<string, AnyLimit>();
+  let chooses = false;
   const all = new Set([root]);
   for (const logic of all) {
     const limit = rulesOf(logic)?.limit;
-    if (limit) found.set(limit.name, limit);
+    if (typeof limit === 'function') chooses = true;
+    else if (limit) fixed.set(limit.name, limit);
     // Skip getters, which may return a new machine on every read, so that this loop ends.
     for (const { isGetter, read } of isMachine(logic) ? childrenOf(logic) : []) {
       if (!isGetter) all.add(read());
     }
   }
-  return found;
+  return { fixed, chooses };
 }
 
 function statusOf(limit: AnyLimit, ledger: Ledger, now: number): Omit<LimitStatus, 'kinds'> {
@@ -109,13 +126,22 @@ export function resumeLimit(served: Served, args: unknown): Promise<void> {
   return setPause(served, fieldsOf(args).name, () => ({}));
 }
 
+/** A chosen limit may be missing from the kind's list, so it is enough that it has a ledger. */
+async function mayUse(kind: EntityKind, name: string, host: LimitHost): Promise<boolean> {
+  const { fixed, chooses } = limitsIn(kind.machine.source);
+  if (fixed.has(name)) return true;
+  if (!chooses || !isLimitName(name)) return false;
+  if ((await host.store.readLimit(name)).tag !== null) return true;
+  return (await chosenBy(kind.name, host)).some((limit) => limit.name === name);
+}
+
 /** Replaces the pause in a ledger, and leaves the rest as it is. */
 async function setPause(
   { kind, limits }: Served,
   name: unknown,
   pauseAt: (now: number) => Pick<Ledger, 'pausedUntil' | 'pausedBy'>,
 ): Promise<void> {
-  if (typeof name !== 'string' || !limitsIn(kind.machine.source).has(name)) {
+  if (typeof name !== 'string' || !(await mayUse(kind, name, limits))) {
     throw new InvalidEntityOptionError(`the kind '${kind.name}' has no limit ${preview(name)}`);
   }
   const stored = new StoredLedger(name, limits);

@@ -108,6 +108,11 @@ export class SharedPermits extends Permits {
     return this.#held.keys();
   }
 
+  /** Whether nothing waits, runs or has to be written, so that this object can be dropped. */
+  get isIdle(): boolean {
+    return this.queue.size + this.#held.size === 0 && this.#stored === null && !this.#syncing;
+  }
+
   /**
    * Registers the options of a step's `limit()`. Call it before the step asks for a permit with
    * `enter`. If several `limit()` calls use this name with different options, the strictest values
@@ -348,6 +353,9 @@ export class SharedPermits extends Permits {
    * keep the ledger small, the list ends after `maxWantedGroups` entries. Groups that are at their
    * `perGroup` or `groupRate` do not count towards that maximum, so that they cannot crowd out the
    * groups that can get a permit.
+   *
+   * The node asks for no more than `perGroup` leaves beside its own permits, and so omits the groups
+   * that these saturate. It writes the ledger anyway when it releases one of them.
    */
   #wantedLanes(ledger: Ledger, own: Report, most: number, now: number): readonly Lane[] {
     const { members } = ledger;
@@ -359,8 +367,13 @@ export class SharedPermits extends Permits {
     const rates = new GroupRates(ledger, [...members, { ...own, reservedBy: [] }], now);
     const lanes: Lane[] = [];
     let left: number = PERMITS.maxWantedGroups;
+    const taken = new Map(own.held);
     for (const [group, priority, waiters] of this.queue.lanes()) {
-      lanes.push([group, priority, Math.min(waiters, most)]);
+      const before = taken.get(group) ?? 0;
+      const count = Math.min(waiters, most, perGroup - before);
+      if (count <= 0) continue;
+      taken.set(group, before + count);
+      lanes.push([group, priority, count]);
       if ((held.get(group) ?? 0) < perGroup && !rates.isFull(group)) left -= 1;
       if (left === 0) break;
     }
@@ -376,5 +389,6 @@ export class SharedPermits extends Permits {
 function summaryOf({ rules, held, reserved, starts, wants, urgent = [] }: Report): string {
   const groups = wants.map(([group]) => group);
   const lanes = urgent.map(([group, priority]) => `${priority}${group}`);
-  return JSON.stringify([rules, held.toSorted(), reserved, starts, groups.sort(), lanes.sort()]);
+  const permits = held.map(([group, count]) => `${count} ${group}`);
+  return JSON.stringify([rules, permits.sort(), reserved, starts, groups.sort(), lanes.sort()]);
 }

@@ -2,16 +2,21 @@
  * Provides the semaphore of each step, for the entities of one store on this node. A step with a
  * `limit()` gets a semaphore that all nodes share through the store. Other steps get a local one.
  */
-import type { StepRules } from '../machine/attempts.ts';
+import { PERMITS } from '../../limits/steps.ts';
+import type { AttemptRules } from '../machine/attempts.ts';
 import type { PermitClock } from '../machine/local-permits.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { Permits } from '../machine/permits.ts';
+import { ChosenLimits } from './chosen-limits.ts';
 import { type LimitHost, SharedPermits } from './shared-permits.ts';
 
 export class StorePermits implements PermitSource {
   readonly #local: PermitSource;
   readonly #host: LimitHost;
   readonly #limits = new Map<string, SharedPermits>();
+  readonly #chosenByKind = new Map<string, ChosenLimits>();
+  /** The number of limits at which the idle ones are dropped. Steps can choose any number. */
+  #dropsAt: number = PERMITS.maxIdleLimits;
 
   /**
    * `local` provides the semaphores of steps without a `limit()`. It is passed in because all
@@ -23,12 +28,26 @@ export class StorePermits implements PermitSource {
     this.#host = host;
   }
 
-  of(step: StepRules, name: string, clock: PermitClock): Permits {
+  of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits {
     const { limit } = step;
     if (limit === undefined) return this.#local.of(step, name, clock);
-    const permits = this.#limits.get(limit.name) ?? new SharedPermits(limit.name, this.#host);
-    this.#limits.set(limit.name, permits);
+    if (step.isChosen && kind !== undefined) {
+      const chosen = this.#chosenByKind.get(kind) ?? new ChosenLimits(kind, this.#host);
+      this.#chosenByKind.set(kind, chosen);
+      chosen.note(limit);
+    }
+    const permits = this.#limits.get(limit.name) ?? this.#add(limit.name);
     permits.use(limit);
+    return permits;
+  }
+
+  #add(name: string): SharedPermits {
+    if (this.#limits.size >= this.#dropsAt) {
+      for (const [each, { isIdle }] of this.#limits) if (isIdle) this.#limits.delete(each);
+      this.#dropsAt = Math.max(PERMITS.maxIdleLimits, 2 * this.#limits.size);
+    }
+    const permits = new SharedPermits(name, this.#host);
+    this.#limits.set(name, permits);
     return permits;
   }
 
@@ -51,6 +70,7 @@ export class StorePermits implements PermitSource {
   }
 
   async stop(): Promise<void> {
+    for (const chosen of this.#chosenByKind.values()) chosen.stop();
     await Promise.all([...this.#limits.values()].map((permits) => permits.stop()));
   }
 }

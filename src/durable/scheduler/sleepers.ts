@@ -109,7 +109,7 @@ export class Sleepers {
     const holder = { granted: () => wake(kind, key) };
     let isGranted = false;
     const tickets = steps.map(({ path, name, rules, position }) => {
-      const ticket = new Ticket(permitSource.of(rules, name, clock), position, holder);
+      const ticket = new Ticket(permitSource.of(rules, name, clock, kind), position, holder);
       isGranted = ticket.permits.enter(ticket) || isGranted;
       return { path, ticket };
     });

@@ -9,7 +9,8 @@ import type { EntityKind } from '../entity/kind.ts';
 import type { StoredEntity } from '../entity/stored-entity.ts';
 import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
 import type { RecordForm } from '../executor/record-form.ts';
-import { isLimited, type StepRules } from '../machine/attempts.ts';
+import { type AttemptRules, isLimited } from '../machine/attempts.ts';
+import { rulesFor } from '../machine/chosen-limit.ts';
 import { rulesOf } from '../machine/step.ts';
 import { positionOf } from '../machine/step-key.ts';
 import type { Position } from '../machine/ticket-queue.ts';
@@ -20,7 +21,7 @@ interface StoredTicket {
   /** The step's actor ids from the root, as in `StepAttempt.path`. */
   readonly path: string;
   readonly name: string;
-  readonly rules: StepRules;
+  readonly rules: AttemptRules;
   readonly position: Position;
 }
 
@@ -73,6 +74,7 @@ function ticketsIn(
     const { queuedAt } = snapshot.step;
     if (rules === undefined || !isLimited(rules) || queuedAt === undefined) return [null];
     const position = positionOf(rules, snapshot.input, queuedAt);
-    return [{ path: JSON.stringify([...parents, id]), name: src, rules, position }];
+    const path = JSON.stringify([...parents, id]);
+    return [{ path, name: src, rules: rulesFor(rules, snapshot.input), position }];
   });
 }

@@ -38,6 +38,7 @@ import type { ScannedRecord } from '../store/entity-store.ts';
 import type { Fields } from '../store/search.ts';
 import { InertReferences, NO_NODE_ID } from './inert-references.ts';
 import type { Verdict } from './report.ts';
+import { unchosenLimits } from './unchosen-limits.ts';
 
 /**
  * The result of a dry run for one entity. It includes the record that the current machine would
@@ -157,9 +158,10 @@ export class DryRun {
     const reconcile = (stored: EntityRecord) => {
       const reconciled = reconcileRecord(stored, version, kind, true, this.#host.clock.wallNow());
       const missing = this.#missingIn(reconciled.record, key).map(missingField);
+      const unchosen = unchosenLimits(reconciled.record.root, kind.machine.source);
       incompatibilities.push(
         ...reconciled.incompatibilities,
-        ...missing.map((m) => placed(m, [], entryFor(version, kind))),
+        ...[...missing, ...unchosen].map((m) => placed(m, [], entryFor(version, kind))),
       );
       return reconciled;
     };

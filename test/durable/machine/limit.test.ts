@@ -131,3 +131,22 @@ test('the queue returns the oldest first, whatever was removed from it', () => {
   const taken = Array.from({ length: queue.size }, () => queue.take('')?.queuedAt);
   expect(taken).toEqual(Array.from({ length: 51 }, (_, n) => 2 * n));
 });
+
+test('in plain XState, a function that creates its limits holds each name to its own', async () => {
+  const started: string[] = [];
+  const call = step<void, string>(({ input }) => new Promise(() => started.push(input)), {
+    limit: ({ input }) => limit(input, { concurrency: 1 }),
+  });
+  const actors = ['a', 'a', 'b'].map((input) => createActor(call, { input }).start());
+  await tick();
+  expect(started).toEqual(['a', 'b']);
+  for (const actor of actors) actor.stop();
+});
+
+test('the function limit is typed', () => {
+  const known = new Map([['a', limit('a', { concurrency: 1 })]]);
+  // @ts-expect-error The map may lack the input.
+  expect(
+    step<void, string>(async () => {}, { limit: ({ input }) => known.get(input) }),
+  ).toBeDefined();
+});

@@ -9,7 +9,12 @@ import type { AnyActorRef, AnyActorScope } from 'xstate';
 import { type AbortCause, StepError } from '../../../errors/steps.ts';
 import { STEPS } from '../../../limits/steps.ts';
 import type { Timer } from '../../../ports.ts';
-import { type AttemptArgs, isLimited, runAttempt, type StepRules } from '../../machine/attempts.ts';
+import {
+  type AttemptArgs,
+  type AttemptRules,
+  isLimited,
+  runAttempt,
+} from '../../machine/attempts.ts';
 import { mayBeExcused } from '../../machine/checkpoints.ts';
 import { Ticket, type TicketHolder } from '../../machine/permits.ts';
 import type { Position } from '../../machine/ticket-queue.ts';
@@ -63,7 +68,7 @@ export class StepAttempt implements TicketHolder {
   advancedAt: number | null = null;
   readonly #position: Position;
   #ticket: Ticket | null = null;
-  readonly #rules: StepRules;
+  readonly #rules: AttemptRules;
   readonly #scope: AnyActorScope;
   readonly #host: EffectHost;
   /** The details of the started attempt. Null until the step's function has been called. */
@@ -77,7 +82,7 @@ export class StepAttempt implements TicketHolder {
   /** The `progress` from which the attempt has resumed. Null if its reports are no checkpoints. */
   #resumed: { readonly from: unknown } | null = null;
 
-  constructor(rules: StepRules, scope: AnyActorScope, host: EffectHost, position: Position) {
+  constructor(rules: AttemptRules, scope: AnyActorScope, host: EffectHost, position: Position) {
     this.#position = position;
     this.#rules = rules;
     this.#scope = scope;

@@ -14,6 +14,7 @@
  * it may have run, which is all that `atMostOnce` needs.
  */
 import type { AnyActorLogic, AnyActorScope } from 'xstate';
+import { InvalidArgumentError } from '../../../errors/actors.ts';
 import { explainedText, isError, textOf } from '../../../errors/short-text.ts';
 import { StepError } from '../../../errors/steps.ts';
 import { fieldsOf } from '../../../fields.ts';
@@ -26,6 +27,7 @@ import {
   retryDelayMs,
   type StepRules,
 } from '../../machine/attempts.ts';
+import { rulesFor } from '../../machine/chosen-limit.ts';
 import { ownKeyOf, positionOf } from '../../machine/step-key.ts';
 import type { StoredStep } from '../../record/entity-record.ts';
 import { hostOf } from './hosts.ts';
@@ -46,13 +48,13 @@ const UNSTARTED: StoredStep = { status: 'queued', attempt: 0, lastError: null, r
 export function wrapStep(rules: StepRules): AnyActorLogic {
   /**
    * Creates the step's next attempt. If the attempt has to wait for a permit to run, it queues
-   * with the group and the priority that the step's options compute from the input.
+   * with the limit, group and priority that the step's options compute from the input.
    *
-   * @throws what the options `group` and `priority` throw
+   * @throws InvalidArgumentError, and what the options `group` and `priority` throw
    */
   const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
     const position = positionOf(rules, input, queuedAt);
-    const attempt = new StepAttempt(rules, scope, hostOf(scope), position);
+    const attempt = new StepAttempt(rulesFor(rules, input), scope, hostOf(scope), position);
     attempts.set(scope.self, attempt);
     return attempt;
   };
@@ -69,6 +71,12 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       attempt = newAttempt(state, queuedAt, scope);
     } catch (error) {
+      // No attempt fails here, so an `onError` would otherwise hide this mistake.
+      hostOf(scope).warn(error);
+      // An earlier attempt may have had its effect, so `isDefiniteFailure` must not pass.
+      if (InvalidArgumentError.is(error) && hasUnknownOutcome(step)) {
+        Object.assign(error, { delivered: 'maybe' });
+      }
       return ended(state, { error });
     }
     const position = isLimited(rules) && { queuedAt };
@@ -89,8 +97,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
-      // The step's `group` function, which the application provides, has thrown. Return false, so
-      // that the step resumes. `queue()` then calls `group` again, and fails the step if it throws.
+      // A function of the application, such as `limit` or `group`, has thrown. Return false, so that
+      // the step resumes. `queue()` then calls it again, and fails the step if it throws.
       return false;
     }
   };

@@ -181,6 +181,18 @@ export function failedRestore(version: number, cause: unknown): Incompatibility 
   };
 }
 
+/** The function `limit` of an open step throws for its stored input, or returns no limit. */
+export function noLimit(step: string, cause: unknown): Incompatibility {
+  return {
+    reason: 'threw',
+    name: step,
+    ofOne: `the step '${step}' gets no limit for its stored input`,
+    ofMany: `have the step \`${step}\`, which gets no limit for its stored input, and would fail`,
+    advice: `let its function limit return a limit() for that input (${thrownText(cause)})`,
+    cause,
+  };
+}
+
 export function unreadableBytes(cause: unknown): Incompatibility {
   return {
     reason: 'threw',

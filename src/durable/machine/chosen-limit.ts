@@ -1,0 +1,65 @@
+/** Applies a step's option `limit` to an input, if that option is a function. */
+import { InvalidArgumentError } from '../../errors/actors.ts';
+import { thrownText } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
+import { PERMITS } from '../../limits/steps.ts';
+import type { AttemptRules, StepRules } from './attempts.ts';
+import { type AnyLimit, isLimit } from './limit.ts';
+
+/**
+ * The rules of an attempt with this input. The choice is not stored, so the current code makes it
+ * again for each attempt, and for each queued step after a restart.
+ *
+ * @throws InvalidArgumentError
+ */
+export function rulesFor(rules: StepRules, input: unknown): AttemptRules {
+  if (hasFixedLimit(rules)) return rules;
+  const limit = choose(rules, input);
+  if (!isLimit(limit)) {
+    const reason = `the function limit of a step must return a limit(), got ${preview(limit)}`;
+    throw new InvalidArgumentError(reason, 'limit');
+  }
+  checkGroup(limit, rules.group);
+  return { ...rules, limit, isChosen: true };
+}
+
+function hasFixedLimit(rules: StepRules): rules is AttemptRules {
+  return typeof rules.limit !== 'function';
+}
+
+function choose({ limit }: StepRules, input: unknown): unknown {
+  try {
+    return typeof limit === 'function' ? limit({ input }) : limit;
+  } catch (cause) {
+    const reason = `the function limit of a step has thrown: ${thrownText(cause)}`;
+    throw Object.assign(new InvalidArgumentError(reason, 'limit'), { cause });
+  }
+}
+
+/** @throws InvalidArgumentError if the limit counts groups, and the step has no option `group` */
+export function checkGroup(limit: AnyLimit, group: unknown): void {
+  for (const name of ['perGroup', 'groupRate'] as const) {
+    if (limit[name] === undefined || group !== undefined) continue;
+    const reason = `the limit '${limit.name}' has ${name}, so the step needs a group`;
+    throw new InvalidArgumentError(reason, 'group');
+  }
+}
+
+/** For each step, the limits that it has chosen by name, the most recently used last. */
+const plainLimits = new WeakMap<StepRules, Map<string, AnyLimit>>();
+
+/**
+ * Like `rulesFor`, for plain XState, where a limit is identified by its object. A function that
+ * calls `limit()` each time would limit nothing, so the first object of each name is reused.
+ */
+export function plainRulesFor(rules: StepRules, input: unknown): AttemptRules {
+  const chosen = rulesFor(rules, input);
+  if (!chosen.isChosen || chosen.limit === undefined) return chosen;
+  const known = plainLimits.get(rules) ?? new Map<string, AnyLimit>();
+  const limit = known.get(chosen.limit.name) ?? chosen.limit;
+  known.delete(limit.name);
+  plainLimits.set(rules, known.set(limit.name, limit));
+  const [oldest = ''] = known.keys();
+  if (known.size > PERMITS.maxPlainLimits) known.delete(oldest);
+  return { ...chosen, limit };
+}

@@ -1,0 +1,181 @@
+/** Steps whose option `limit` is a function of their input. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { check, defineKind, limits } from '../../../src/durable/index.ts';
+import { isDefiniteFailure, limit, type StepOptions, step } from '../../../src/machine.ts';
+import { testEntities } from '../../../src/testing/index.ts';
+import { keysOf, startProvider, tenantOf } from './provider.ts';
+
+type Args = { readonly input: string };
+
+/** A new object on each call: `a` runs one call at once, and the others three. */
+const byTenant = (args: Args) =>
+  limit(tenantOf(args), { concurrency: tenantOf(args) === 'a' ? 1 : 3 });
+
+async function started(optionsOf: () => StepOptions<string>, nodes = 1, callMs = 100) {
+  const provider = await startProvider(optionsOf, { nodes, callMs });
+  const all = (node = 'n1') => limits(provider.sim.node(node).cluster);
+  const listed = async (node = 'n1') =>
+    (await provider.sim.settle(all(node).list())).map(({ name, queued }) => `${name} ${queued}`);
+  return { ...provider, all, listed };
+}
+
+test('each provider of one kind has its own limit on all nodes', async () => {
+  const provider = await started(() => ({ limit: byTenant }), 2);
+  expect(await provider.listed()).toEqual([]);
+  await provider.send('go', [...keysOf('a', 6), ...keysOf('b', 12)]);
+  await provider.untilCalled(18);
+  expect([provider.mostAtOnce('a'), provider.mostAtOnce('b')]).toEqual([1, 3]);
+  expect(provider.site.told).toEqual([]);
+});
+
+test('a pause holds on nodes that have never seen the limit, and stays listed', async () => {
+  const { sim, site, all, listed, send, keys } = await started(() => ({ limit: byTenant }), 2);
+  await expect(sim.settle(all().pause('a'))).rejects.toThrow(
+    'no served kind uses the limit "a"; there are none; the steps of jobs choose their limits',
+  );
+  await send('go', ['a-first']);
+  await sim.advance(1_000);
+  await sim.settle(all('n2').pause('a'));
+  for (const node of ['n1', 'n2']) await site.crash(node, 10_000);
+  expect(await sim.settle(all().list())).toMatchObject([
+    { name: 'a', kinds: ['jobs'], concurrency: 1, paused: { until: null } },
+  ]);
+  await send('go', [...keysOf('a', 4), 'b-0']);
+  await sim.advance(2_000);
+  expect([keys(), await listed('n2')]).toEqual([
+    ['a-first', 'b-0'],
+    ['a 4', 'b 0'],
+  ]);
+  await sim.settle(all().resume('a'));
+  await sim.advance(2_000);
+  expect(keys()).toHaveLength(6);
+});
+
+test('after a deploy, queued steps follow the new choice in their order, unloaded', async () => {
+  let name = 'old';
+  const provider = await started(
+    () => {
+      const chosen = limit(name, { concurrency: 1 });
+      return { limit: () => chosen };
+    },
+    1,
+    5_000,
+  );
+  await provider.enqueue(keysOf('a', 6));
+  name = 'new';
+  await provider.site.crash('n1', 7_000);
+  expect(provider.loaded()).toBeLessThanOrEqual(1);
+  expect((await provider.listed())[0]).toMatch(/^new [45]$/);
+  await provider.untilCalled(6);
+  expect(provider.keys().filter((key) => key !== 'a-0')).toEqual(keysOf('a', 6).slice(1));
+});
+
+test('of two definitions with one name the strictest applies, with a warning', async () => {
+  const provider = await started(() => ({
+    limit: (args) => limit('api', { concurrency: tenantOf(args) === 'a' ? 1 : 3 }),
+  }));
+  await provider.send('go', [...keysOf('a', 3), ...keysOf('b', 3)]);
+  await provider.untilCalled(6);
+  expect(provider.mostAtOnce()).toBe(1);
+  expect(provider.site.told).toEqual([expect.stringContaining("'api' with different options")]);
+});
+
+test('more limits than a list has are enforced, can be paused, and cause a warning', async () => {
+  const provider = await started(() => ({
+    limit: ({ input }) => limit(input, { concurrency: 1 }),
+  }));
+  const { sim, all, site } = provider;
+  await provider.send('go', keysOf('a', 256));
+  await sim.advance(1_000);
+  await provider.send('go', ['late']);
+  await provider.untilCalled(257);
+  expect(await provider.listed()).toHaveLength(200);
+  expect(site.told).toEqual([expect.stringContaining('more than 200 limits')]);
+  await sim.settle(all().pause('late'));
+});
+
+test('an unused limit leaves the list after a month, unless it is paused', async () => {
+  const { sim, all, listed, send } = await started(() => ({ limit: byTenant }));
+  await send('go', ['a-0', 'b-0']);
+  await sim.advance(1_000);
+  await sim.settle(all().pause('b'));
+  await sim.skip(32 * 86_400_000);
+  await send('go', ['c-0']);
+  await sim.advance(1_000);
+  expect(await listed()).toEqual(['b 0', 'c 0']);
+});
+
+const broken = (): never => {
+  throw new Error('no such provider');
+};
+
+test.for([
+  [broken, 'the function limit of a step has thrown: no such provider'],
+  [() => undefined, 'must return a limit(), got undefined'],
+  [() => ({ name: 'a', concurrency: 1 }), 'must return a limit(), got'],
+  [() => limit('a', { perGroup: 1 }), "the limit 'a' has perGroup, so the step needs a group"],
+] as const)('a wrong choice halts without a call, until a deploy (%#)', async ([wrong, text]) => {
+  let choose = wrong as typeof byTenant;
+  const { sim, site, keys } = await started(() => ({ limit: choose }));
+  await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
+  await sim.advance(1_000);
+  expect([keys(), site.told[0]]).toEqual([[], expect.stringContaining(text)]);
+  choose = byTenant;
+  await site.crash('n1', 10_000);
+  await site.outcome(site.of('jobs').retry('a-0'));
+  await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
+  await sim.advance(1_000);
+  expect(keys()).toEqual(['a-0']);
+});
+
+function paymentsWith(choose: typeof byTenant, name = 'payments') {
+  const call = step<void, string>(async () => {}, { limit: choose });
+  const onError = [{ guard: isDefiniteFailure, target: 'refused' }, 'unknown'];
+  const machine = setup({ actors: { call } }).createMachine({
+    initial: 'calling',
+    states: { calling: { invoke: { src: 'call', input: 'a', onError } }, refused: {}, unknown: {} },
+  });
+  return defineKind({ name, machine });
+}
+
+test('a choice that fails after an attempt is no definite failure', async () => {
+  let attempts = 0;
+  const kind = paymentsWith((args) => (attempts === 0 ? byTenant(args) : broken()));
+  const call = () => Promise.reject(new Error(`attempt ${++attempts} has no response`));
+  const { of, skip, dispose } = await testEntities({ kinds: [kind], steps: { call } });
+  const attempted = await of(kind).create('attempted');
+  const fresh = await of(kind).create('fresh');
+  await skip(5_000);
+  expect([(await attempted.snapshot())?.value, (await fresh.snapshot())?.value]).toEqual([
+    'unknown',
+    'refused',
+  ]);
+  await dispose();
+});
+
+test('check finds the stored steps for which the new function has no limit', async () => {
+  const { sim, send } = await started(() => ({ limit: byTenant }), 1, 60_000);
+  await send('go', [...keysOf('a', 3), 'b-0']);
+  const kind = paymentsWith((args) => (tenantOf(args) === 'a' ? broken() : byTenant(args)), 'jobs');
+  const { findings } = await sim.settle(check(kind, { store: sim.store }));
+  expect(findings).toContainEqual(
+    expect.objectContaining({ reason: 'threw', name: 'call', count: 3 }),
+  );
+});
+
+test('a node does not ask for groups that its own permits saturate', async () => {
+  const serial = limit('api', { perGroup: 1 });
+  const provider = await started(() => ({ limit: serial, group: tenantOf }), 1, 5_000);
+  const { sim } = provider;
+  await provider.send('go', [...keysOf('a', 2), ...keysOf('b', 2)]);
+  await sim.advance(2_000);
+  const session = await sim.store.open('default', sim.clock);
+  const { body } = await sim.settle(session.readLimit('api'));
+  expect(JSON.parse(Buffer.from(body ?? []).toString())[1]).toMatchObject({
+    groups: [],
+    members: [{ wants: [], queued: 2 }],
+  });
+  await provider.untilCalled(4, 5_000);
+});

@@ -67,6 +67,7 @@ test('pnpm does, too, once the project allows it', {
 });
 
 test('the first commands of the README work in a fresh clone', {
+  tags: 'full',
   timeout: INSTALL_TIMEOUT_MS,
 }, async () => {
   const [demo = '', tests = '', ...rest] = blockOf('README.md', 'npm run demo').trim().split('\n');

@@ -44,30 +44,31 @@ test('a CommonJS project with TypeScript 5 finds the types of each entry', () =>
   ]);
 });
 
+test('TypeScript 7 refuses the marked lines of test/types, and no others', () => {
+  expectMarkedLinesRefused();
+});
+
+test('TypeScript 5.9 refuses the same lines', { tags: 'full', timeout: 600_000 }, () => {
+  expectMarkedLinesRefused(join(unpacked('typescript', '5.9.3'), 'bin/tsc'));
+});
+
 /** Each file is a program of its own, since one may add to the interface `Kinds`. */
-test.each([
-  ['5.9', () => join(unpacked('typescript', '5.9.3'), 'bin/tsc')],
-  ['7', () => undefined],
-])(
-  'TypeScript %s refuses the marked lines of test/types, and no others',
-  { timeout: 600_000 },
-  (_, compiler) => {
-    const folder = join(ROOT, 'test/types');
-    const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
-    const compilerOptions = {
-      target: 'es2022',
-      module: 'nodenext',
-      types: ['node'],
-      strict: true,
-      skipLibCheck: true,
-      noEmit: true,
-    };
-    consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
-    expect(files).toContain('kinds.ts');
-    for (const file of files) {
-      // Proves that the compiler checked: it finds this mistake, too.
-      consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
-      expect(consumer.tsc(compiler()), file).toEqual([expect.stringContaining("'unknownName'")]);
-    }
-  },
-);
+function expectMarkedLinesRefused(compiler?: string): void {
+  const folder = join(ROOT, 'test/types');
+  const files = readdirSync(folder).filter((name) => name.endsWith('.ts'));
+  const compilerOptions = {
+    target: 'es2022',
+    module: 'nodenext',
+    types: ['node'],
+    strict: true,
+    skipLibCheck: true,
+    noEmit: true,
+  };
+  consumer.write('tsconfig.json', JSON.stringify({ compilerOptions, files: ['main.ts'] }));
+  expect(files).toContain('kinds.ts');
+  for (const file of files) {
+    // Proves that the compiler checked: it finds this mistake, too.
+    consumer.write('main.ts', `${readFileSync(join(folder, file), 'utf8')}unknownName;\n`);
+    expect(consumer.tsc(compiler), file).toEqual([expect.stringContaining("'unknownName'")]);
+  }
+}

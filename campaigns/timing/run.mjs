@@ -1,5 +1,6 @@
 // Runs the tests that measure speed, one at a time, and judges their measurements:
-//   node campaigns/timing/run.mjs [--record]
+//   node campaigns/timing/run.mjs [--busy] [--record]
+// With `--busy`, a time above its limit is printed, and does not fail the campaign.
 import { readdirSync, readFileSync } from 'node:fs';
 import { atMost, exactly } from '../support/goals.mjs';
 import { measureTests } from '../support/measure-tests.mjs';
@@ -7,7 +8,7 @@ import { flag, readOptions } from '../support/options.mjs';
 import { report } from '../support/report.mjs';
 import { LIMITS } from './limits.mjs';
 
-readOptions({ record: flag });
+const { busy } = readOptions({ busy: flag, record: flag });
 
 /** In these folders, the waits of each test are held to their usual times. */
 const REAL_TIME = /^test\/(?:gate|integration|networks)\//;
@@ -19,17 +20,20 @@ const files = readdirSync('test', { recursive: true, encoding: 'utf8' })
 const { lines, outcome } = await measureTests(files);
 const measurements = lines.filter(({ name }) => name !== undefined);
 const unknown = measurements.filter(({ name }) => !Object.hasOwn(LIMITS, name));
+const limits = Object.entries(LIMITS).map(([name, [limit, unit]]) => slowest(name, limit, unit));
+const unmeasured = limits.filter(({ measured }) => measured === 'nothing');
 
 report({
   name: 'timing',
   title: 'The speed of real processes in the tests',
   seeds: null,
-  judgesSpeed: true,
+  judgesSpeed: !busy,
   rows: [
-    ...Object.entries(LIMITS).map(([name, [limit, unit]]) => slowest(name, limit, unit)),
+    ...limits,
     // Tests of real networks and short campaigns bring finished rows.
     ...lines.filter(({ goal }) => goal !== undefined),
     exactly('measurements without a limit', 0, unknown.length),
+    exactly('limits without a measurement', 0, unmeasured.length),
     outcome,
   ],
   notes: [

@@ -1,11 +1,12 @@
 /** The single request with which a client watches all its entities: a stream, or else polling. */
 
+import { patched } from '../codec/patch.ts';
 import { fieldsOf } from '../fields.ts';
 import { AskError } from './ask-error.ts';
 import { cell, type Readable } from './cell.ts';
 import { deadline, pause } from './deadline.ts';
 import { CLIENT } from './limits.ts';
-import type { Frame, Reason, State, Visible } from './protocol.ts';
+import type { Frame, Progress, Reason, State, Visible } from './protocol.ts';
 import type { Server } from './server.ts';
 
 /**
@@ -42,7 +43,7 @@ export interface Watcher {
   begin(): void;
   take(state: State): void;
   /** Applies a change of these fields to the last state that the request has delivered. */
-  advance(change: Pick<Visible, 'revision' | 'progress'>): void;
+  advance(change: (last: Visible) => Pick<Visible, 'revision' | 'progress'>): void;
   /** Marks the state as stale, because no request keeps it up to date any more. */
   markStale(): void;
 }
@@ -165,7 +166,8 @@ export function connectionTo(server: Server): Connection {
       for (const watcher of asked) watcher.begin();
       const entities = asked.map(({ kind, key }) => ({ kind, key }));
       client ??= server.random.bytes(8).join('-');
-      const response = await server.post('watch', () => ({ entities, poll, client }), signal);
+      const body = { entities, poll, client, patches: true };
+      const response = await server.post('watch', () => body, signal);
       for await (const frame of framesOf(response)) {
         signal.throwIfAborted();
         if (!frame) {
@@ -194,10 +196,13 @@ export function connectionTo(server: Server): Connection {
             watcher.take(frame.state);
           }
           if (isRefreshDue) refresh();
-        } else if (frame.type === 'progress') {
+        } else if (frame.type === 'progress' || frame.type === 'patch') {
+          const entity = frame.type === 'patch' ? asked[frame.at] : frame;
           for (const watcher of asked) {
-            if (watcher.kind === frame.kind && watcher.key === frame.key)
-              watcher.advance(frame.state);
+            if (watcher.kind === entity?.kind && watcher.key === entity.key)
+              watcher.advance((last) =>
+                frame.type === 'patch' ? after(last, frame) : frame.state,
+              );
           }
         }
         renew(quietMs);
@@ -231,6 +236,13 @@ export function connectionTo(server: Server): Connection {
       const leave = () => [...watchers.values()].includes(false) && refresh();
       lingering = clock.setTimeout(leave, CLIENT.lingerMs);
     },
+  };
+}
+
+function after(last: Visible, { revision, patch }: Extract<Frame, { type: 'patch' }>) {
+  return {
+    revision: revision ?? last.revision,
+    progress: patched(last.progress, patch) as Progress,
   };
 }
 

@@ -233,7 +233,7 @@ export function entityOf(
     advance(change) {
       if (streamed.life === undefined) return;
       const { progress: _, ...rest } = streamed;
-      take({ ...rest, ...change });
+      take({ ...rest, ...change(streamed) });
     },
     markStale,
     begin() {

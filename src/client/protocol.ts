@@ -1,5 +1,6 @@
 /** The protocol between a client and a handler of `chartmesh/web`: JSON over three POST routes. */
 import type { StateValue } from 'xstate';
+import type { Patch } from '../codec/patch.ts';
 
 /**
  * Why the handler refused or failed a request. Later releases may add reasons.
@@ -119,5 +120,15 @@ export type Frame =
       readonly kind: string;
       readonly key: string;
       readonly state: Pick<Visible, 'revision' | 'progress'>;
+    }
+  /**
+   * Changes `progress` in the last state of the entity with the index `at` in the request. It has
+   * `revision` if that has changed. Only a request with `patches: true` gets this frame.
+   */
+  | {
+      readonly type: 'patch';
+      readonly at: number;
+      readonly revision?: number;
+      readonly patch: Patch;
     }
   | { readonly type: 'ping' | 'bye' };

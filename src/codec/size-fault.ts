@@ -18,7 +18,21 @@ export function sizeFault(
   limits: SizeLimits,
   exceeded: keyof SizeLimits,
 ): PayloadFault {
-  const estimator = new SizeEstimator(exceeded === 'maxBytes');
+  const { path, size, whole } = largestPartOf(value, exceeded === 'maxBytes');
+  const limit = limits[exceeded];
+  const unit = exceeded === 'maxBytes' ? 'bytes' : 'values';
+  // The estimate omits some header bytes and references, so it may be below the limit.
+  const all = textOf(Math.max(whole, limit + 1));
+  const reason = `is too large: it holds about ${textOf(size)} of ${all} ${unit}, and the limit is ${textOf(limit)}`;
+  return { path, reason };
+}
+
+/** The deepest part that holds a large share of the value. Sizes are in bytes, or else in values. */
+export function largestPartOf(
+  value: unknown,
+  countsBytes = true,
+): { readonly path: string; readonly size: number; readonly whole: number } {
+  const estimator = new SizeEstimator(countsBytes);
   const whole = estimator.sizeOf(value);
   const above: object[] = [];
   let [path, part, size] = ['', value, whole];
@@ -28,12 +42,7 @@ export function sizeFault(
     above.push(part);
     [path, part, size] = [join(path, largest.step), largest.value, largest.size];
   }
-  const limit = limits[exceeded];
-  const unit = exceeded === 'maxBytes' ? 'bytes' : 'values';
-  // The estimate omits some header bytes and references, so it may be below the limit.
-  const all = textOf(Math.max(whole, limit + 1));
-  const reason = `is too large: it holds about ${textOf(size)} of ${all} ${unit}, and the limit is ${textOf(limit)}`;
-  return { path, reason };
+  return { path, size, whole };
 }
 
 function textOf(size: number): string {

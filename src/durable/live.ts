@@ -12,6 +12,7 @@ import type { Expectation } from './entity/expectation.ts';
 import type { EntityKind } from './entity/kind.ts';
 import type { ShownDelay, ShownState } from './entity/shown-state.ts';
 import type { OpenWork } from './executor/shown-work.ts';
+import type { LiveReport } from './machine/live-reports.ts';
 import type { Router } from './routing/router.ts';
 
 /**
@@ -40,6 +41,16 @@ export interface Seen {
   /** The version of the machine that `state` conforms to. */
   readonly version: number;
   readonly delays: readonly ShownDelay[];
+}
+
+export interface LiveSink {
+  /** `reports` are newer than the reports in `seen`, and may never be stored. */
+  next(seen: Seen | null, reports: readonly LiveReport[]): void;
+  /** The names of the steps whose live reports the sink needs. It may get others, too. */
+  readonly reportsOf?: readonly string[];
+  /** Called when only the reports have changed. */
+  reported?(seen: Seen | null, reports: readonly LiveReport[]): void;
+  error(error: unknown): void;
 }
 
 export interface LiveAsk {
@@ -127,12 +138,11 @@ export class LiveKind implements Definition {
    * after each change. The watch continues after a final state. All watchers of a key in this
    * process share their reads. Returns a function that ends the watch.
    */
-  watch(
-    key: string,
-    sink: { next(seen: Seen | null): void; error(error: unknown): void },
-  ): () => void {
+  watch(key: string, sink: LiveSink): () => void {
     return this.#router.followers.watch(this.name, checkKey(key), {
-      next: (shown) => sink.next(seenIn(shown)),
+      next: (shown, _isNew, reports) => sink.next(seenIn(shown), reports),
+      reportsOf: sink.reportsOf,
+      reported: (shown, reports) => sink.reported?.(seenIn(shown), reports),
       error: (error) => sink.error(error),
     });
   }

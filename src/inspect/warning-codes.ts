@@ -20,6 +20,8 @@ export type WarningCode =
   | 'CHARTMESH_FIXED_LEASE'
   /** A shorter `forgetAfterMs` or `history.keepMs` will delete old data. A rollback cancels it. */
   | 'CHARTMESH_RETENTION'
+  /** An entity stores over half of `maxMessageBytes`. Move the field that grows into a table. */
+  | 'CHARTMESH_LARGE_STATE'
   /** The clock of this node is over a minute ahead of the store's. Synchronize them. */
   | 'CHARTMESH_CLOCK'
   /** The list of nodes in the store has failed for 10 s. */

@@ -71,6 +71,11 @@ export const WEB = {
   reportMs: 1_000,
   /** Minimum interval between reports of one exceeded limit, which clients keep running into. */
   limitReportMs: 60_000,
+  /**
+   * Streams keep their last `progress` only while this share of the memory limits is not exceeded,
+   * so that patches do not make entities unavailable.
+   */
+  patchShare: 0.5,
   /** `toNode` closes the socket of a client that reads nothing for this long. */
   stalledMs: 30_000,
   /** Chunk size of `toNode`. A connection of 3 kB/s transfers one chunk within `stalledMs`. */

@@ -1,7 +1,6 @@
 /** Counts the memory of the entity states that streams keep in this process. */
 
 import { isBytes, isMap, isSet } from '../codec/realm.ts';
-import type { Seen } from '../durable/live.ts';
 import { isError } from '../errors/short-text.ts';
 import { isPlain } from '../fields.ts';
 
@@ -33,13 +32,13 @@ export class HeldStates {
   }
 }
 
-const sizes = new WeakMap<Seen, number>();
+const sizes = new WeakMap<object, number>();
 
-/** An estimate of the memory of a state. It is computed once for all watchers. */
-export function bytesOf(seen: Seen | null): number {
-  if (seen === null) return 0;
-  const bytes = sizes.get(seen) ?? sizeOf(seen.state);
-  sizes.set(seen, bytes);
+/** An estimate of the memory of a state or its reports. It is computed once for all watchers. */
+export function bytesOf(shared: object | undefined): number {
+  if (shared === undefined) return 0;
+  const bytes = sizes.get(shared) ?? sizeOf(shared);
+  sizes.set(shared, bytes);
   return bytes;
 }
 
@@ -48,7 +47,7 @@ const VALUE_BYTES = 24;
 const OBJECT_BYTES = 64;
 
 /** A decoded value has no cycles, and a bounded depth. */
-function sizeOf(value: unknown): number {
+export function sizeOf(value: unknown): number {
   // One character beyond Latin-1 makes all characters of a string take two bytes.
   if (typeof value === 'string') return VALUE_BYTES + 2 * value.length;
   if (typeof value !== 'object' || value === null) return VALUE_BYTES;

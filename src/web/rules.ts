@@ -94,10 +94,16 @@ export interface Creation<TMachine extends AnyStateMachine, TData> {
   readonly input: (facts: CreationFacts<NoInfer<TData>>) => InputFrom<TMachine>;
 }
 
-/** A method, so that a rule may declare the type of its step's reports. */
-interface ProgressRule {
-  show(facts: { caller: Caller; progress: unknown }): unknown;
+interface ProgressFacts {
+  readonly caller: Caller;
+  /** The first report in `all`. */
+  readonly progress: unknown;
+  /** The report of each unfinished step with this name that has one, and the id of its actor. */
+  readonly all: readonly { readonly id: string; readonly progress: unknown }[];
 }
+
+/** Any function passes, so that a rule may declare the facts that it uses, with their types. */
+type ProgressRule = ((facts: ProgressFacts) => unknown) | CallableFunction;
 
 /**
  * The access rules of a kind. Rules are synchronous, and only `true` allows. Do asynchronous
@@ -172,7 +178,16 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * Progress reports stay on the server, unless a function here exposes them. The keys are the step
    * names from `setup({ actors })`. Pages read the result as `state.progress[name]`.
    *
-   * Of several steps with one name, the first that has a report is shown.
+   * A function gets `{ caller, progress, all }`, and runs while a step of its name has a report.
+   * `all` has `{ id, progress }` for each such step, where `id` is the actor's id, or a path such as
+   * `child/actor`. `progress` is the first of these reports. A result of undefined shows nothing.
+   *
+   * A page's stream gets a report after 50 ms, whether or not it is stored. Each report passes `read`
+   * and this rule. Strings that grow anywhere in the result travel as their tails. If the exposed
+   * reports of an entity exceed 50 kB, the interval is 1 ms for each kB.
+   *
+   * Pages that poll, the handler's `read`, and nodes or clients of release 0.3.0 follow the stored
+   * reports, which are up to `reportMs` older. A page may go back to the stored report after a crash.
    */
-  readonly progress?: TProgress & Readonly<Record<string, ProgressRule['show']>>;
+  readonly progress?: TProgress & Readonly<Record<string, ProgressRule>>;
 }

@@ -6,16 +6,20 @@
 import { hash } from 'node:crypto';
 import type { Frame } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
+import type { LiveReport } from '../durable/machine/live-reports.ts';
 import { WEB } from '../limits/web.ts';
 import type { Timer } from '../ports.ts';
 import { type Caller, remainingMs } from './caller.ts';
 import { bytesOf } from './held-states.ts';
 import type { Settings } from './options.ts';
-import { jsonWith, MISSING, type Shown, UNAVAILABLE, type Views } from './views.ts';
+import { type PatchMemory, ProgressPatches } from './progress-patches.ts';
+import { jsonWith, MISSING, type Reported, type Shown, UNAVAILABLE, type Views } from './views.ts';
 
 export interface Wanted {
   /** Equal in all streams that watch this entity. */
   readonly id: string;
+  /** The entity's index in the request. */
+  readonly at: number;
   readonly kind: string;
   readonly key: string;
   /** Undefined if no entity can have this kind and key. */
@@ -23,17 +27,20 @@ export interface Wanted {
 }
 
 /** The budget for the states that a stream keeps in this process. */
-export interface Memory {
-  hold(id: unknown): void;
+export interface Memory extends PatchMemory {
   /** Notes the size of a held state. If it does not fit, the stream must release it. */
   fits(id: unknown, bytes: number): boolean;
-  release(id: unknown): void;
 }
 
 /** What a stream remembers of a state that it has sent. Views are too large to keep. */
 interface Sent {
   readonly looks: string;
   readonly progress: string;
+}
+
+interface StreamMode {
+  readonly isPoll: boolean;
+  readonly takesPatches: boolean;
 }
 
 const encoder = new TextEncoder();
@@ -50,12 +57,14 @@ export class Stream {
    * Makes the newest state of each entity that has one to send. Null keeps the place of a first
    * state, so that a slow reader gets those in the order of its request.
    */
-  readonly #waiting = new Map<Wanted, (() => Shown) | null>();
+  readonly #waiting = new Map<Wanted, (() => Shown | Reported) | null>();
   /** The last state that was sent of each entity. */
   readonly #sent = new Map<Wanted, Sent>();
   /** For each entity that is followed, the function that ends its watch and frees its memory. */
   readonly #unfollows = new Map<Wanted, () => void>();
   #wanted: readonly Wanted[] = [];
+  /** Null for a poll, and for a client that takes no patches. */
+  #patches: ProgressPatches | null = null;
   #isPoll = false;
   #hasGreeted = false;
   #hasSaidBye = false;
@@ -90,10 +99,11 @@ export class Stream {
   }
 
   /** A poll ends after the first state of each entity. */
-  begin(wanted: readonly Wanted[], isPoll: boolean): void {
+  begin(wanted: readonly Wanted[], { isPoll, takesPatches }: StreamMode): void {
     const { limits, live } = this.#settings;
     this.#wanted = wanted;
     this.#isPoll = isPoll;
+    if (takesPatches && !isPoll) this.#patches = new ProgressPatches(this.#memory);
     const longestMs = limits.streamMs * (1 - live.random.float() * WEB.jitterShare);
     const maxDurationMs = Math.min(longestMs, remainingMs(this.#caller, live.clock));
     this.#endWithin(maxDurationMs);
@@ -122,6 +132,7 @@ export class Stream {
     for (const unfollow of this.#unfollows.values()) unfollow();
     this.#waiting.clear();
     this.#sent.clear();
+    this.#patches?.clear();
     this.#ended();
     this.#flush();
   }
@@ -138,21 +149,38 @@ export class Stream {
       this.#memory.release(id);
       unwatch();
     };
-    const next = (seen: Seen | null) => {
+    /** True until the reader has taken the newest stored state. */
+    let isViewDue = false;
+    const show = (seen: Seen | null, reports: readonly LiveReport[]) => {
+      if (isViewDue) {
+        isViewDue = false;
+        return views.stateFor(this.#caller, key, seen, reports);
+      }
+      return views.reportsFor(this.#caller, key, seen, reports);
+    };
+    const queue = (seen: Seen | null, reports: readonly LiveReport[]) => {
       if (this.#isOver) return;
-      if (this.#memory.fits(id, bytesOf(seen))) {
-        return this.#queueState(wanted, () => views.stateFor(this.#caller, key, seen));
+      if (this.#memory.fits(id, bytesOf(seen?.state) + bytesOf(reports))) {
+        return this.#queueState(wanted, () => show(seen, reports));
       }
       unfollow();
       // A caller without the right to read must not learn that the entity exists.
       this.#queueUnwatched(wanted, views.stateFor(this.#caller, key, seen) === MISSING);
     };
+    const next = (seen: Seen | null, reports: readonly LiveReport[] = []) => {
+      isViewDue = true;
+      queue(seen, reports);
+    };
+    // Without patches, each live report would travel whole, so the page keeps the pace of the writes.
+    const reported = (seen: Seen | null, reports: readonly LiveReport[]) => {
+      if (isViewDue || this.#patches?.has(wanted)) queue(seen, reports);
+    };
     const error = (cause: unknown) => this.#queueState(wanted, () => views.failed(cause));
-    const { live } = views.exposure;
+    const { live, progress } = views.exposure;
     this.#memory.hold(id);
     this.#unfollows.set(wanted, unfollow);
     if (this.#isPoll) live.read(key).then(next, error);
-    else unwatch = live.watch(key, { next, error });
+    else unwatch = live.watch(key, { next, reportsOf: [...progress.keys()], reported, error });
   }
 
   /** A method of its own, since a closure beside the state would keep that state in memory. */
@@ -160,7 +188,7 @@ export class Stream {
     this.#queueState(wanted, () => (isMissing ? MISSING : UNAVAILABLE));
   }
 
-  #queueState(wanted: Wanted, state: () => Shown): void {
+  #queueState(wanted: Wanted, state: () => Shown | Reported): void {
     if (this.#isOver) return;
     this.#waiting.set(wanted, state);
     this.#flush();
@@ -196,26 +224,36 @@ export class Stream {
     for (const [wanted, make] of this.#waiting) {
       if (!make) continue;
       this.#waiting.delete(wanted);
-      const state = make();
-      const { kind, key } = wanted;
-      const last = this.#sent.get(wanted);
-      const sent = { looks: digestOf(state.looks), progress: digestOf(state.progress) };
-      this.#sent.set(wanted, sent);
-      if (last?.looks === sent.looks) {
-        // A step of which this caller sees nothing makes no frame.
-        if (last.progress === sent.progress) continue;
-        return jsonWith({ type: 'progress', kind, key }, { ...state, looks: '{}' });
-      }
-      this.#hasUnavailable ||= state === UNAVAILABLE;
-      // An earlier end would cut off the same slow entities in each stream of the page.
-      const hasSentAll = this.#sent.size === this.#wanted.length;
-      if (this.#hasUnavailable && hasSentAll) this.#endWithin(WEB.unavailableMs);
-      return jsonWith({ type: 'state', kind, key }, state);
+      const frame = this.#frameOf(wanted, make());
+      if (frame) return frame;
     }
     if (this.#isOver) return BYE;
     if (!this.#isPingDue) return undefined;
     this.#isPingDue = false;
     return PING;
+  }
+
+  /** The shortest frame that gives the page this state. Undefined if the page has it already. */
+  #frameOf(wanted: Wanted, state: Shown | Reported): string | undefined {
+    const { at, kind, key } = wanted;
+    const last = this.#sent.get(wanted);
+    const looks = state.looks === undefined ? (last?.looks ?? '') : digestOf(state.looks);
+    const progress = digestOf(state.progress);
+    this.#sent.set(wanted, { looks, progress });
+    if (state.looks === undefined || last?.looks === looks) {
+      // A step of which this caller sees nothing makes no frame.
+      if (last?.progress === progress) return undefined;
+      const change = this.#patches?.changeTo(wanted, state);
+      this.#patches?.remember(wanted, state);
+      if (change) return JSON.stringify({ type: 'patch', at, ...change } satisfies Frame);
+      return jsonWith({ type: 'progress', kind, key }, { ...state, looks: '{}' });
+    }
+    this.#patches?.remember(wanted, state);
+    this.#hasUnavailable ||= state === UNAVAILABLE;
+    // An earlier end would cut off the same slow entities in each stream of the page.
+    const hasSentAll = this.#sent.size === this.#wanted.length;
+    if (this.#hasUnavailable && hasSentAll) this.#endWithin(WEB.unavailableMs);
+    return jsonWith({ type: 'state', kind, key }, state);
   }
 
   #planPing(): void {

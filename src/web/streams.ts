@@ -13,6 +13,7 @@ import { isKey } from './writes.ts';
 type Limit = 'streams' | 'streamsPerCaller' | 'stateBytes' | 'stateBytesPerCaller';
 
 const TOO_LARGE = 'so further entities are unavailable. Watch fewer or smaller entities';
+const NO_PATCHES = 'so its page gets progress reports only when they are stored';
 const CONSEQUENCES: Readonly<Record<Limit, string>> = {
   streams: 'so further streams are refused',
   streamsPerCaller:
@@ -25,9 +26,10 @@ class StreamLimitError extends ClusterError {
   readonly code = 'WEB_STREAM_LIMIT';
   readonly hint = 'Raise the named limit in the option `limits` of web().';
 
-  constructor(limit: Limit, value: number, caller: string) {
-    const fact = `A stream of the caller ${preview(caller)} exceeds limits.${limit} (${value})`;
-    super(`${fact}, ${CONSEQUENCES[limit]}`);
+  constructor(limit: Limit, value: number, caller: string, share: number) {
+    const bound = `${share < 1 ? `${100 * share}% of ` : ''}limits.${limit} (${value})`;
+    const consequence = share < 1 ? NO_PATCHES : CONSEQUENCES[limit];
+    super(`A stream of the caller ${preview(caller)} exceeds ${bound}, ${consequence}`);
   }
 }
 
@@ -44,7 +46,7 @@ export class Streams {
   readonly #open = new Set<Stream>();
   readonly #states = new HeldStates();
   readonly #byCaller = new Map<string, CallerStreams>();
-  readonly #reportedAt = new Map<Limit, number>();
+  readonly #reportedAt = new Map<string, number>();
 
   constructor(settings: Settings, kinds: ReadonlyMap<string, Views>, report: Report) {
     this.#settings = settings;
@@ -55,7 +57,7 @@ export class Streams {
   /** @throws Refusal */
   open(
     caller: Caller,
-    { entities, poll, client }: Readonly<Record<string, unknown>>,
+    { entities, poll, client, patches }: Readonly<Record<string, unknown>>,
     signal: AbortSignal,
   ): ReadableStream<Uint8Array> {
     const { id } = caller;
@@ -83,7 +85,7 @@ export class Streams {
     this.#byCaller.set(id, own);
     signal.addEventListener('abort', end);
     if (signal.aborted) end();
-    else stream.begin(wanted, poll === true);
+    else stream.begin(wanted, { isPoll: poll === true, takesPatches: patches === true });
     return stream.body;
   }
 
@@ -99,17 +101,25 @@ export class Streams {
     if (!Array.isArray(entities)) throw new Refusal('bad_request');
     if (entities.length > this.#settings.limits.entitiesPerStream) throw new Refusal('too_large');
     const wanted = new Map<string, Wanted>();
-    for (const entity of entities) {
+    for (const [at, entity] of entities.entries()) {
       const { kind, key } = fieldsOf(entity);
       if (typeof kind !== 'string' || typeof key !== 'string') throw new Refusal('bad_request');
       const id = JSON.stringify([kind, key]);
-      wanted.set(id, { id, kind, key, views: isKey(key) ? this.#kinds.get(kind) : undefined });
+      wanted.set(id, { id, at, kind, key, views: isKey(key) ? this.#kinds.get(kind) : undefined });
     }
     return [...wanted.values()];
   }
 
   #memoryOf(caller: string, own: HeldStates): Memory {
     const all = this.#states;
+    const fits = (id: unknown, bytes: number, share = 1) => {
+      own.resize(id, bytes);
+      all.resize(id, bytes);
+      return (
+        this.#isWithin('stateBytesPerCaller', own.bytes, caller, share) &&
+        this.#isWithin('stateBytes', all.bytes, caller, share)
+      );
+    };
     return {
       hold: (id) => {
         own.hold(id);
@@ -119,25 +129,20 @@ export class Streams {
         own.release(id);
         all.release(id);
       },
-      fits: (id, bytes) => {
-        own.resize(id, bytes);
-        all.resize(id, bytes);
-        return (
-          this.#isWithin('stateBytesPerCaller', own.bytes, caller) &&
-          this.#isWithin('stateBytes', all.bytes, caller)
-        );
-      },
+      fits,
+      fitsProgress: (id, bytes) => fits(id, bytes, WEB.patchShare),
     };
   }
 
   /** Reports a limit that is exceeded, since only the operator can raise it. */
-  #isWithin(limit: Limit, value: number, caller: string): boolean {
+  #isWithin(limit: Limit, value: number, caller: string, share = 1): boolean {
     const { limits, live } = this.#settings;
-    if (value <= limits[limit]) return true;
+    if (value <= limits[limit] * share) return true;
     const now = live.clock.now();
-    if (now - (this.#reportedAt.get(limit) ?? Number.NEGATIVE_INFINITY) >= WEB.limitReportMs) {
-      this.#reportedAt.set(limit, now);
-      this.#report(new StreamLimitError(limit, limits[limit], caller));
+    const topic = `${limit} ${share}`;
+    if (now - (this.#reportedAt.get(topic) ?? Number.NEGATIVE_INFINITY) >= WEB.limitReportMs) {
+      this.#reportedAt.set(topic, now);
+      this.#report(new StreamLimitError(limit, limits[limit], caller, share));
     }
     return false;
   }

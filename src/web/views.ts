@@ -4,6 +4,7 @@ import { emptiedByJson } from '../client/json.ts';
 import type { Visible } from '../client/protocol.ts';
 import type { Seen } from '../durable/live.ts';
 import { defers } from '../durable/machine/defer.ts';
+import { type LiveReport, withLiveReports } from '../durable/machine/live-reports.ts';
 import { withSteps } from '../durable/machine/no-attempt.ts';
 import { InvalidWebOptionError } from '../errors/web.ts';
 import { ClusterError, preview } from '../errors.ts';
@@ -23,6 +24,13 @@ export interface Shown {
   readonly progress?: string | undefined;
   readonly revision?: number;
 }
+
+/** A `Shown` that looks like the previous one. */
+export interface Reported extends Omit<Shown, 'looks'> {
+  readonly looks?: undefined;
+}
+
+type Reports = readonly LiveReport[];
 
 export const MISSING: Shown = { looks: '{"status":"missing"}' };
 export const UNAVAILABLE: Shown = { looks: '{"status":"unavailable"}' };
@@ -63,15 +71,28 @@ export class Views {
   }
 
   /** No entity and no right to read it look the same. Never throws. */
-  stateFor(caller: Caller, key: string, seen: Seen | null): Shown {
+  stateFor(caller: Caller, key: string, seen: Seen | null, reports: Reports = []): Shown {
     if (seen === null) return MISSING;
     if (!this.fits(seen)) return UNAVAILABLE;
     try {
       const visible = this.#visible(caller, key, seen);
       // A view that JSON cannot hold fails here, and spares the other entities of its stream.
       if (!visible) return MISSING;
-      const progress = this.#progress(caller, seen);
+      const progress = this.#progress(caller, seen, reports);
       return { looks: jsonOf(visible), revision: seen.revision, progress };
+    } catch (error) {
+      return this.failed(error);
+    }
+  }
+
+  /**
+   * For a caller that has this state already, and lacks only its live reports. It runs `read` and
+   * `progress`, but neither `view` nor the rules and guards behind `can`. Never throws.
+   */
+  reportsFor(caller: Caller, key: string, seen: Seen | null, reports: Reports): Shown | Reported {
+    try {
+      if (seen === null || !this.#mayRead(caller, key, seen)) return MISSING;
+      return { revision: seen.revision, progress: this.#progress(caller, seen, reports) };
     } catch (error) {
       return this.failed(error);
     }
@@ -103,11 +124,15 @@ export class Views {
     this.#isExplaining = false;
   }
 
+  #mayRead(caller: Caller, key: string, { state: { value, context } }: Seen): boolean {
+    return this.exposure.mayRead({ caller, key, value, context: quickContext(context) });
+  }
+
   #visible(caller: Caller, key: string, seen: Seen): Omit<Visible, 'revision'> | undefined {
-    const { mayRead, maySend, view, events, delays, live } = this.exposure;
+    const { maySend, view, events, delays, live } = this.exposure;
     const { status, context, halted } = seen.state;
     const value = seen.state.value as StateValue;
-    if (!mayRead({ caller, key, value, context: quickContext(context) })) return undefined;
+    if (!this.#mayRead(caller, key, seen)) return undefined;
     const { tags } = this.#snapshotOf(seen, value);
     const isAllowed = (event: EventObject) =>
       maySend({ caller, key, value, context: quickContext(context), event });
@@ -144,11 +169,13 @@ export class Views {
     };
   }
 
-  /** Of several steps with one name, the first with a report counts. */
-  #progress(caller: Caller, { state: { steps = [] } }: Seen): string | undefined {
+  #progress(caller: Caller, { state }: Seen, reports: Reports): string | undefined {
+    const steps = withLiveReports(state.steps ?? [], reports);
     const shown = [...this.exposure.progress].flatMap(([name, rule]) => {
-      const step = steps.find((each) => each.name === name && each.progress !== undefined);
-      const value = step && rule({ caller, progress: copyOf(step.progress) });
+      const all = steps
+        .filter((step) => step.name === name && step.progress !== undefined)
+        .map(({ id, progress }) => ({ id, progress: copyOf(progress) }));
+      const value = all[0] && rule({ caller, progress: all[0].progress, all });
       return value === undefined ? [] : [[name, value]];
     });
     return shown.length > 0 ? jsonOf(Object.fromEntries(shown)) : undefined;

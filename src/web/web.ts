@@ -61,13 +61,15 @@ const STREAM_HEADERS = {
  *
  * The client makes three POST requests below the handler's path:
  *
- * - `/watch` takes `{ entities: [{ kind, key }], poll, client? }`, and returns lines of JSON.
+ * - `/watch` takes `{ entities: [{ kind, key }], poll, client?, patches? }`, and returns lines of
+ *   JSON.
  * - `/ask` takes `{ kind, key, event, once, as? }`, and returns `{ caller, answer?, state }`.
  * - `/create` takes `{ kind, key, data?, once?, as? }`, and returns `{ caller, state }`.
  *
  * The lines `hello`, `state`, `progress`, `ping` and `bye` begin with `data:`, as in server-sent
  * events. Each stream begins with the stored states, and with `poll` it ends after them. A
- * `progress` line replaces that field of the last state. A request ends the caller's previous
+ * `progress` line replaces that field of the last state. With `patches: true`, reports arrive
+ * before they are stored, and `patch` lines change that field. A request ends the caller's previous
  * stream with the same `client`. `as` is the caller that the client expects. A failure is `{ error:
  * { reason, delivered, issues?, id? } }`. `src/client/protocol.ts` has the types.
  *

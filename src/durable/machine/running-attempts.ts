@@ -1,6 +1,10 @@
-/** The attempts that run on one node, so that a blocked event loop can be traced to a step. */
+/**
+ * The attempts that run on one node, so that a blocked event loop can be traced to a step, and so
+ * that pages can get their reports.
+ */
 import { STEPS } from '../../limits/steps.ts';
 import type { Clock } from '../../ports.ts';
+import { LiveReports } from './live-reports.ts';
 
 export interface AttemptName {
   /** The entity, as `kind/key`. */
@@ -16,6 +20,7 @@ export interface AttemptName {
 const MAX_ENDED = 64;
 
 export class RunningAttempts {
+  readonly reports = new LiveReports();
   readonly #clock: Pick<Clock, 'now'>;
   readonly #running = new Set<AttemptName>();
   readonly #ended: { readonly attempt: AttemptName; readonly at: number }[] = [];

@@ -290,7 +290,11 @@ export class Channel {
           this.#answered(node, pending, answer, departure);
         },
         noticed: (delivered, cause) => {
-          if (delivered === 'yes' && exchange.noticed) return exchange.noticed(cause);
+          if (delivered === 'yes' && exchange.noticed) {
+            // A former owner may still send notices, which must not mix with those of the new one.
+            const isCurrent = pending.isUnderWay && departure === pending.departures;
+            return isCurrent ? exchange.noticed(cause) : undefined;
+          }
           if (delivered === 'yes') pending.delivered = delivered;
           if (delivered === 'yes') this.#endQuarantine(pending);
           pending.cause = cause;

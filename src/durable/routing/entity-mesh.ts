@@ -28,6 +28,8 @@ const KIND = 'chartmesh.entities';
  * is too large for the link would be lost.
  */
 const KEYS_PER_NOTIFICATION = 50;
+/** Optional notices wait while a link has more unsent data, so that they cannot fill its outbox. */
+const CONGESTED_BYTES = 1_048_576;
 
 export interface MeshHost {
   serve(frame: RequestFrame, response: Response): void;
@@ -113,6 +115,16 @@ export class Response {
   notify(delivered: Delivered, cause: unknown): void {
     const wire = [FRAME.notice, this.#request, delivered, cause];
     this.#node.retryQueue.deliver(this.association, this.#endpoint, wire, wire.slice(0, -1));
+  }
+
+  get isCongested(): boolean {
+    return (this.association.outbox?.queuedBytes ?? 0) > CONGESTED_BYTES;
+  }
+
+  /** Sends a notice that the caller can do without. Returns false if it cannot be sent. */
+  offer(value: unknown): boolean {
+    const caller = { association: this.association, number: this.#endpoint };
+    return trySend(caller, [FRAME.notice, this.#request, 'yes', value]);
   }
 }
 

@@ -3,14 +3,16 @@
  * one long poll.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { AskOptions } from '../../actors/association/association.ts';
 import { fieldsOf, isPlain } from '../../fields.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { ShownState } from '../entity/shown-state.ts';
+import type { LiveReport } from '../machine/live-reports.ts';
 import { pause } from '../support/timers.ts';
 import { isRetryable } from './channel.ts';
 import { type EntityAnswer, type EntityRequest, NO_TAG } from './frames.ts';
+import { NO_REPORTS, ReceivedReports } from './received-reports.ts';
+import type { RequestOptions } from './result-call.ts';
 
 /**
  * Backoff after a failed request. Without it, the long poll would spin while the store cannot be
@@ -32,11 +34,15 @@ export interface ShownSink {
    * Receives a state. `isNew` is false if the snapshot is the same as before, and only the list of
    * the machine's pending timers (`shown.delays`) has changed.
    */
-  next(shown: ShownState, isNew: boolean): void;
+  next(shown: ShownState, isNew: boolean, reports: readonly LiveReport[]): void;
+  /** The names of the steps whose live reports the sink needs. It may get others, too. */
+  readonly reportsOf?: readonly string[] | undefined;
+  /** Called when only the live reports have changed. */
+  reported?(shown: ShownState, reports: readonly LiveReport[]): void;
   error(error: unknown): void;
 }
 
-type Ask = (request: EntityRequest, options: AskOptions) => Promise<EntityAnswer>;
+type Ask = (request: EntityRequest, options: RequestOptions) => Promise<EntityAnswer>;
 
 export class Followers {
   readonly #clock: Clock;
@@ -111,6 +117,10 @@ class Follower {
   /** Aborts the pending long poll for the next state. */
   #request = new AbortController();
   #last: ShownState | null = null;
+  /** The live reports that belong to `#last`. */
+  #reports = NO_REPORTS;
+  /** The names of the steps whose reports the pending long poll asks for. */
+  #reportsOf: readonly string[] = [];
   #isFollowing = false;
   #isChecking = false;
 
@@ -122,8 +132,9 @@ class Follower {
 
   add(sink: ShownSink): void {
     this.#joiners.add(sink);
-    if (this.#isFollowing) void this.#check();
-    else void this.#follow();
+    if (!this.#isFollowing) void this.#follow();
+    else if (sink.reportsOf?.some((name) => !this.#reportsOf.includes(name))) this.#request.abort();
+    else void this.#check();
   }
 
   /** Unsubscribes a sink. Returns false if it was already removed. */
@@ -143,15 +154,17 @@ class Follower {
       const { signal } = this.#request;
       const joiners = [...this.#joiners];
       const tag = joiners.length > 0 || this.#last === null ? NO_TAG : this.#last.tag;
+      const received = new ReceivedReports();
+      this.#reportsOf = this.#wantedReports();
       try {
         const answer = await this.#ask(
-          { type: 'next', tag },
-          { signal, timeoutMs: DURABLE.watchMs },
+          { type: 'next', tag, reportsOf: this.#reportsOf },
+          { signal, timeoutMs: DURABLE.watchMs, noticed: (each) => this.#noticed(received, each) },
         );
         // The tag identifies the entity's latest write. If it is unchanged, the long poll has ended
         // without a new state.
         if (answer.type !== 'state' || answer.tag === tag) continue;
-        this.#take(answer);
+        this.#take(answer, received.of(answer.tag) ?? NO_REPORTS);
         this.#admit(joiners);
       } catch (error) {
         if (signal.aborted) continue;
@@ -197,13 +210,35 @@ class Follower {
     this.#isChecking = false;
   }
 
-  #take(shown: ShownState): void {
+  #wantedReports(): readonly string[] {
+    const names = new Set<string>();
+    for (const { reportsOf = [] } of [...this.#sinks, ...this.#joiners]) {
+      for (const name of reportsOf) names.add(name);
+    }
+    return [...names];
+  }
+
+  #noticed(received: ReceivedReports, notice: unknown): void {
+    if (!received.take(notice)) return this.#request.abort();
+    const reports = this.#last && received.of(this.#last.tag);
+    if (reports) this.#takeReports(reports);
+  }
+
+  #takeReports(reports: readonly LiveReport[]): void {
+    const last = this.#last;
+    if (last === null || reports.length + this.#reports.length === 0) return;
+    this.#reports = reports;
+    for (const sink of [...this.#sinks]) if (this.#sinks.has(sink)) sink.reported?.(last, reports);
+  }
+
+  #take(shown: ShownState, reports: readonly LiveReport[]): void {
     const last = this.#last;
     this.#last = shown;
     const isNew = last === null || isOtherGeneration(shown, last) || !isSameState(shown, last);
     // Emit nothing if the write changed neither the state nor the pending timers (`delays`). For
     // example, a write may only record that the entity's side effects have finished.
-    if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return;
+    if (!isNew && isDeepStrictEqual(shown.delays, last.delays)) return this.#takeReports(reports);
+    this.#reports = reports;
     if (shown.state !== undefined || last?.state !== undefined) this.#emit([...this.#sinks], isNew);
   }
 
@@ -215,7 +250,9 @@ class Follower {
 
   #emit(sinks: readonly ShownSink[], isNew: boolean): void {
     const last = this.#last;
-    for (const sink of sinks) if (last && this.#sinks.has(sink)) sink.next(last, isNew);
+    for (const sink of sinks) {
+      if (last && this.#sinks.has(sink)) sink.next(last, isNew, this.#reports);
+    }
   }
 
   #fail(error: unknown): void {

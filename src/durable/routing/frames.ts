@@ -77,8 +77,16 @@ export type EntityRequest =
       readonly expect?: Expectation | undefined;
     }
   | { readonly type: 'read' }
-  /** Waits for the entity's next state: one whose tag (write id) differs from `tag`. */
-  | { readonly type: 'next'; readonly tag: number | null }
+  /**
+   * Waits for the entity's next state: one whose tag (write id) differs from `tag`. Meanwhile the
+   * owner sends the live reports of the steps with the names `reportsOf`. Release 0.3.0 and earlier
+   * ones ignore that field.
+   */
+  | {
+      readonly type: 'next';
+      readonly tag: number | null;
+      readonly reportsOf?: readonly string[] | undefined;
+    }
   /**
    * Waits for the entity to reach a final state. On the wire, this is a `next` request with a flag.
    * Earlier releases ignore the flag, and so reply with the next state.
@@ -165,7 +173,8 @@ export type EntityAnswer =
       readonly isResult?: boolean;
       /**
        * The stored state after the event, for a caller that needs it together with the reply
-       * (`LiveKind.ask`). It is included only if the ask has a precondition (`expect`).
+       * (`LiveKind.ask`). It is included only if the ask has a precondition (`expect`). Its running
+       * steps have their live reports.
        */
       readonly after?: ShownState | undefined;
     }
@@ -247,6 +256,7 @@ export function writeRequest(
       break;
     case 'next':
       wire.push(request.tag);
+      if (request.reportsOf?.length) wire.push(false, request.reportsOf);
       break;
     case 'result':
       wire.push(request.tag, true);
@@ -326,8 +336,13 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
       };
     case 'query':
       return isString(id) ? { type, name: id, args: first } : null;
-    case 'next':
-      return { type: id === true ? 'result' : type, tag: typeof first === 'number' ? first : null };
+    case 'next': {
+      const tag = typeof first === 'number' ? first : null;
+      if (id === true) return { type: 'result', tag };
+      return Array.isArray(third)
+        ? { type, tag, reportsOf: third.filter(isString) }
+        : { type, tag };
+    }
     case 'read':
       return { type };
     case 'retry':

@@ -51,6 +51,8 @@ export interface TableHost extends EntityHost {
   /** Called when the shard has a new owner, which may be this node. */
   moved(kind: string, shard: number): void;
   reached(reach: StoreReach): void;
+  /** Called when an entity has a new record. */
+  stored?(kind: string, record: StoredEntity): void;
   /**
    * Called after each inbox poll. `kinds` are the kinds that have undelivered messages in this
    * store. Messages for a kind that lives in another store are forwarded there in batches, and
@@ -286,17 +288,22 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /**
    * Waits until the entity's stored state changes, and returns the new state. `tag` identifies the
-   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`.
+   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`. `waiting` is
+   * called if the caller's state is still the present one.
    */
   async next(
     kind: string,
     key: string,
     tag: number | null,
     timeoutMs: number,
+    waiting?: () => void,
   ): Promise<ShownState | Outcome | null> {
     const watch = this.watchers.watch(kind, shardOf(key), key, timeoutMs);
     const present = await this.read(kind, key);
-    if (present.type === 'state' && present.tag === tag) return watch.next;
+    if (present.type === 'state' && present.tag === tag) {
+      waiting?.();
+      return watch.next;
+    }
     watch.cancel();
     return present;
   }
@@ -423,6 +430,7 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   changed(assignment: EntityAssignment, record: StoredEntity): void {
+    this.#host.stored?.(assignment.kind.name, record);
     this.watchers.changed(assignment, record, () =>
       shownState(record, assignment.kind, this.#host),
     );

@@ -66,7 +66,9 @@ import { measured } from '../store/measured.ts';
 import { hasMoveMarks } from '../store/move-marks.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { Alarm, pause } from '../support/timers.ts';
+import { LargeStates } from './large-states.ts';
 import { MoveGuard } from './move-guard.ts';
+import { ReportSenders } from './report-sender.ts';
 import { waitForResult } from './result-wait.ts';
 
 /**
@@ -118,6 +120,7 @@ export interface ServerHost {
 }
 
 type Asked = Extract<EntityRequest, { type: 'ask' }>;
+type NextRequest = Extract<EntityRequest, { type: 'next' }>;
 type Respond = (outcome: Outcome | ShownState | Extract<EntityAnswer, { type: 'answer' }>) => void;
 
 export class StoreEntities {
@@ -140,6 +143,7 @@ export class StoreEntities {
   /** Kinds for which a `StoresDifferError` was reported, so that it is reported only once. */
   readonly #split = new Set<string>();
   readonly #arrivals = new Arrivals();
+  readonly #reports: ReportSenders;
   readonly #sweep: Alarm;
   /** The number of unanswered requests in the queues of entities. */
   #queued = 0;
@@ -203,6 +207,8 @@ export class StoreEntities {
       deleted: (kind, data, count) => reporter.dataExpired(kind, data, count),
       troubled,
     });
+    const largeStates = new LargeStates(form, limits.maxMessageBytes, warn);
+    this.#reports = new ReportSenders(clock, host.attempts.reports);
     this.table = new EntityTable(
       {
         node: nodeId,
@@ -236,6 +242,7 @@ export class StoreEntities {
         refused: ({ kind, shard, epoch }) => this.ownership.refused(kind.name, shard, epoch),
         moved: (kind, shard) => this.#moved(kind, shard),
         reached: (reach) => this.health.reached(reach),
+        stored: (kind, record) => largeStates.check(kind, record),
         rewound: () => {
           forgetNotes(store);
           this.health.rewound();
@@ -316,7 +323,7 @@ export class StoreEntities {
       response.answer(answer);
     };
     if (request.type === 'read') return void this.table.read(kind, key).then(respond);
-    if (request.type === 'next') return void this.#next(kind, key, request.tag).then(respond);
+    if (request.type === 'next') return void this.#next(frame, request, response).then(respond);
     if (request.type === 'result') return void this.#result(kind, key, response).then(respond);
     let queued: Request;
     try {
@@ -380,7 +387,7 @@ export class StoreEntities {
     respond: Respond,
   ): void {
     const { clock, counters } = this.#nodeRun.ports;
-    const { kind, request, timeoutMs, isRepeated } = frame;
+    const { kind, key, request, timeoutMs, isRepeated } = frame;
     const isFull = this.#callers.pending >= DURABLE.maxWaitingEvents;
     if (isFull) {
       entity.wakeForStoredWork(false);
@@ -408,10 +415,9 @@ export class StoreEntities {
         if (outcome.type === 'failed') work?.end(true, outcome.reason);
         else work?.end(false);
         const wantsState = queued.type === 'event' && queued.expect !== undefined;
-        const after = wantsState && outcome.type === 'answer' ? entity.shown() : null;
-        respond(
-          outcome.type === 'answer' && after?.type === 'state' ? { ...outcome, after } : outcome,
-        );
+        const shown = wantsState && outcome.type === 'answer' ? entity.shown() : null;
+        if (outcome.type !== 'answer' || shown?.type !== 'state') return respond(outcome);
+        respond({ ...outcome, after: this.#reports.withReports(`${kind}/${key}`, shown) });
       },
       notify: (delivered, cause) => {
         if (delivered === 'yes' && !isOpen) this.#callers.pending -= 1;
@@ -421,9 +427,12 @@ export class StoreEntities {
     });
   }
 
-  async #next(kind: string, key: string, tag: number | null): Promise<Outcome | ShownState> {
-    const found = await this.table.next(kind, key, tag, DURABLE.watchMs * WATCH_SHARE);
-    return found ?? noState(tag);
+  #next({ kind, key }: RequestFrame, request: NextRequest, response: Response) {
+    const { tag } = request;
+    return this.#reports.during(`${kind}/${key}`, request, response, async (waiting) => {
+      const found = await this.table.next(kind, key, tag, DURABLE.watchMs * WATCH_SHARE, waiting);
+      return found ?? noState(tag);
+    });
   }
 
   async #result(kind: string, key: string, response: Response): Promise<Parameters<Respond>[0]> {

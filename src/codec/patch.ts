@@ -1,0 +1,43 @@
+/**
+ * The difference between two progress reports, in which each string that has grown is only its
+ * tail. Nodes send patches to each other, and `chartmesh/web` sends them to pages.
+ */
+import { fieldsOf, isPlain } from '../fields.ts';
+
+/**
+ * A string is appended to the previous string. An array holds the whole new value. An object has a
+ * patch for each changed or appended field of an object, or item of an array.
+ */
+export type Patch = string | readonly [value: unknown] | { readonly [name: string]: Patch };
+
+/** Both values must be decoded ones, which have no cycles and a bounded depth. */
+export function patchOf(before: unknown, after: unknown): Patch | undefined {
+  if (Object.is(before, after)) return undefined;
+  if (typeof before === 'string' && typeof after === 'string' && after.startsWith(before)) {
+    return after.slice(before.length);
+  }
+  const isAlike = Array.isArray(after) ? Array.isArray(before) : isPlain(after) && isPlain(before);
+  if (!isAlike) return [after];
+  const [old, next] = [fieldsOf(before), fieldsOf(after)];
+  const [oldNames, names] = [Object.keys(old), Object.keys(next)];
+  // A patch can neither remove nor reorder fields.
+  if (oldNames.some((name, at) => name !== names[at])) return [after];
+  const changes = names.flatMap((name, at): [string, Patch][] => {
+    const patch = at < oldNames.length ? patchOf(old[name], next[name]) : ([next[name]] as const);
+    return patch === undefined ? [] : [[name, patch]];
+  });
+  return changes.length > 0 ? Object.fromEntries(changes) : undefined;
+}
+
+/** Applies a `Patch`. The result shares the unchanged parts of `before`, which stays as it is. */
+export function patched(before: unknown, patch: unknown): unknown {
+  if (typeof patch === 'string') return typeof before === 'string' ? before + patch : patch;
+  if (Array.isArray(patch)) return patch[0];
+  const old = fieldsOf(before);
+  const changes = Object.entries(fieldsOf(patch)).map(([name, part]) => [
+    name,
+    patched(old[name], part),
+  ]);
+  const next = { ...old, ...Object.fromEntries(changes) };
+  return Array.isArray(before) ? Object.values(next) : next;
+}

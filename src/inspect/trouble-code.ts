@@ -18,6 +18,11 @@ export type TroubleCode =
   | 'STEP_FAILED_HAND_OVER'
   /** An aborted attempt keeps running. Pass `signal` on to what the step calls. */
   | 'STEP_FAILED_UNSETTLED'
+  /**
+   * A step's function `limit`, `group` or `priority` returns an invalid value, or the function
+   * `limit` throws or chooses too many or conflicting limits. Fix it as the message says.
+   */
+  | 'INVALID_ARGUMENT'
   /** An `index` gives no valid value. Fix it, then call `migrateAll`. */
   | 'INDEX_VALUE'
   /** A `cron` or `keepAwake` has changed. Add `reschedule` to a migration, or call `forget`. */

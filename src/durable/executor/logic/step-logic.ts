@@ -71,12 +71,11 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       attempt = newAttempt(state, queuedAt, scope);
     } catch (error) {
+      if (!InvalidArgumentError.is(error)) return ended(state, { error });
       // No attempt fails here, so an `onError` would otherwise hide this mistake.
       hostOf(scope).warn(error);
       // An earlier attempt may have had its effect, so `isDefiniteFailure` must not pass.
-      if (InvalidArgumentError.is(error) && hasUnknownOutcome(step)) {
-        Object.assign(error, { delivered: 'maybe' });
-      }
+      if (hasUnknownOutcome(step)) Object.assign(error, { delivered: 'maybe' });
       return ended(state, { error });
     }
     const position = isLimited(rules) && { queuedAt };

@@ -264,9 +264,21 @@ export class StepAttempt implements TicketHolder {
   #keepReport(value: unknown): void {
     const isFirst = this.#report === null;
     this.#report = this.#encode(value);
+    this.#publish(this.#report);
     if (!isFirst) return;
     const flush = () => this.#send(STEP_EVENT.reported);
     this.#reportTimer = this.#host.clock.setTimeout(flush, this.#rules.reportMs);
+  }
+
+  /** Offers a report to pages, which get it whether or not it is stored. */
+  #publish(report: Uint8Array): void {
+    const { id: entity, attempts, codec } = this.#host;
+    const { self } = this.#scope;
+    const id = this.#host.pathOf(self)?.join('/');
+    if (id === undefined || this.#started === null || this.#leaveGate === null) return;
+    const { key, attempt } = this.#started;
+    const encoded = { bytes: report.length, decode: () => codec.read(report) };
+    attempts.reports.set(entity, this, { id, name: stepName(self), key, attempt, ...encoded });
   }
 
   #dropReport(): void {
@@ -294,6 +306,7 @@ export class StepAttempt implements TicketHolder {
    */
   #close(): void {
     this.#host.gate.stopWaiting(this.#resume);
+    this.#host.attempts.reports.delete(this.#host.id, this);
     if (this.#started === null) this.#releasePermit();
     else if (this.#leaveGate) this.#host.openAttempts -= 1;
     this.#leaveGate?.();

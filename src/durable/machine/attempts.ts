@@ -38,7 +38,7 @@ export interface StepArgs<TInput, TProgress = unknown> {
   readonly progress: TProgress | undefined;
   /**
    * Saves a checkpoint, which replaces the previous one. Later attempts get it as `progress`, and
-   * snapshots show it.
+   * snapshots show it once it is stored. Pages get it before that, through the rule `progress`.
    *
    * A report has at most 1 MiB, and is discarded when the step ends. It is not an event, so it has
    * no history or feed entry. A crash loses up to `reportMs` of reports. A report just before a

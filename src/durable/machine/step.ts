@@ -91,7 +91,10 @@ export interface StepOptions<TInput = unknown> {
    * wait for a function that ignores its `signal`.
    */
   readonly timeoutMs?: number | undefined;
-  /** Progress passed to `report` is written at most once in this interval. Default: a second. */
+  /**
+   * Progress passed to `report` is written at most once in this interval. Pages do not wait for
+   * that write. Default: a second.
+   */
   readonly reportMs?: number | undefined;
   /** The most attempts of this step that run at once on one node. Default: no limit. */
   readonly concurrency?: number | undefined;

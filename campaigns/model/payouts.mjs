@@ -9,6 +9,8 @@ export const PAYEES = ['ann', 'bob'];
 export const INSTALMENTS = 3;
 const ANSWERS = ['ok', 'ok', 'error', 'error', 'silent', 'offline'];
 const TIMEOUT_MS = 2_500;
+/** The option with which the command and the console pass the calls that an operator has seen. */
+const CONFIRMED = Symbol.for('chartmesh.confirmed');
 
 function plan({ pick, createdAt, anyTime, atFaults }) {
   const payee = () => ({
@@ -96,7 +98,10 @@ function kinds(chartmesh, clock, diary) {
 async function call({ payouts }, planned, { composed: { sights } }) {
   const { key, id, how, input, payee, look } = planned;
   if (how === 'create') return payouts.create(key, input);
-  if (how === 'retry') return payouts.retry(key, { by: id });
+  if (how === 'retry') {
+    const { steps = [] } = (await payouts.get(key).snapshot()) ?? {};
+    return payouts.retry(key, { by: id, [CONFIRMED]: steps });
+  }
   if (how === 'reset') return payouts.retry(key, { by: id, resetAttempts: true });
   if (how === 'look') {
     const { context, steps = [] } = (await payouts.get(key).snapshot()) ?? {};

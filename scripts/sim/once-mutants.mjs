@@ -50,7 +50,7 @@ const MUTANTS = [
     ],
   },
   {
-    name: 'a retry with options repeats an atMostOnce step',
+    name: 'a retry without a confirmation repeats an atMostOnce step',
     seed: 1,
     edits: [edit(HALTS, 'error !== undefined && this.#resumption.repeats', 'error !== undefined')],
   },

@@ -91,7 +91,7 @@ export function failureText(
 function hintOf(error: unknown): string | undefined {
   if (error instanceof ConnectError) return REMEDIES[error.reason] ?? error.hint;
   if (error instanceof EntityError && error.reason === 'halted') {
-    // Only `show` knows whether a retry would repeat the call of an `atMostOnce` step.
+    // Only `show` knows whether an `atMostOnce` step needs `resolve` instead of a retry.
     return `For the ways to resume it, run: chartmesh show ${quoted(error.entity)}`;
   }
   if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {

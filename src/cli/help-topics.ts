@@ -227,7 +227,8 @@ it, a command that has timed out is not safe to repeat.
 An entity that halts before the answer counts as failed. A halted step gets one more
 attempt, or with --reset-attempts all its retries. An \`atMostOnce\` step is repeated only if
 its error has halted the entity, and only by a retry of that ENTITY without --event,
---restart or --reset-attempts.
+--restart or --reset-attempts. The command shows the call and asks in a terminal, even with
+--yes. It repeats nothing if the entity has halted again meanwhile.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.

@@ -1,11 +1,12 @@
 /** `retry` and `forget`, of one entity or of many. Both need nodes with `guestsMayManage`. */
 import type { AnyEventObject } from 'xstate';
-import { IN_BULK } from '../durable/admin.ts';
+import { CONFIRMED } from '../durable/admin.ts';
 import { ClusterError, preview } from '../errors.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { entityEventIn } from './events.ts';
 import { NoEffectError, UsageError } from './failures.ts';
+import { confirmRepetition, noteEarlierOperator } from './interventions.ts';
 import { actOnMany, isMany } from './many.ts';
 import { finishedEntity, glance, missingEntity } from './no-effect.ts';
 import { findEntity, operatorOf } from './targets.ts';
@@ -29,7 +30,6 @@ export const retry: Command = {
     const retried = event ? `get the event ${preview(event.type)}, if halted` : 'be retried';
     const idle = restart ? 'ran no invocation' : 'needed no retry';
     if (isMany(call)) {
-      const inBulk = { ...request, [IN_BULK]: true };
       return actOnMany(call, {
         will: restart ? 'have their running invocations restarted' : retried,
         idle,
@@ -37,13 +37,16 @@ export const retry: Command = {
         done: restart ? undefined : BEGUN,
         // They run nothing, and whoever restarts what hangs has not looked at their errors.
         sparesHalted: restart && !call.filter.isHalted,
-        on: (handle, key) => handle.retry(key, inBulk),
+        on: (handle, key) => handle.retry(key, request),
       });
     }
     if (target === '') throw new UsageError('name an ENTITY, or pass a filter such as --halted');
     const { ref, handle } = await findEntity(guest, target);
-    if (await handle.retry(ref.key, request)) return;
+    const isPlain = !(event || restart || resetAttempts);
+    const confirmed = { ...request, [CONFIRMED]: isPlain ? await confirmRepetition(call) : [] };
+    if (await handle.retry(ref.key, confirmed)) return;
     call.warn(whyIdle(call, await glance(ref)));
+    if (!restart) await noteEarlierOperator(call);
   },
 };
 

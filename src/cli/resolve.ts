@@ -1,14 +1,19 @@
 /** `resolve`: ends a step with the outcome that an operator has found out. */
+
 import { isStillHalted } from '../durable/entity/still-halted.ts';
+import { stepNamed } from '../durable/executor/resolvable.ts';
 import type { Resolution } from '../durable/resolve.ts';
+import { EntityError } from '../errors/durable.ts';
 import { shortened } from '../errors/short-text.ts';
 import { ClusterError } from '../errors.ts';
 import { fieldsOf } from '../fields.ts';
+import type { InstanceView } from '../inventory/view.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { BaseCall, Call, Command } from './call.ts';
 import { confirm } from './confirm.ts';
 import { readJson, textFor } from './events.ts';
 import { NotFoundError, UsageError } from './failures.ts';
+import { noteEarlierOperator } from './interventions.ts';
 import { missingEntity } from './no-effect.ts';
 import { oneLine } from './printer.ts';
 import { hiding } from './secrets.ts';
@@ -27,27 +32,34 @@ export const resolve: Command = {
   takesKeyApart: true,
   own: ['outcome'],
   read: readResolution,
-  run: async (call) => {
-    const { guest, target, second: step, options, printer } = call;
-    const resolution = call.event as Resolution;
-    const { ref, handle } = await findEntity(guest, target);
-    const { lines, idempotencyKey } = await planOf(call, ref, resolution);
-    await confirm(call, lines);
-    // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
-    if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {
-      const fact = `nothing was done, since the step ${step} of ${target} has changed meanwhile`;
-      throw new ChangedError(fact);
-    }
-    const by = operatorOf(call);
-    await handle.resolve(ref.key, step, resolution, { ...options, by, idempotencyKey });
-    const done = `the step ${step} of ${target} is resolved`;
-    // The resolution is stored, so a failed read must not fail the command.
-    const { halted: cause } = fieldsOf(await ref.snapshot(options).catch(() => undefined));
-    if (!isStillHalted(cause)) return printer.say([done], { entity: target, step });
-    const halted = (await hiding(call)).text(cause);
-    printer.say([done, halted], { entity: target, step, halted });
-  },
+  run: (call) =>
+    resolveStep(call).catch(async (error: unknown) => {
+      const isRefused = EntityError.is(error) && ['unexpected', 'finished'].includes(error.reason);
+      if (isRefused || error instanceof ChangedError) await noteEarlierOperator(call, call.second);
+      throw error;
+    }),
 };
+
+async function resolveStep(call: Call): Promise<void> {
+  const { guest, target, second: step, options, printer } = call;
+  const resolution = call.event as Resolution;
+  const { ref, handle } = await findEntity(guest, target);
+  const { lines, idempotencyKey } = await planOf(call, ref, resolution);
+  await confirm(call, lines);
+  // The entity cannot compare a call that was absent or ambiguous, since no key was shown.
+  if (idempotencyKey === undefined && (await planOf(call, ref, resolution)).idempotencyKey) {
+    const fact = `nothing was done, since the step ${step} of ${target} has changed meanwhile`;
+    throw new ChangedError(fact);
+  }
+  const by = operatorOf(call);
+  await handle.resolve(ref.key, step, resolution, { ...options, by, idempotencyKey });
+  const done = `the step ${step} of ${target} is resolved`;
+  // The resolution is stored, so a failed read must not fail the command.
+  const { halted: cause } = fieldsOf(await ref.snapshot(options).catch(() => undefined));
+  if (!isStillHalted(cause)) return printer.say([done], { entity: target, step });
+  const halted = (await hiding(call)).text(cause);
+  printer.say([done, halted], { entity: target, step, halted });
+}
 
 async function readResolution({ target, second, flags, around }: BaseCall): Promise<Resolution> {
   const { output, error } = flags;
@@ -80,16 +92,17 @@ async function planOf(
     const { message, hint } = missingEntity(target);
     throw new NotFoundError(message, hint);
   }
+  checkStep(call, view);
   const outcome =
     error === undefined
       ? `succeed with the output ${oneLine(hide.value(output))}`
       : `fail with the error ${oneLine(hide.text(error))}`;
   const plan = `the step ${step} of ${target} will ${shortened(outcome, MAX_OUTCOME_LENGTH)}`;
-  const all = view.invocations.flatMap(({ work = [] }) => work);
-  const atPath = all.filter(({ id }) => id === step);
-  const [work, other] = atPath.length > 0 ? atPath : all.filter(({ name }) => name === step);
-  // The entity refuses a name that is unknown or ambiguous, and lists the right ones.
-  const only = other === undefined ? work : undefined;
+  const found = stepNamed(
+    step,
+    view.invocations.flatMap(({ work = [] }) => work),
+  );
+  const only = found instanceof Error ? undefined : found;
   const shownKey = call.flags['idempotency-key'] ?? only?.key;
   const lines = shownKey ? [plan, `idempotency key: ${shownKey}`] : [plan];
   const idempotencyKey = shownKey ?? only?.idempotencyKey;
@@ -98,4 +111,22 @@ async function planOf(
     ? `The child ${only.entity} gets its cancel event, if it has one, and its output is dropped.`
     : `The answer of ${only.entity} is dropped, and nothing that it has done is undone.`;
   return { lines: [...lines, effect], idempotencyKey };
+}
+
+/** Fails before the question where the entity would certainly refuse. @throws EntityError */
+function checkStep({ target, second: step }: Call, view: InstanceView): void {
+  const { status, invocations, isUnreadable, oldVersion } = view;
+  // A migration may rename the steps.
+  if (isUnreadable || oldVersion !== undefined) return;
+  const subject = `The call resolve() for ${target}`;
+  if (status === 'done') throw new EntityError(target, 'finished', 'no', { subject });
+  // The view lacks the plain promises of child machines, so only the entity knows all names.
+  if (invocations.some(({ machine }) => machine !== null)) return;
+  const cause = stepNamed(
+    step,
+    invocations.flatMap(
+      ({ id, name, work }): readonly { id?: string; name: string }[] => work ?? [{ id, name }],
+    ),
+  );
+  if (cause instanceof Error) throw new EntityError(target, 'unexpected', 'no', { cause, subject });
 }

@@ -45,10 +45,10 @@ export interface RetryOptions<TEvent = AnyEventObject> extends AskOptions {
 }
 
 /**
- * The option by which commands and the console mark a `retry` of many entities. Such a retry
- * repeats no `atMostOnce` step, because nobody has looked at each call.
+ * The private option with which the command and the console pass the `SeenCall`s whose repetition
+ * an operator has confirmed. The symbol is registered, so that campaigns can use it on a build.
  */
-export const IN_BULK = Symbol('in bulk');
+export const CONFIRMED = Symbol.for('chartmesh.confirmed');
 
 export interface ForgetOptions extends AskOptions {
   /**
@@ -77,8 +77,9 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
    * If the entity halts again before `retry` returns, the call rejects, and no `entity.halted`
    * event is emitted.
    *
-   * Without `event`, `restart` and `resetAttempts`, the call repeats an `atMostOnce` step whose
-   * error has halted the entity. So do not call it in a loop for a kind with such steps.
+   * The call never repeats an `atMostOnce` step whose outcome is unknown: the step fails as
+   * `not_repeated`, and so the entity usually halts again. Use `resolve`. Only an operator can
+   * repeat such a step, by confirming that in `chartmesh retry` or in the console.
    *
    * @throws InvalidEntityOptionError, EntityError. The `EntityError` has the reason `not_served` if
    * the entity's node runs a release that lacks one of the given options.
@@ -151,8 +152,9 @@ export function adminCalls(router: Router, kind: string): AdminCalls {
     const { event, by }: RetryOptions = options;
     const extras = event === undefined ? { restarts, resetsAttempts } : { intervention: { event } };
     if (event !== undefined) checkIntervening(event, restarts || resetsAttempts);
-    const repeats = !(event !== undefined || restarts || resetsAttempts || IN_BULK in options);
-    const request = { type: 'retry', by: checkBy(by), repeats, ...extras } as const;
+    const calls = CONFIRMED in options && options[CONFIRMED];
+    const confirmed = Array.isArray(calls) && calls.length > 0 && { confirmed: calls };
+    const request = { type: 'retry', by: checkBy(by), ...confirmed, ...extras } as const;
     const answer = await router.manage(kind, checkKey(key), request, options);
     // Without an options object, `retry` resolves to undefined. With one, it resolves to whether
     // anything was retried or restarted. A node of an earlier release (storage format 1) does not

@@ -9,7 +9,7 @@ const STEP_ADVICE = {
       'An attempt may have succeeded anyway. ' +
       'Unless a deploy or a halt explains it, look for code that exits, blocks the event loop or runs out of memory.',
     not_repeated:
-      'Ask the provider, and record the outcome with `resolve`. To make the call again, `retry` this one entity without options.',
+      'Ask the provider, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
     hand_over:
       'Without `atMostOnce`, it runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
     unsettled:
@@ -66,7 +66,7 @@ export function namedSteps(paths: readonly string[]): string {
   return `the ${paths.length === 1 ? 'step' : 'steps'} ${listed.join(', ')}${more}`;
 }
 
-/** The remedy for a halt after which a `retry` would call these `atMostOnce` steps again. */
+/** The remedy for a halt in which these `atMostOnce` steps have an unknown outcome. */
 export function repetitionWarning(paths: readonly string[]): string {
-  return `A retry repeats the \`atMostOnce\` call of ${namedSteps(paths)}, which may have taken effect. Ask the provider, and record the outcome with \`resolve\`.`;
+  return `The \`atMostOnce\` call of ${namedSteps(paths)} may have taken effect. Ask the provider, and record the outcome with \`resolve\`.`;
 }

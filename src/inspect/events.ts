@@ -194,8 +194,8 @@ export type ClusterEvent =
       readonly entity: string;
       readonly error: unknown;
       /**
-       * The `atMostOnce` steps whose calls may have taken effect, and which `retry(key)` would call
-       * again. Missing if there are none.
+       * The `atMostOnce` steps whose calls may have taken effect, and which `retry(key)` does not
+       * call again. Missing if there are none.
        */
       readonly atMostOnceSteps?: readonly string[];
     }

@@ -90,7 +90,7 @@ export interface InstanceView extends InstanceRow {
   readonly parent?: string | undefined;
   /** The notes since the entity's last transition, oldest first. */
   readonly notes?: readonly NoteView[] | undefined;
-  /** The `atMostOnce` steps that a `retry` would call again. Missing if there are none. */
+  /** The `atMostOnce` steps that only a confirmed `retry` repeats. Missing if there are none. */
   readonly atMostOnceSteps?: readonly string[] | undefined;
   readonly status: string;
   /** Set if its node knows why the entity's work does not run, or else if a feed fails for it. */

@@ -30,7 +30,7 @@ export const DURABLE = {
   missingLinkMs: 5_000,
   /** Default deduplication window: the reply to an event with `once` is kept for a day. */
   onceForMs: 86_400_000,
-  /** A shorter `onceForMs` is warned of: it may end before a retry after a timeout or a fail-over. */
+  /** A shorter `onceForMs` is warned of, since a retry after a fail-over may come later. */
   shortOnceForMs: 60_000,
   /**
    * Deduplication window (90 days) for messages that a sender's format 1 record may still hold.

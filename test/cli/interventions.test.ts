@@ -56,6 +56,33 @@ test('`resolve` changes nothing without a yes, or for an unknown step or entity'
   expect(await booking()).toMatchObject({ value: 'refused' });
 });
 
+test('`resolve` refuses a misspelt step before it asks', async () => {
+  const { env } = await blockedOrder();
+  const args = ['resolve', 'carriers/a', 'boot', '--output', 'null'];
+  const { code, stderr } = await callProgram(args, env, typed('y\n', true));
+  expect([code, stderr.split('\n')[0]]).toEqual([
+    1,
+    'chartmesh: The call resolve() for carriers/a failed: the entity has no step "boot": it waits for "book"',
+  ]);
+});
+
+test.each([
+  [['--output', '1'], 'an output'],
+  [['--error', 'no such booking'], 'an error'],
+])('after `resolve` with %j, a second operator learns who came first', async (outcome, how) => {
+  const { cli, env } = await blockedOrder();
+  await cli('resolve', 'carriers/a', 'book', ...outcome, '--yes');
+  for (const args of [
+    ['resolve', 'carriers/a', 'book', '--output', '2'],
+    ['retry', 'carriers/a'],
+  ]) {
+    const { stderr } = await callProgram(args, { ...env, USER: 'bob' });
+    expect(steady(stderr)).toContain(
+      `chartmesh: earlier, the step book was resolved with ${how} by chartmesh:ada at TIME`,
+    );
+  }
+});
+
 test('`resolve` and `retry --event` need guestsMayManage, and `post` does not', async () => {
   const { cli } = await blockedOrder({ guestsMayManage: false });
   const refused = { code: 1, stderr: expect.stringContaining('guestsMayManage') };

@@ -7,6 +7,7 @@ import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
+import { typed } from './shop.ts';
 
 /** An order that Ann's payment has halted, while Bob's was under way. */
 async function haltedOrder() {
@@ -34,7 +35,9 @@ async function haltedOrder() {
   const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
   const resolve = (...args: readonly string[]) =>
     cli('resolve', 'orders/o', ...args, '--output', 'null', '--yes');
-  return { calls, cli, resolve, halted, logged };
+  const answering = (answer: string, ...args: readonly string[]) =>
+    callProgram(args, { CHARTMESH_SEEDS: node.id }, typed(answer, true));
+  return { calls, answering, cli, resolve, halted, logged };
 }
 
 test('`resolve` compares the key, and names the step that keeps the entity halted', async () => {
@@ -52,18 +55,26 @@ test('`resolve` compares the key, and names the step that keeps the entity halte
   expect([calls, await halted()]).toEqual([['ann', 'bob'], undefined]);
 });
 
-test('only the retry of one entity repeats an atMostOnce step', async () => {
-  const { calls, cli, resolve } = await haltedOrder();
+test('only an answer in a terminal repeats an atMostOnce step', async () => {
+  const { calls, answering, cli, resolve } = await haltedOrder();
   await resolve('bob');
   expect(await cli('retry', 'orders', '--halted', '--yes')).toMatchObject({ code: 1 });
+  expect(await cli('retry', 'orders/o')).toMatchObject({ code: 2 });
+  expect(await cli('retry', 'orders/o', '--yes')).toMatchObject({ code: 2 });
+  expect(await answering('n\n', 'retry', 'orders/o', '--yes')).toMatchObject({ code: 1 });
   expect(calls).toEqual(['ann', 'bob']);
-  expect(await cli('retry', 'orders/o')).toMatchObject({ code: 0 });
+  expect(await answering('y\n', 'retry', 'orders/o')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining(
+      'the step ann will be called again, after attempt 1; idempotency key: pay-ann\nGo on?',
+    ),
+  });
   expect(calls).toEqual(['ann', 'bob', 'ann']);
 });
 
-test('the log, `show` and `resolve` warn that a retry repeats an atMostOnce call', async () => {
+test('the log, `show` and `resolve` warn that an atMostOnce call may have taken effect', async () => {
   const warning =
-    'A retry repeats the `atMostOnce` call of the step "ann", which may have taken effect. Ask the provider, and record the outcome with `resolve`.';
+    'The `atMostOnce` call of the step "ann" may have taken effect. Ask the provider, and record the outcome with `resolve`.';
   const { cli, resolve, logged } = await haltedOrder();
   expect(logged).toEqual([`entity orders/o is halted: Error: no response. ${warning}`]);
   const { stdout } = await cli('show', 'orders/o');
@@ -76,5 +87,5 @@ test('the log, `show` and `resolve` warn that a retry repeats an atMostOnce call
 test('the warning ends when its step is resolved', async () => {
   const { cli, resolve } = await haltedOrder();
   await resolve('ann');
-  expect((await cli('show', 'orders/o')).stdout).not.toContain('A retry repeats');
+  expect((await cli('show', 'orders/o')).stdout).not.toContain('may have taken effect');
 });

@@ -104,7 +104,7 @@ describeRelease(OLD, 'calls that cannot be undone, and release', () => {
     test('an old node continues an entity that a resolution has left halted', FULL, async () => {
       const { nodes, old, today, halt, calls } = await startBoth({ atMostOnce: true });
       const order = await halt('orders', nodes.today);
-      // An old caller cannot say whether its retry is one of many, so it repeats nothing.
+      // An old caller confirms no call, so it repeats nothing.
       await old.retry('orders', order).catch(() => {});
       await old.resolve('orders', order, 'bob');
       await today.stop();

@@ -2,12 +2,13 @@
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
+import type { InstanceView } from '../../src/console/protocol/views.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
 import { LocalNode } from '../support/local-node.ts';
 import { consoleOf } from './client.ts';
 
-test('resolve names the step that remains, and only a single retry repeats it', async () => {
+test('resolve names the step that remains, and only a confirmed retry repeats it', async () => {
   const calls: string[] = [];
   const pay = step<void, string>(
     async ({ input, attempt }) => {
@@ -22,11 +23,12 @@ test('resolve names the step that remains, and only a single retry repeats it', 
     invoke: [invoke('ann'), invoke('bob')],
   });
   const { cluster } = await LocalNode.start({ store: memoryStore() });
-  const order = await entities(cluster, defineKind({ name: 'orders', machine })).create('o');
+  const kind = defineKind({ name: 'orders', machine, history: { keepMs: 3_600_000 } });
+  const order = await entities(cluster, kind).create('o');
   const halted = async () => (await order.snapshot())?.halted;
   await expect.poll(halted).toBeDefined();
-  const act = (route: string, body: object) =>
-    consoleOf(cluster).api(route, { machine: 'entity:orders', key: 'o' }, { body });
+  const place = { machine: 'entity:orders', key: 'o' };
+  const act = (route: string, body: object) => consoleOf(cluster).api(route, place, { body });
   const resolve = (idempotencyKey: string) =>
     act('resolve', { step: 'bob', idempotencyKey, output: null });
 
@@ -34,8 +36,24 @@ test('resolve names the step that remains, and only a single retry repeats it', 
   expect(await resolve('pay-bob')).toEqual({
     remark: expect.stringContaining('the outcome of the step "ann" is unknown'),
   });
+  expect(await resolve('pay-bob')).toEqual({
+    noEffect: expect.stringMatching(
+      /ended. Earlier, the step bob was resolved with an output by \S+ at \d{4}-/,
+    ),
+  });
   await act('retry-many', { after: null, keys: ['o'] });
   expect([calls, await halted()]).toEqual([['ann', 'bob'], expect.stringMatching(/not repeated/)]);
-  expect(await act('retry', {})).toEqual({});
+  const { callsToConfirm } = await consoleOf(cluster).view<InstanceView>('instance', place);
+  expect(callsToConfirm).toEqual([{ id: 'ann', key: 'pay-ann', attempt: 1 }]);
+  for (const body of [{}, { confirmed: [{ id: 'ann', key: 'pay-ann', attempt: 0 }] }]) {
+    expect(await act('retry', body)).toEqual({
+      noEffect: expect.stringContaining('may have taken effect'),
+    });
+  }
+  expect(calls).toEqual(['ann', 'bob']);
+  expect(await act('retry', { confirmed: callsToConfirm })).toEqual({});
   expect(calls).toEqual(['ann', 'bob', 'ann']);
+  expect(await act('retry', {})).toEqual({
+    noEffect: expect.stringMatching(/not halted now. Earlier, the entity was retried by \S+ at /),
+  });
 });

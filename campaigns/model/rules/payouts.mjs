@@ -1,4 +1,4 @@
-// An `atMostOnce` call is repeated only by a plain `retry` of the entity that it has halted.
+// An `atMostOnce` call is repeated only by a confirmed `retry` of the entity that it has halted.
 // `resolve` ends the call that its operator saw, and repeats no other call.
 import { INSTALMENTS, PAYEES } from '../payouts.mjs';
 
@@ -33,17 +33,17 @@ export function judgePayout({ key, snapshot: { context }, notes }, calls, provid
   }
 }
 
-/** The number of plain retries that came after the call's error had halted the entity. */
+/** The number of confirmed retries that came after the call's error had halted the entity. */
 function repetitionsOf(made, notes, calls) {
   const names = ({ type, error }) => type === 'halted' && error.split(/[\s:]/).includes(made?.key);
   const first = notes.findIndex(names);
-  const isPlain = ({ by }) => calls.some(({ id, how }) => id === by && how === 'retry');
+  const isConfirmed = ({ by }) => calls.some(({ id, how }) => id === by && how === 'retry');
   return first === -1
     ? 0
     : new Set(
         notes
           .slice(first)
-          .filter(isPlain)
+          .filter(isConfirmed)
           .map(({ by }) => by),
       ).size;
 }

@@ -3,7 +3,6 @@
  * confirm their number, and then sends each batch back.
  */
 import * as v from 'valibot';
-import { IN_BULK } from '../../durable/admin.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
 import { Bulk } from '../../operations/bulk.ts';
 import { type Handle, wasTaken } from '../../operations/handles.ts';
@@ -63,7 +62,7 @@ async function actOnBatch(
 }
 
 export async function retryMany(call: Call, body: unknown): Promise<BatchResult> {
-  const options = { ...v.parse(RetryBody, body), by: call.user.id, [IN_BULK]: true };
+  const options = { ...v.parse(RetryBody, body), by: call.user.id };
   return actOnBatch(call, body, (handle, key) => handle.retry(key, options));
 }
 

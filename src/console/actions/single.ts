@@ -1,23 +1,62 @@
 /** The actions on one entity. Each is a call of the public API. */
 import * as v from 'valibot';
+import { CONFIRMED } from '../../durable/admin.ts';
 import type { RepairPlan } from '../../durable/entity/repair.ts';
 import { isStillHalted } from '../../durable/entity/still-halted.ts';
 import type { OpenWork } from '../../durable/executor/shown-work.ts';
+import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { RepairError } from '../../durable/repair-error.ts';
+import {
+  callsToConfirm,
+  interventionText,
+  latestIntervention,
+} from '../../operations/interventions.ts';
 import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
-import { type Call, entityIn } from '../views/call.ts';
+import { type Call, entityIn, senderIn } from '../views/call.ts';
 import { Fields, ForgetBody, RetryBody, SendBody, SentEvent } from './bodies.ts';
 
 const GONE = { noEffect: 'The entity no longer exists.' };
+const UNCONFIRMED = {
+  noEffect:
+    'An atMostOnce call has halted the entity, and may have taken effect. Look at its latest error on its own page, and resolve or retry it there.',
+};
+
+const SingleRetryBody = v.object({
+  ...RetryBody.entries,
+  event: v.optional(SentEvent),
+  confirmed: v.optional(
+    v.array(v.object({ id: v.string(), key: v.nullable(v.string()), attempt: v.number() })),
+    [],
+  ),
+});
 
 export async function retry(call: Call, body: unknown): Promise<Outcome> {
-  const schema = v.object({ ...RetryBody.entries, event: v.optional(SentEvent) });
-  const { resetAttempts, event } = v.parse(schema, body);
+  const { resetAttempts, event, confirmed } = v.parse(SingleRetryBody, body);
   if (event) requireRight(call.user, 'send');
   const { handle, key } = await entityIn(call);
-  const options = { by: call.user.id, ...(event ? { event } : { resetAttempts }) };
-  return (await handle.retry(key, options)) ? {} : { noEffect: 'The entity is not halted now.' };
+  // The entity compares the calls too, since it may halt again after this read.
+  const view = event ? undefined : await viewOf(call);
+  if (view && !areConfirmed(callsToConfirm(view), confirmed)) return UNCONFIRMED;
+  const plain = { resetAttempts, [CONFIRMED]: confirmed };
+  const options = { by: call.user.id, ...(event ? { event } : plain) };
+  return (await handle.retry(key, options)) ? {} : overtaken(call, 'The entity is not halted now.');
+}
+
+/** Undefined if the entity is missing or cannot be read now. The action reports that itself. */
+async function viewOf(call: Call) {
+  const { total, key } = await entityIn(call);
+  return call.world.source.show({ machine: total.machine, key }).catch(() => undefined);
+}
+
+/** A refusal, with the operator who may have come first. */
+async function overtaken(call: Call, refusal: string, step?: string): Promise<Outcome> {
+  const [{ handle }, view] = await Promise.all([entityIn(call), viewOf(call)]);
+  const note = view?.history && (await latestIntervention(handle, view, step));
+  if (!note) return { noEffect: refusal };
+  const sender = senderIn(call, note.by);
+  const by = typeof sender === 'string' ? sender : null;
+  return { noEffect: `${refusal} Earlier, the ${interventionText(note, by)}.` };
 }
 
 const ResolveBody = v.object({
@@ -35,7 +74,7 @@ export async function resolve(call: Call, body: unknown): Promise<Outcome> {
   // The step may have ended and begun again, as a call that the user has not looked up. The entity
   // compares the key too, since that may also happen after this read.
   if (!isShownCall(state, step, idempotencyKey)) {
-    return { noEffect: 'The step with this idempotency key has already ended.' };
+    return overtaken(call, 'The step with this idempotency key has already ended.', step);
   }
   const outcome = error === undefined ? { output } : { error };
   const options = { by: call.user.id, idempotencyKey: idempotencyKey ?? undefined };

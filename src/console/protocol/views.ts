@@ -297,6 +297,12 @@ export interface InstanceView extends Omit<Row, 'isFinished'> {
   readonly output?: unknown;
   readonly parent: Link | null;
   readonly work: readonly Work[];
+  /** The `atMostOnce` calls that a retry repeats only if its body has them in `confirmed`. */
+  readonly callsToConfirm: readonly {
+    readonly id: string;
+    readonly key: string | null;
+    readonly attempt: number;
+  }[];
   readonly childMachines: readonly {
     readonly id: string;
     readonly machine: string;

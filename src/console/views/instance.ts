@@ -8,6 +8,7 @@ import { holderText } from '../../inventory/holder.ts';
 import { logicName } from '../../inventory/labels.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
+import { callsToConfirm } from '../../operations/interventions.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
 import type { FoundView, MachineTotal } from '../problems/source.ts';
 import { kindOf } from '../protocol/place.ts';
@@ -56,6 +57,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     output: stored?.output,
     parent: view.parent ? linkTo(user, view.parent) : null,
     work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
+    callsToConfirm: callsToConfirm(view),
     letters: stored?.letters ?? [],
     hasHistory: view.history !== undefined,
     timeline,

@@ -63,7 +63,7 @@ export interface EntityHost extends ExpiryHost {
   rewound(): void;
   /**
    * Reports that an entity (`kind/key`) has halted, because its machine threw or its record is
-   * incompatible with the machine. A `retry` would repeat the `atMostOnceSteps`.
+   * incompatible with the machine. The `atMostOnceSteps` have an unknown outcome.
    */
   halted(entity: string, error: unknown, atMostOnceSteps?: readonly string[]): void;
   /** Reports a failure that does not halt the entity. */

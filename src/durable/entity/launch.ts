@@ -7,12 +7,14 @@ import type { Work } from '../../ports.ts';
 import { Execution, type ExecutionHost } from '../executor/execution.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';
 import { NOT_KEPT_AWAKE, scheduleWarning } from '../executor/migration/schedules.ts';
+import { openWorkOf } from '../executor/shown-work.ts';
 import { Tracing } from '../executor/tracing.ts';
 import { TransitionLog } from '../executor/transition-log.ts';
 import type { AttemptGate } from '../machine/attempt-gate.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import type { EntityRecord } from '../record/entity-record.ts';
 import { wholeError } from '../record/halt-error.ts';
+import { areConfirmed, callsAt, repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityAssignment, EntityHost } from './entity-host.ts';
 import { isLeftRunning, wasKeptAwake } from './kept-awake.ts';
 import type { Repair } from './repair/request.ts';
@@ -35,8 +37,8 @@ export function launch(
     readonly gate: AttemptGate;
     readonly claim: NonNullable<PermitSource['claim']>;
     readonly repair: Repair | undefined;
-    /** Whether the `atMostOnce` steps whose errors have halted the entity are repeated. */
-    readonly repeats: boolean;
+    /** The `atMostOnce` calls whose repetition an operator has confirmed. */
+    readonly confirmed: readonly unknown[];
     /** The trace span of the request that creates the entity. */
     readonly work: Work | undefined;
   },
@@ -88,7 +90,7 @@ export function launch(
     wasHalted,
     resumption: {
       calls: envelope?.haltedCalls ?? [],
-      repeats: given.repeats,
+      repeats: isRepetitionConfirmed(envelope, given.confirmed, host),
       error: wholeError(row?.columns.halted ?? null, envelope?.haltError),
     },
     wake,
@@ -124,4 +126,18 @@ export function launch(
   if (envelope && kind.keepAwake.has(key) && !wasKeptAwake(fields)) execution.markDirty();
   if (repair) noteRepair(execution, repair);
   return execution;
+}
+
+/**
+ * A confirmation applies only to the attempts that the operator has seen. So it repeats nothing if
+ * the entity has halted again since, on a later attempt or on another step.
+ */
+function isRepetitionConfirmed(
+  envelope: StoredEntity['envelope'],
+  confirmed: readonly unknown[],
+  { form }: EntityHost,
+): boolean {
+  if (!envelope || confirmed.length === 0) return false;
+  const { steps = [] } = openWorkOf(form.read(envelope.record).root, true);
+  return areConfirmed(callsAt(repeatedByRetry(envelope.haltedCalls), steps), confirmed);
 }

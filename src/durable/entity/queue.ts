@@ -76,8 +76,8 @@ export type AdminCommand =
        * same.
        */
       readonly resetsAttempts?: boolean;
-      /** If true, the `atMostOnce` steps whose errors have halted the entity are repeated. */
-      readonly repeats?: boolean;
+      /** The `atMostOnce` calls whose repetition an operator has confirmed, as `SeenCall`s. */
+      readonly confirmed?: readonly unknown[] | undefined;
       readonly repair?: Repair;
       readonly intervention?: Intervention;
       /** Sends a resolution in the form that a node of release 0.3.0 accepts. */
@@ -267,9 +267,10 @@ export class Queue {
     return first?.hasBegun ? repairOf(first) : undefined;
   }
 
-  /** Whether the `retry` command in progress may repeat `atMostOnce` steps. */
-  get repeatsSteps(): boolean {
-    return this.isRetrying && this.firstCall?.repeatsSteps === true;
+  /** The `atMostOnce` calls that the `retry` command in progress may repeat. */
+  get confirmed(): readonly unknown[] {
+    const first = this.firstCall;
+    return this.isRetrying && first?.repeatsSteps ? confirmedBy(first.request) : [];
   }
 
   /** Called at a halt. The senders of the queued commands cannot have seen its error. */
@@ -478,8 +479,12 @@ export class Queue {
   }
 }
 
+function confirmedBy(request: Request): readonly unknown[] {
+  return (request.type === 'retry' && request.confirmed) || [];
+}
+
 function mayRepeatSteps(request: Request): boolean {
-  return request.type === 'retry' && request.repeats === true;
+  return confirmedBy(request).length > 0;
 }
 
 export function repairOf({ request }: Entry): Repair | undefined {

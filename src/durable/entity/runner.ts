@@ -435,7 +435,7 @@ export class Runner {
 
   /** Discards the machine, and notes why the entity must halt. */
   requestHalt(reason: HaltCause['reason'], cause: unknown): 'mustHalt' {
-    const wasRepeating = this.#queue.repeatsSteps;
+    const wasRepeating = this.#queue.confirmed.length > 0;
     this.#halting.cause = { reason, cause, step: this.#execution?.haltingStep, wasRepeating };
     if (reason === 'halted') this.#queue.forbidRepeats();
     this.#discardBatch();
@@ -506,7 +506,7 @@ export class Runner {
     return launch(this.#parts.assignment, this.#host, stored, input, {
       wasHalted: this.#record.isStopped || this.#queue.isRetrying,
       repair: this.#queue.repair,
-      repeats: this.#queue.repeatsSteps,
+      confirmed: this.#queue.confirmed,
       work,
       gate: this.#owner.gate,
       claim: this.#owner.claim,

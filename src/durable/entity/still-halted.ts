@@ -6,7 +6,7 @@ const ORIGIN = ' It had halted with: ';
 
 /**
  * `cause` is the stored cause, which may come from an earlier call of this function. `repeated` has
- * the `atMostOnce` steps that a `retry` would call again.
+ * the `atMostOnce` steps that only a confirmed `retry` calls again.
  */
 export function stillHaltedText(
   paths: readonly string[],

@@ -22,32 +22,40 @@ export interface StepChoice {
  */
 export function resolvableIn(tree: ActorTree, choice: StepChoice): AnyActorRef | Error {
   const { step: name, idempotencyKey } = choice;
-  const pathOf = (actor: AnyActorRef) => tree.pathOf(actor)?.join('/');
-  const listOf = (actors: readonly AnyActorRef[]) =>
-    actors
-      .slice(0, MAX_LISTED)
-      .map((each) => preview(pathOf(each)))
-      .join(', ');
   const all = tree.running(
     (actor) => isAsking(actor) || 'step' in actor.getSnapshot() || isInvokedPromise(actor),
   );
-  const atPath = all.filter((actor) => pathOf(actor) === name);
-  const found = atPath.length > 0 ? atPath : all.filter(({ src }) => src === name);
-  const [only] = found;
-  if (only === undefined) {
-    const others = all.length > 0 ? `it waits for ${listOf(all)}` : 'it waits for none';
-    return new Error(`the entity has no step ${preview(name)}: ${others}`);
-  }
-  if (found.length > 1) {
-    const count = `${found.length} steps are named ${preview(name)}`;
-    return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
-  }
+  const steps = all.map((actor) => ({ id: tree.pathOf(actor)?.join('/'), name: actor.src, actor }));
+  const found = stepNamed(name, steps);
+  if (found instanceof Error) return found;
+  const only = found.actor;
   const { key } = only.getSnapshot();
   if (idempotencyKey !== undefined && key !== idempotencyKey) {
     return otherKeyError(name, key, idempotencyKey);
   }
   if (!isRunning(only)) return only;
   return new Error(`an attempt of ${preview(name)} is running: wait until it has ended`);
+}
+
+/** The step with this path, or else the only one with this name. An error lists the choices. */
+export function stepNamed<
+  TStep extends { readonly id?: string | undefined; readonly name: unknown },
+>(name: string, all: readonly TStep[]): TStep | Error {
+  const listOf = (steps: readonly TStep[]) =>
+    steps
+      .slice(0, MAX_LISTED)
+      .map((each) => preview(each.id ?? each.name))
+      .join(', ');
+  const atPath = all.filter(({ id }) => id === name);
+  const found = atPath.length > 0 ? atPath : all.filter((each) => each.name === name);
+  const [only] = found;
+  if (only === undefined) {
+    const others = all.length > 0 ? `it waits for ${listOf(all)}` : 'it waits for none';
+    return new Error(`the entity has no step ${preview(name)}: ${others}`);
+  }
+  if (found.length === 1) return only;
+  const count = `${found.length} steps are named ${preview(name)}`;
+  return new Error(`${count}: pass the path of one, such as ${listOf(found)}`);
 }
 
 /** `key` is undefined if the step is unknown. */

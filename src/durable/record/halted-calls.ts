@@ -3,6 +3,7 @@
  * the envelope of a halted entity lists what is known about its calls beyond that record. The write
  * that resumes the entity drops the list. Without an entry, the outcome of a call is unknown.
  */
+import { fieldsOf } from '../../fields.ts';
 
 export interface HaltedCall {
   /** The actor ids from the root to the step or promise, joined by `/`. */
@@ -19,7 +20,7 @@ export interface HaltedCall {
  * cause. If it has an entry already, that stays, because it has the original error.
  *
  * Operators see only the latest cause. So a step of an earlier halt stays repeatable only if a
- * `retry` has just ordered its repetition (`wasRepeating`).
+ * confirmed `retry` has just ordered its repetition (`wasRepeating`).
  */
 export function callsAfterHalt(
   known: readonly HaltedCall[] | undefined,
@@ -33,7 +34,34 @@ export function callsAfterHalt(
   return kept.length === calls.length ? known : kept;
 }
 
-/** The paths of the `atMostOnce` steps that may have had an effect, and that a `retry` repeats. */
+/** The paths of the `atMostOnce` steps that only a confirmed `retry` repeats. */
 export function repeatedByRetry(calls: readonly HaltedCall[] = []): readonly string[] {
   return calls.filter(({ error }) => error !== null).map(({ path }) => path);
+}
+
+/** One attempt of a step. `id` is its path. */
+export interface SeenCall {
+  readonly id: string;
+  /** Null if the record has no step at this path, as after a migration that renames it. */
+  readonly key: string | null;
+  readonly attempt: number;
+}
+
+/** The latest attempts of the steps at `paths`. */
+export function callsAt(
+  paths: readonly string[],
+  steps: readonly { readonly id?: string; readonly key?: string; readonly attempt: number }[],
+): readonly SeenCall[] {
+  return paths.map((id) => {
+    const { key = null, attempt = 0 } = steps.find((step) => step.id === id) ?? {};
+    return { id, key, attempt };
+  });
+}
+
+/** Whether `confirmed`, which another process may have sent, has each of the calls. */
+export function areConfirmed(calls: readonly SeenCall[], confirmed: readonly unknown[]): boolean {
+  const seen = confirmed.map(fieldsOf);
+  return calls.every(({ id, key, attempt }) =>
+    seen.some((each) => each.id === id && each.key === key && each.attempt === attempt),
+  );
 }

@@ -264,7 +264,7 @@ export function writeRequest(
     case 'retry':
       wire.push(request.repair ?? request.intervention ?? null, request.id);
       wire.push(request.restarts || null, timeoutMs);
-      if (request.repeats) wire.push(request.by ?? null, true, null, isRepeated);
+      if (request.confirmed) wire.push(request.by ?? null, request.confirmed, null, isRepeated);
       else if (request.by !== undefined) wire.push(request.by);
       break;
     case 'forget':
@@ -314,9 +314,9 @@ export function readRequest(wire: readonly unknown[]): RequestFrame | null {
 
 function readContent(type: unknown, content: readonly unknown[]): EntityRequest | null {
   const [first, id, third, fourth, acknowledged, isStored, trace, , callId, by, expect] = content;
-  // A `retry` command has `by` and `repeats` where an event has `acknowledged` and `isStored`.
+  // A `retry` command has `by` and `confirmed` where an event has `acknowledged` and `isStored`.
   const author = isString(acknowledged) && { by: acknowledged };
-  const repeats = isStored === true && { repeats: true };
+  const confirmed = Array.isArray(isStored) && { confirmed: isStored };
   switch (type) {
     case 'ask':
     case 'askIf':
@@ -346,7 +346,7 @@ function readContent(type: unknown, content: readonly unknown[]): EntityRequest 
     case 'read':
       return { type };
     case 'retry':
-      return { type, id: isString(id) ? id : null, ...author, ...repeats };
+      return { type, id: isString(id) ? id : null, ...author, ...confirmed };
     case 'resolve':
     case 'intervene': {
       const intervention = readIntervention(first);

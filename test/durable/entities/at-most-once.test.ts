@@ -1,7 +1,7 @@
 /** A step with `atMostOnce` never repeats a call whose outcome is unknown. */
 import { describe, expect, test } from 'vitest';
 import { type AnyActorLogic, assign, fromPromise } from 'xstate';
-import { IN_BULK } from '../../../src/durable/admin.ts';
+import { CONFIRMED } from '../../../src/durable/admin.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { limit, step } from '../../../src/machine.ts';
 import { startJobs } from './jobs.ts';
@@ -11,6 +11,8 @@ const slow = { tags: 'slow' };
 const atMostOnce = true;
 const forever = () => new Promise<never>(() => {});
 const fails = (fields: object) => () => Promise.reject(Object.assign(new Error('504'), fields));
+/** The option of an operator who has seen this snapshot, and confirms its calls. */
+const confirming = (state?: { steps?: unknown }) => ({ [CONFIRMED]: state?.steps });
 const INTERRUPTED = /Attempt 1 .* was interrupted before its result was stored/;
 const NOT_REPEATED = /has an unknown outcome, and is not repeated/;
 
@@ -109,33 +111,35 @@ describe('in a halted entity', () => {
       const state = await site.stateOf('a');
       return [site.attempts.length, state?.halted ?? state?.value];
     };
-    return { ...site, retry, outcome };
+    const confirm = async () => retry(confirming(await site.stateOf('a')));
+    return { ...site, retry, confirm, outcome };
   }
 
-  test('a plain retry repeats the call, also in another process', async () => {
-    const { crash, retry, outcome } = await halted();
+  test('a confirmed retry repeats the call, also in another process', async () => {
+    const { crash, confirm, outcome } = await halted();
     await crash();
     expect(await outcome()).toEqual([1, expect.stringContaining('504')]);
-    await retry();
+    await confirm();
     expect(await outcome()).toEqual([2, 'done']);
   });
 
   test.each([
-    ['in bulk', { [IN_BULK]: true }],
+    ['without options', {}],
+    ['that confirms another call', { [CONFIRMED]: [{ id: 'work', key: 'other', attempt: 1 }] }],
     ['with restart', { restart: true }],
     ['with resetAttempts', { resetAttempts: true }],
     ['with an event', { event: { type: 'ping' } }],
-  ])('a retry %s does not, and a later plain one does', async (_, options) => {
-    const { retry, outcome } = await halted();
+  ])('a retry %s does not, and a later confirmed one does', async (_, options) => {
+    const { retry, confirm, outcome } = await halted();
     await retry(options);
     expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
-    await retry();
+    await confirm();
     expect(await outcome()).toEqual([2, 'done']);
   });
 
-  test("a bulk retry keeps the provider's error in the cause", async () => {
+  test("a retry keeps the provider's error in the cause", async () => {
     const { retry, outcome } = await halted();
-    await retry({ [IN_BULK]: true });
+    await retry();
     expect(await outcome()).toEqual([1, expect.stringContaining('504')]);
   });
 
@@ -146,9 +150,9 @@ describe('in a halted entity', () => {
     expect(await outcome()).toEqual([1, expect.stringMatching(NOT_REPEATED)]);
   });
 
-  test('a bulk retry makes a call that was not delivered', async () => {
+  test('a retry makes a call that was not delivered', async () => {
     const { retry, outcome } = await halted({ delivered: 'no' });
-    await retry({ [IN_BULK]: true });
+    await retry();
     expect(await outcome()).toEqual([2, 'done']);
   });
 
@@ -157,8 +161,23 @@ describe('in a halted entity', () => {
     await site.create('a');
     await site.sim.advance(100);
     site.sim.store.degrade({ latencyMs: { min: 5, max: 5 } });
-    await site.sim.settle(Promise.allSettled([site.jobs().retry('a'), site.jobs().retry('a')]));
+    const seen = confirming(await site.stateOf('a'));
+    const retry = () => site.jobs().retry('a', { by: 'ada', ...seen });
+    await site.sim.settle(Promise.allSettled([retry(), retry()]));
     await site.sim.advance(100);
+    expect(site.attempts).toHaveLength(2);
+    expect((await site.stateOf('a'))?.halted).toMatch(NOT_REPEATED);
+  });
+
+  test('a confirmation does not repeat a later attempt, which its operator has not seen', async () => {
+    const site = await startJobs(fails({}), { atMostOnce, halts: true });
+    await site.create('a');
+    await site.sim.advance(100);
+    const seen = { by: 'ada', ...confirming(await site.stateOf('a')) };
+    for (let round = 0; round < 2; round += 1) {
+      await site.sim.settle(site.jobs().retry('a', seen)).catch(() => {});
+      await site.sim.advance(1_000);
+    }
     expect(site.attempts).toHaveLength(2);
     expect((await site.stateOf('a'))?.halted).toMatch(NOT_REPEATED);
   });
@@ -185,7 +204,8 @@ describe('in a halted entity', () => {
     await site.create('a');
     await site.sim.advance(100);
     const caller = site.attempts[0]?.node === 'n1' ? 'n2' : 'n1';
-    await site.sim.settle(site.jobs(caller).retry('a', { timeoutMs: 30_000 })).catch(() => {});
+    const seen = { timeoutMs: 30_000, ...confirming(await site.stateOf('a')) };
+    await site.sim.settle(site.jobs(caller).retry('a', seen)).catch(() => {});
     await site.sim.advance(10_000);
     expect(site.attempts).toHaveLength(2);
     expect(await site.stateOf('a', caller)).toHaveProperty('halted');
@@ -220,11 +240,13 @@ describe('with parallel steps', slow, () => {
     });
     const site = await KindSite.start([kind]);
     await site.create(kind, 'p');
-    const retry = (options?: object) => site.run(site.of(kind).retry('p', options));
-    return { calls, retry, state: () => site.snapshot(kind, 'p') };
+    const state = () => site.snapshot(kind, 'p');
+    const retry = async (options?: object) =>
+      site.run(site.of(kind).retry('p', options ?? confirming(await state())));
+    return { calls, retry, state };
   }
 
-  test('retry repeats only the step whose error has halted the entity', async () => {
+  test('a confirmed retry repeats only the step whose error has halted the entity', async () => {
     const { calls, retry, state } = await posting(true);
     await retry();
     expect(calls).toEqual(['hanging', 'failing', 'failing']);
@@ -240,9 +262,9 @@ describe('with parallel steps', slow, () => {
     expect((await state()).value).toEqual({ hanging: 'posted', failing: 'posted' });
   });
 
-  test('a retry repeats no step whose halt a bulk retry has replaced by another', async () => {
+  test('a retry repeats no step whose halt a plain retry has replaced by another', async () => {
     const { calls, retry, state } = await posting(false);
-    await retry({ [IN_BULK]: true });
+    await retry({});
     expect((await state()).halted).toMatch(/#1 was interrupted/);
     await retry();
     expect(calls).toEqual(['hanging', 'failing']);

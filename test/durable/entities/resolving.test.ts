@@ -2,6 +2,7 @@
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { type AnyActorLogic, fromPromise } from 'xstate';
+import { CONFIRMED } from '../../../src/durable/admin.ts';
 import { defineKind } from '../../../src/durable/index.ts';
 import { hasNoAttempt, type StepOptions, step } from '../../../src/machine.ts';
 import { KindSite, machineWith } from './kind-site.ts';
@@ -88,7 +89,7 @@ test('retry resumes the entity that a resolution has left halted', async () => {
 test('a resolution keeps the knowledge of which atMostOnce step has halted the entity', async () => {
   const { calls, resolve, retry, state } = await paying({ atMostOnce: true });
   await resolve('bob');
-  await retry();
+  await retry({ [CONFIRMED]: (await state()).steps });
   expect(calls).toEqual(['ann', 'bob', 'ann', 'action', 'note']);
   expect(await state()).toMatchObject({ value: PAID });
 });

@@ -47,12 +47,14 @@ test('a request in the in-flight write does not expire, and may have run if its 
   });
 });
 
+const confirmed = [{ id: 'pay', key: 'pay-1', attempt: 1 }];
+
 test('a retry that has begun may have repeated a step if its entity moves', () => {
   const queue = new Queue();
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);
   const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
-  for (const id of ['begun', 'waiting']) queue.add({ type: 'retry', id, repeats: true }, caller);
+  for (const id of ['begun', 'waiting']) queue.add({ type: 'retry', id, confirmed }, caller);
   Object.assign(queue.firstCall ?? {}, { hasBegun: true });
   queue.close({ type: 'moved' });
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
@@ -63,9 +65,9 @@ test('a retry that was queued before a halt repeats no step at the next owner ei
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);
   const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
-  queue.add({ type: 'retry', id: 'before', repeats: true }, caller);
+  queue.add({ type: 'retry', id: 'before', confirmed }, caller);
   queue.forbidRepeats();
-  queue.add({ type: 'retry', id: 'after', repeats: true }, caller);
+  queue.add({ type: 'retry', id: 'after', confirmed }, caller);
   queue.close({ type: 'moved' });
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
 });

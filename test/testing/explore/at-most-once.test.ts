@@ -52,8 +52,8 @@ test.for(['quick', 'full'] as const)('the %s engine tells the steps apart', asyn
     ],
   });
   expect(await verdictOf(postsWith(false, 'unconfirmed'))).toMatchObject(violation);
-  // Without `onError` the entity halts, and the operator of the search repeats the call.
-  expect(await verdictOf(postsWith(true))).toMatchObject(violation);
+  // Without `onError` the entity halts, and the retry of the search does not repeat the call.
+  expect(await verdictOf(postsWith(true))).toMatchObject({ invariant: 'no entity stays halted' });
 });
 
 test('a fake of testEntities is not retried', async () => {

@@ -1,6 +1,6 @@
 /** The dialogs of the actions on one entity. */
 import { useState } from 'preact/hooks';
-import type { Work } from '../../protocol/views.ts';
+import type { InstanceView, Work } from '../../protocol/views.ts';
 import { entityAt } from '../parts/navigation.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
 import { post } from '../parts/requests.ts';
@@ -37,10 +37,42 @@ export function RetryDialog({ entity, error }: { entity: Entity; error: string }
       <p class="callout alarm">{error}</p>
       <p>
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
-        it halts again. An <code>atMostOnce</code> step that has halted it is called again, unless
-        you select the option below.
+        it halts again.
       </p>
       <RetryFields />
+    </Dialog>
+  );
+}
+
+interface RepeatProps {
+  entity: Entity;
+  error: string;
+  calls: InstanceView['callsToConfirm'];
+}
+
+/** The retry of an entity that an `atMostOnce` step has halted. */
+export function RepeatDialog({ entity, error, calls }: RepeatProps) {
+  const report = `${idOf(entity)} is running again.`;
+  return (
+    <Dialog
+      title={`Retry ${idOf(entity)}`}
+      action="Call again"
+      isDestructive
+      submit={() => act('retry', entity, { confirmed: calls }, report)}
+    >
+      <p class="callout alarm">{error}</p>
+      <p>
+        A retry repeats an <code>atMostOnce</code> call that may have taken effect. Ask the provider
+        first. If it has acted, resolve the step instead.
+      </p>
+      {calls.map(({ id, key, attempt }) => (
+        <label key={id} class="choice">
+          <input type="checkbox" required />
+          <span>
+            Attempt {attempt} of {id} has had no effect {key !== null && <code>{key}</code>}
+          </span>
+        </label>
+      ))}
     </Dialog>
   );
 }

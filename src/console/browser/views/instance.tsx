@@ -4,7 +4,13 @@ import { useState } from 'preact/hooks';
 import { kindOf } from '../../protocol/place.ts';
 import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { type Entity, ForgetDialog, RetryDialog, SendDialog } from '../actions/entity-dialogs.tsx';
+import {
+  type Entity,
+  ForgetDialog,
+  RepeatDialog,
+  RetryDialog,
+  SendDialog,
+} from '../actions/entity-dialogs.tsx';
 import { RepairDialog } from '../actions/repair-dialog.tsx';
 import { PathChart } from '../chart/path-chart.tsx';
 import { Age, Badge, Card, EntityLink, Heading, Icon, type Tone } from '../parts/elements.tsx';
@@ -140,7 +146,13 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
         <ActionButton
           right="retry"
           look="primary"
-          dialog={<RetryDialog entity={cause} error={cause.error} />}
+          dialog={
+            view.callsToConfirm.length > 0 ? (
+              <RepeatDialog entity={cause} error={cause.error} calls={view.callsToConfirm} />
+            ) : (
+              <RetryDialog entity={cause} error={cause.error} />
+            )
+          }
         >
           Retry
         </ActionButton>

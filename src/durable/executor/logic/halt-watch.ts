@@ -8,7 +8,7 @@ import type { HaltedCall } from '../../record/halted-calls.ts';
 /** The halt from which a machine is restored. */
 export interface Resumption {
   readonly calls: readonly HaltedCall[];
-  /** True if an operator's plain `retry` of this one entity resumes it. */
+  /** True if an operator has confirmed the repetition of the calls that have an error. */
   readonly repeats: boolean;
   /** The error of the halt. Missing or null if the entity was not halted. */
   readonly error?: string | null | undefined;

@@ -166,7 +166,7 @@ export class HostedEntity {
   }
 
   #requestOf(callId: string, { mode, event: bytes, once, by, timeoutMs }: Call): Request {
-    if (mode === 'retry') return { type: 'retry', id: callId, repeats: true };
+    if (mode === 'retry') return { type: 'retry', id: callId };
     const event = this.#environment.decode(bytes) as EventObject;
     const body = this.disk.write?.body;
     const answered = body ? recordOf(body).asks.filter(({ answer }) => answer !== null) : [];

@@ -1,0 +1,46 @@
+/** What the commands and the console tell an operator who retries or resolves one entity. */
+import { callsAt, type SeenCall } from '../durable/record/halted-calls.ts';
+import type { InstanceView, NoteView } from '../inventory/view.ts';
+import type { Handle } from './handles.ts';
+
+/** The history entries that are searched. A competing operator has acted only recently. */
+const MAX_ENTRIES = 50;
+
+/** The `atMostOnce` calls that a retry repeats only with a confirmation. */
+export function callsToConfirm({
+  atMostOnceSteps = [],
+  invocations,
+}: InstanceView): readonly SeenCall[] {
+  return callsAt(
+    atMostOnceSteps,
+    invocations.flatMap(({ work = [] }) => work),
+  );
+}
+
+/**
+ * The latest resolution of `step`, or else the latest retry or resolution. Undefined if the kind
+ * has no history, or if that cannot be read now.
+ */
+export async function latestIntervention(
+  handle: Handle,
+  { key, notes: pending = [] }: InstanceView,
+  step?: string,
+): Promise<NoteView | undefined> {
+  const page = { limit: MAX_ENTRIES, descending: true, notes: true };
+  const entries = await handle
+    .get(key)
+    .history(page)
+    .catch(() => []);
+  const stored = entries
+    .toReversed()
+    .flatMap(({ notes = [] }) => notes.map((note) => ({ ...note, at: note.at.getTime() })));
+  const all: readonly NoteView[] = [...stored, ...pending].filter(({ type }) => type !== 'halted');
+  return all.findLast((note) => step !== undefined && note.step === step) ?? all.at(-1);
+}
+
+/** `by` is the author, as the reader may see it. The error is left out, since it may be secret. */
+export function interventionText({ at, step, error }: NoteView, by: string | null): string {
+  const how = error === undefined ? 'with an output' : 'with an error';
+  const what = step === undefined ? 'entity was retried' : `step ${step} was resolved ${how}`;
+  return `${what}${by ? ` by ${by}` : ''} at ${new Date(at).toISOString()}`;
+}

@@ -40,12 +40,16 @@ export const EXPLORE = {
 
 /** The virtual time of `testEntities`. */
 export const TEST_ENTITIES = {
-  /** A jump ends this long before a deadline, so that the node has its lease back in time. */
+  /** Within this time, a node has started the work that was due. */
   awakeMs: 5_000,
+  /** A jump ends this long before a deadline, so that the node has its lease back in time. */
+  wakeMs: 1_000,
   /** The real time that a fake gets to settle, before virtual time moves towards its timeout. */
   fakeMs: 1_000,
   /** About ten virtual seconds. A call must resolve even if some machine never pauses. */
   maxBusyRounds: 300,
-  /** `result()` needs about two rounds for each deadline, so this covers 2,000 of them. */
-  maxResultRounds: 4_000,
+  /** `result()` gives up once each entity with work ahead has had this many deadlines. */
+  maxDeadlines: 2_000,
+  /** `result()` needs about two rounds for each deadline, so this covers 20,000 of all entities. */
+  maxResultRounds: 40_000,
 } as const;

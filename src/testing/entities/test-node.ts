@@ -20,9 +20,10 @@ import { formatError } from '../explore/core/format.ts';
 import type { UntypedScenario } from '../explore/core/scenario.ts';
 import { observedStore } from '../simulation/observed-store.ts';
 import { createSimulation, type Simulation } from '../simulation/simulation.ts';
+import { PermitWaits } from './permit-waits.ts';
 
 const NODE = 'n1';
-const { awakeMs } = TEST_ENTITIES;
+const { awakeMs, wakeMs } = TEST_ENTITIES;
 
 interface Attempt {
   /** The real time until which virtual time waits for the fake. */
@@ -30,6 +31,13 @@ interface Attempt {
 }
 
 export class TestNode {
+  /** For each entity, in how many rounds it has written. That is about the number of its deadlines. */
+  readonly deadlines = new Map<string, number>();
+  /** The entities that have written since time last passed. */
+  readonly #writers = new Set<string>();
+  /** The entities whose only work is to wait for permits. */
+  readonly #queued = new Set<string>();
+  readonly #permitWaits = new PermitWaits();
   readonly #kinds: readonly AnyKind[];
   readonly #sim: Simulation;
   readonly #served = new Map<string, EntitiesOf<AnyKind>>();
@@ -65,7 +73,14 @@ export class TestNode {
 
   /** Whether no entity has work, now or later. */
   get isAtRest(): boolean {
-    return !this.#isBusy && !Number.isFinite(this.#idleMs);
+    return !Number.isFinite(this.#idleMs);
+  }
+
+  /** The active entities that have work, now or later. */
+  get withWork(): readonly string[] {
+    return [...this.#latestWrites].flatMap(([entity, { due, columns }]) =>
+      due !== null && columns.status === 'active' ? entity : [],
+    );
   }
 
   start(): Promise<unknown> {
@@ -119,10 +134,11 @@ export class TestNode {
       await new Promise<void>((resolve) => systemClock.setTimeout(resolve, 1));
     }
     if (isDone()) return;
+    this.#writers.clear();
     const idleMs = Math.min(this.#idleMs, ms);
-    if (maySkip && !this.#isBusy && Number.isFinite(idleMs) && idleMs > 2 * awakeMs) {
+    if (maySkip && Number.isFinite(idleMs) && idleMs > 2 * awakeMs) {
       this.#sim.freeze(NODE);
-      await this.#sim.advance(idleMs - awakeMs);
+      await this.#sim.advance(idleMs - wakeMs);
       this.#sim.thaw();
       return;
     }
@@ -135,14 +151,16 @@ export class TestNode {
     this.#sim.clock.clearTimeout(timer);
   }
 
+  /**
+   * A jump makes the node lose its lease. That aborts attempts, so no time is idle while one runs.
+   * Queued steps get their places back from the store.
+   */
   get #idleMs(): number {
-    return this.#sim.store.idleMs([this.#sim.clock.wallNow()], awakeMs);
-  }
-
-  /** A jump makes the node lose its lease, which aborts attempts and forfeits queued permits. */
-  get #isBusy(): boolean {
-    const writes = [...this.#latestWrites.values()];
-    return this.#attempts.size > 0 || writes.some(({ due }) => isQueuedDue(due));
+    if (this.#attempts.size > 0) return 0;
+    const now = this.#sim.clock.wallNow();
+    const unknownMs = this.#queued.size > 0 ? 0 : Number.POSITIVE_INFINITY;
+    const permitMs = this.#permitWaits.idleMs(now) ?? unknownMs;
+    return Math.min(permitMs, this.#sim.store.idleMs([now], awakeMs));
   }
 
   get #hasPendingFake(): boolean {
@@ -168,10 +186,17 @@ export class TestNode {
   }
 
   #observe(session: StoreSession): void {
+    this.#permitWaits.observe(session);
     const write = session.write.bind(session);
     session.write = (request) => {
       this.#activity += 1;
-      this.#latestWrites.set(`${request.kind}/${request.key}`, request);
+      const entity = `${request.kind}/${request.key}`;
+      this.#latestWrites.set(entity, request);
+      if (isQueuedDue(request.due)) this.#queued.add(entity);
+      else this.#queued.delete(entity);
+      if (!this.#writers.has(entity))
+        this.deadlines.set(entity, (this.deadlines.get(entity) ?? 0) + 1);
+      this.#writers.add(entity);
       for (const { kind } of request.sent ?? []) if (!isFeedKind(kind)) this.#receivers.add(kind);
       return write(request);
     };

@@ -5,6 +5,7 @@
 import { TEST_ENTITIES } from '../../limits/explore.ts';
 import { systemClock } from '../../system/clock.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
+import { EndlessWait } from './endless-wait.ts';
 import type { TestNode } from './test-node.ts';
 
 interface Wait {
@@ -43,13 +44,13 @@ export class TimeDriver {
   async result<T>(promise: Promise<T>, entity: string, timeoutMs: number): Promise<T> {
     const node = this.#node;
     const untilMs = node.nowMs + (timeoutMs >= 0 ? timeoutMs : Number.POSITIVE_INFINITY);
-    let [rounds, restingSinceMs] = [0, node.nowMs];
+    const endless = new EndlessWait(node);
+    let restingSinceMs = node.nowMs;
     const problem = () => {
-      rounds += 1;
       if (!node.isAtRest || Number.isFinite(untilMs)) restingSinceMs = node.nowMs;
       const isStuck = node.nowMs - restingSinceMs > TEST_ENTITIES.awakeMs;
-      if (!isStuck && rounds <= TEST_ENTITIES.maxResultRounds) return null;
-      const why = isStuck ? 'no step runs and no deadline is ahead' : 'the deadlines do not end';
+      const why = isStuck ? 'no step runs and no deadline is ahead' : endless.next();
+      if (why === null) return null;
       // The entity may wait for a halted child, or for the reply of a halted entity.
       const [halt] = node.halts;
       const remedy = halt

@@ -165,6 +165,50 @@ test('steps wait for the permits of their limit', SLOW, async () => {
   expect(await of(kind).get('b').result()).toBe('paid');
 });
 
+test('result() jumps to the permits of a daily rate, in their order', SLOW, async () => {
+  const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
+  const { of } = await started({ kinds: [kind], steps: { charge: () => 'paid' } });
+  for (const key of 'cab') await (await of(kind).create(key)).ask({ type: 'pay' });
+  expect(await of(kind).get('b').result()).toBe('paid');
+  const days = (await of(kind).list()).map(({ context }) => (context.at - START_MS) / DAY_MS);
+  expect(days.map((day) => Math.floor(day * 10) / 10)).toEqual([1, 2, 0]);
+});
+
+test('a delay fires on time while its step waits for a daily rate', SLOW, async () => {
+  const daily = limit('bank', { rate: { count: 1, perMs: DAY_MS } });
+  const machine = setup({ actors: { call: step(async () => {}, { limit: daily }) } }).createMachine(
+    {
+      initial: 'calling',
+      states: {
+        calling: { invoke: { src: 'call', onDone: 'over' }, after: { 3600000: 'over' } },
+        over: { type: 'final' },
+      },
+      output: ({ self }) => Math.floor((now(self) - START_MS) / 1_000),
+    },
+  );
+  const kind = defineKind({ name: 'k', machine });
+  const { of } = await started({ kinds: [kind], steps: { call: () => {} } });
+  await of(kind).create('a');
+  expect(await (await of(kind).create('b')).result()).toBe(3_600);
+});
+
+test('a poller ends the wait for an event, but not that for a delay', {
+  tags: 'full',
+}, async () => {
+  const states = { on: { after: { 1200000: { target: 'on', reenter: true } } } };
+  const pollers = defineKind({
+    name: 'pollers',
+    machine: createMachine({ initial: 'on', states }),
+  });
+  const idle = defineKind({ name: 'idle', machine: createMachine({}) });
+  const { of } = await started({ ...paying, kinds: [orders, pollers, idle] });
+  await of(pollers).create('p');
+  expect(await (await of(orders).create('o')).result()).toBe('expired');
+  await expect((await of(idle).create('a')).result()).rejects.toThrow(
+    /the deadlines do not end \(pollers\/p has had 20\d\d\)/,
+  );
+});
+
 test('a child entity runs with its fakes, and gives its output to its parent', async () => {
   const machine = setup({ actors: { order: runEntity('orders', { cancel: null }) } }).createMachine(
     {

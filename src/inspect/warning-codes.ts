@@ -72,6 +72,8 @@ export type WarningCode =
   | 'CHARTMESH_DRAIN_TIMEOUT'
   /** The process outlives its node after a signal that has another listener. Exit in your own. */
   | 'CHARTMESH_NO_EXIT'
+  /** `explore` needs the full simulation, which is many times slower. The message says why. */
+  | 'CHARTMESH_SLOW_SEARCH'
   /** chartmesh is loaded twice. */
   | 'CHARTMESH_SECOND_COPY'
   /** A bug in chartmesh. Please report it. */

@@ -49,6 +49,8 @@ import { quickSearch } from './quick/quick-search.ts';
  * - A guard or a delay that reads the real date. Use `now()`.
  * - A guard or an `assign` that reads a variable outside the machine. Only a sample of the runs
  *   computes it again. With `prune: false`, all runs do.
+ * - The exact moment of a permit, which may be off by a second and by 0.2 % of a rate's window. After
+ *   a crash, a limit's permits are taken to stay reserved for its whole `graceMs`.
  * - Differences of less than a second between two runs, which pruning treats as equal.
  *
  * @example
@@ -99,6 +101,10 @@ export async function explore(given: object, options: ExploreOptions = {}): Prom
   const scope = only ? withNames(only) : withinBudget(faults, choices ?? 0);
   const quick = await quickSearch({ rules, scope, options, full, withoutFaults: first });
   const fallback = typeof quick === 'string' ? quick : null;
+  if (fallback !== null && options.prune !== false) {
+    const message = `explore needs the full simulation, which is many times slower, because ${fallback}`;
+    process.emitWarning(message, { code: 'CHARTMESH_SLOW_SEARCH' });
+  }
   const searched = typeof quick === 'string' ? await search(full, scope, options, quick) : quick;
   assertTested(searched, only);
   return { runs: searched.runs, ...searched.findings.lists, refused: [...refused], fallback };

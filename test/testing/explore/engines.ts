@@ -1,4 +1,5 @@
 /** Runs a scenario on either engine through the public API, and notes the states that it sees. */
+import { vi } from 'vitest';
 import type { AnyKind } from '../../../src/durable/kind.ts';
 import { fieldsOf } from '../../../src/fields.ts';
 import { serialize } from '../../../src/testing/explore/core/format.ts';
@@ -47,6 +48,7 @@ export async function outcomeOn(
   const onProgress = (progress: { fallback?: string }) => {
     fallback = progress.fallback ?? null;
   };
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   try {
     const {
       runs: _,
@@ -61,5 +63,7 @@ export async function outcomeOn(
     if (!(error instanceof ExploreError)) throw error;
     const { reason, invariant, only } = error;
     return { fallback, verdict: { reason, invariant, deviations: only?.length } };
+  } finally {
+    warn.mockRestore();
   }
 }

@@ -268,7 +268,7 @@ export interface Ports {
   readonly faults: Faults;
   /** Triggers garbage collection. Absent unless the process exposes `gc`. */
   readonly collector?: Collector | undefined;
-  /** The size to which the heap may grow. Missing in a simulation. */
+  /** The size to which the heap's old generation may grow. Missing in a simulation. */
   readonly heapLimitBytes?: number | undefined;
 }
 

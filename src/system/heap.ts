@@ -13,7 +13,3 @@ export const systemHeap: Heap = {
 export function canCollect(): boolean {
   return typeof globalThis.gc === 'function';
 }
-
-export function heapLimitBytes(): number {
-  return getHeapStatistics().heap_size_limit;
-}

@@ -13,7 +13,8 @@ import {
 import { systemClock } from '../../system/clock.ts';
 import { createCounters } from '../../system/counters.ts';
 import { noFaults } from '../../system/faults.ts';
-import { canCollect, heapLimitBytes, systemHeap } from '../../system/heap.ts';
+import { canCollect, systemHeap } from '../../system/heap.ts';
+import { heapLimitBytes } from '../../system/heap-limit.ts';
 import { systemKeys } from '../../system/keys.ts';
 import { withoutContext } from '../../system/no-context.ts';
 import { systemRandom } from '../../system/random.ts';

@@ -214,7 +214,8 @@ export interface ClusterConfig {
   readonly leaseMs?: number | undefined;
   /**
    * The memory for idle entities on this node, by an estimate of their heap. Beyond it the least
-   * recently used ones are unloaded. Default: a quarter of the heap limit, at most 256 MiB.
+   * recently used ones are unloaded. Default: a quarter of the heap limit
+   * (`--max-old-space-size`), at most 256 MiB.
    */
   readonly entityCacheBytes?: number | undefined;
   /**

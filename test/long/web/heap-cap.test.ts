@@ -43,9 +43,7 @@ test.each([
   async (_, notes, keysOf, expected) => {
     const program = fileURLToPath(new URL('heap-cap-server.mjs', import.meta.url));
     const given = [notes, await freePort()].map(String);
-    // The young generation of Node.js 24 would add 192 MB to the heap, that of Node.js 20 adds 48.
-    const execArgv = ['--max-old-space-size=200', '--max-semi-space-size=16'];
-    const child = fork(program, given, { execArgv });
+    const child = fork(program, given, { execArgv: ['--max-old-space-size=200'] });
     onTestFinished(() => void child.kill('SIGKILL'));
     const ended = once(child, 'exit').then(() => ['the server has ended']);
     const [url] = await Promise.race([once(child, 'message'), ended]);

@@ -11,10 +11,11 @@ const FIGURES = ['perSecond', 'p50Ms', 'cpuUs'];
 
 /**
  * @param {{ name: string, file: string, options: object }[]} options.programs The first is a node.
+ * @param {string[]} [options.more] Further figures that the programs report.
  * @returns {Promise<object[]>} For each program and number of callers the medians of all rounds,
  *   and in `rounds` the figures of each.
  */
-export async function measureRates({ server, programs, callers, rounds, ms }) {
+export async function measureRates({ server, programs, callers, rounds, ms, more = [] }) {
   return withProcesses(async (boot) => {
     const most = Math.max(...callers);
     const running = [];
@@ -40,7 +41,10 @@ export async function measureRates({ server, programs, callers, rounds, ms }) {
       }
     }
     return found.map(({ count, program, all }) => {
-      const lists = FIGURES.map((figure) => [figure, all.map((each) => each[figure])]);
+      const lists = [...FIGURES, ...more].map((figure) => [
+        figure,
+        all.map((each) => each[figure]),
+      ]);
       return {
         callers: count,
         program: program.name,

@@ -1,13 +1,10 @@
 // The programs that entities are compared with. Each answers only when the new sum is on the disk.
-import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import { canGoOffline, OFFLINE } from '../support/offline.mjs';
 import { Packages } from '../support/packages.mjs';
 
 /** Of those that run a statement for each event. */
 export const CONNECTIONS = 16;
-
-/** Runs a command in a network namespace that has nothing but loopback. */
-const OFFLINE = ['unshare', '-rn', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
 
 /** `loads`: the module that shows whether this Node.js can run the rival. */
 const RIVALS = [
@@ -64,16 +61,14 @@ export function installed(benchmark, known, names = known.map(({ name }) => name
   const packages = new Packages(fileURLToPath(folder));
   const all = known.flatMap((rival) => rival.packages);
   const missing = packages.has(...all) ? null : packages.install(...all);
-  return rivals.flatMap(({ name, file, loads, before }) => {
-    const problem = missing ?? packages.problemOf(loads) ?? (before ? problemOf(before) : null);
-    if (problem !== null) return skipped(name, problem);
-    return [{ name, file, before, options: { importer: packages.importer() } }];
+  return rivals.flatMap(({ packages: _, loads, ...rival }) => {
+    const problem = missing ?? packages.problemOf(loads);
+    if (problem !== null) return skipped(rival.name, problem);
+    if (rival.before === OFFLINE && !canGoOffline()) {
+      return skipped(rival.name, 'it runs only in a network namespace, and none can be made here');
+    }
+    return [{ ...rival, options: { importer: packages.importer() } }];
   });
-}
-
-function problemOf([command, ...args]) {
-  const isPossible = spawnSync(command, [...args, 'true']).status === 0;
-  return isPossible ? null : 'it runs only in a network namespace, and none can be made here';
 }
 
 function skipped(name, problem) {

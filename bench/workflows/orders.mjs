@@ -1,11 +1,18 @@
 // The load of every compared program. Each caller creates an order with a new key, awaits its
 // result, and then creates the next one.
 import { runCommands } from '../durable/commands.mjs';
+import { cpuMsOf, pssBytesOf } from '../support/process-usage.mjs';
 
 export const STEPS = ['reserve', 'charge', 'ship'];
 
 let orderCount = 0;
 let stepCount = 0;
+let serverPid;
+
+/** Names the server whose CPU time and memory count, in place of the option `serverPid`. */
+export function measureServer(pid) {
+  serverPid = pid;
+}
 
 /** The work of each step, which takes one turn of the event loop. */
 export async function work(done) {
@@ -22,11 +29,28 @@ export function serveOrders(start) {
   let order;
   runCommands({
     async start(config, options) {
+      measureServer(options.serverPid);
       order = await start(config, options);
       return '';
     },
-    run: (callers, ms) => run(order, callers, ms),
+    run: (callers, ms) => (serverPid === undefined ? run : runWithServer)(order, callers, ms),
+    memory,
   });
+}
+
+async function runWithServer(order, callers, ms) {
+  const beforeMs = cpuMsOf(serverPid);
+  const figures = await run(order, callers, ms);
+  const serverCpuUs = ((cpuMsOf(serverPid) - beforeMs) * 1_000) / figures.count;
+  return { ...figures, serverCpuUs, totalCpuUs: figures.cpuUs + serverCpuUs };
+}
+
+/** Reads the RSS first, since a collection may return memory to the system. */
+function memory() {
+  const rssBytes = process.memoryUsage.rss();
+  globalThis.gc();
+  const { heapUsed } = process.memoryUsage();
+  return { rssBytes, liveBytes: heapUsed, serverBytes: pssBytesOf(serverPid) };
 }
 
 async function run(order, callers, ms) {
@@ -44,7 +68,6 @@ async function run(order, callers, ms) {
     perSecond: waits.length / seconds,
     p50Ms: waits[Math.floor(waits.length / 2)],
     cpuUs: (user + system) / waits.length,
-    rssMiB: process.memoryUsage.rss() / 2 ** 20,
   };
 }
 

@@ -1,5 +1,16 @@
 // The programs that whole workflows are compared with.
+import { OFFLINE } from '../support/offline.mjs';
+
 export const RIVALS = [
+  {
+    name: 'Restate',
+    file: 'restate.mjs',
+    packages: ['@restatedev/restate-server@1.8.1', '@restatedev/restate-sdk@1.17.2'],
+    loads: '@restatedev/restate-sdk',
+    startsServer: true,
+    // Its server asks GitHub for newer releases, also with telemetry off.
+    before: OFFLINE,
+  },
   {
     name: 'DBOS',
     file: 'dbos.mjs',

@@ -1,27 +1,29 @@
-// Measures whole workflows beside DBOS and Graphile Worker on the same PostgreSQL. An order is
-// created, runs three steps, and its caller awaits the result.
+// Measures whole workflows beside Restate, DBOS and Graphile Worker. An order is created, runs
+// three steps, and its caller awaits the result. The CPU time and memory of servers need Linux.
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
-//     [--release 121bcbef]
+//     [--beside Restate,DBOS] [--partitions 1] [--release 121bcbef]
 import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
 import { judged, showGoals } from '../durable/goals.mjs';
 import { measureRates, ratioOf } from '../durable/rates.mjs';
-import { CONNECTIONS, installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { besideRelease, COMPARABLE } from './beside-release.mjs';
+import { contestants, onOwnServers } from './contestants.mjs';
 import { RIVALS } from './rivals.mjs';
 
 const CALLERS = [1, 100];
+const RIVAL_NAMES = RIVALS.map(({ name }) => name);
 const RATE_GOALS = [
+  { callers: 100, base: 'Restate', atLeast: 1 },
   { callers: 100, base: 'DBOS', atLeast: 4 },
   { callers: 100, base: 'Graphile Worker', atLeast: 1 },
+  { callers: 1, base: 'Restate', atLeast: 1 },
   { callers: 1, base: 'DBOS', atLeast: 1.5 },
   { callers: 1, base: 'Graphile Worker', atLeast: 1 },
 ];
-const MAX_RSS_RATIO = 1.5;
 const MAX_FEED_RATIO = 2.5;
 const MAX_BATCH_RATIO = 2;
 const PARTS = {
@@ -35,8 +37,13 @@ const PARTS = {
 const { rounds, ms, seconds, only, ...values } = readOptions({
   rounds: whole(5, { max: 100 }),
   ms: whole(2_000, { min: 50, max: 60_000 }),
-  /** How long a program runs at full rate before its RSS is read. */
+  /** How long a program runs at full rate before its memory is read. */
   seconds: whole(60, { max: 100 }),
+  beside: text(RIVAL_NAMES.join(), `some of ${RIVAL_NAMES.join()}`, (list) =>
+    list.split(',').every((name) => RIVAL_NAMES.includes(name)),
+  ),
+  /** The partitions of Restate. Its own default is 24. */
+  partitions: whole(1, { max: 128 }),
   /** The release that `--only release` compares with. */
   release: text(COMPARABLE.at(-1), COMPARABLE.join(', '), (name) => COMPARABLE.includes(name)),
   only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
@@ -48,26 +55,27 @@ console.log(JSON.stringify(machine()));
 showGoals(goals);
 
 function programs() {
-  return [{ name: 'chartmesh', file: 'chartmesh.mjs' }, ...installed('workflows', RIVALS)];
+  return contestants(values.beside.split(','), values.partitions);
 }
 
-function programOn(server, { name, file, options }) {
-  const shared = { postgres: server.options, connections: CONNECTIONS };
-  return { name, file: new URL(file, import.meta.url), options: { ...shared, ...options } };
+/** The CPU time of an order. Each column is a median of its own, so the sum can differ slightly. */
+function cpuColumns({ cpuUs, serverCpuUs, totalCpuUs }) {
+  const inMs = (us) => (us / 1_000).toFixed(2);
+  return { 'cpu ms': inMs(totalCpuUs), 'in Node.js': inMs(cpuUs), 'in server': inMs(serverCpuUs) };
 }
 
 async function rates() {
-  const rows = await onServer((server) => {
-    const running = programs().map((program) => programOn(server, program));
-    return measureRates({ server, programs: running, callers: CALLERS, rounds, ms });
-  });
+  const more = ['serverCpuUs', 'totalCpuUs'];
+  const rows = await onOwnServers(programs(), (all) =>
+    measureRates({ server: all[0].server, programs: all, callers: CALLERS, rounds, ms, more }),
+  );
   console.table(
-    rows.map(({ callers, program, perSecond, p50Ms, cpuUs }) => ({
-      callers,
-      program,
-      'orders/s': short(perSecond),
-      'p50 ms': p50Ms.toPrecision(3),
-      'cpu us': short(cpuUs),
+    rows.map((row) => ({
+      callers: row.callers,
+      program: row.program,
+      'orders/s': short(row.perSecond),
+      'p50 ms': row.p50Ms.toFixed(1),
+      ...cpuColumns(row),
     })),
   );
   return RATE_GOALS.flatMap(({ callers, base, ...bounds }) => {
@@ -78,31 +86,33 @@ async function rates() {
   });
 }
 
-/** Each program gets a new process and a new server, so that no earlier run counts. */
+/**
+ * Each program runs alone in a new process, so that no earlier run counts. The RSS has no goal,
+ * since it mainly shows how far V8 lets the heap grow between collections.
+ */
 async function memory() {
+  const inMiB = (bytes) => Math.round(bytes / 2 ** 20);
   const rows = [];
-  for (const program of programs().filter(({ name }) => name !== 'Graphile Worker')) {
-    const result = await onServer((server) =>
+  for (const program of programs()) {
+    const found = await onOwnServers([program], ([{ name, file, before, options }]) =>
       withProcesses(async (boot) => {
-        const { name, file, options } = programOn(server, program);
-        const running = boot(name, file);
+        const running = boot(name, file, before);
         await running.start({ nodeName: 'bench' }, options);
-        return running.ask('run', Math.max(...CALLERS), seconds * 1_000);
+        const figures = await running.ask('run', Math.max(...CALLERS), seconds * 1_000);
+        return { ...figures, ...(await running.ask('memory')) };
       }),
     );
-    rows.push({ program: program.name, ...result });
+    rows.push({
+      program: program.name,
+      'orders/s': short(found.perSecond),
+      ...cpuColumns(found),
+      'live heap MiB': inMiB(found.liveBytes),
+      'RSS MiB': inMiB(found.rssBytes),
+      'server PSS MiB': inMiB(found.serverBytes),
+    });
   }
-  console.table(
-    rows.map(({ program, perSecond, rssMiB }) => ({
-      program,
-      'orders/s': short(perSecond),
-      'RSS MiB': short(rssMiB),
-    })),
-  );
-  const [own, base] = rows;
-  if (base === undefined) return [];
-  const says = `RSS after ${seconds} s / ${base.program}`;
-  return [judged(says, { measured: own.rssMiB / base.rssMiB }, { atMost: MAX_RSS_RATIO })];
+  console.table(rows);
+  return [];
 }
 
 async function feedCost(what, feeds, atMost) {

@@ -28,6 +28,11 @@ const { load } = await import(packages.importer());
 rmSync(sources, { recursive: true, force: true });
 cpSync('scripts/site/vitepress', `${sources}/.vitepress`, { recursive: true });
 cpSync(`${tools}/node_modules/mermaid/dist/mermaid.min.js`, `${sources}/public/mermaid.min.js`);
+cpSync('scripts/site/vitepress/logo.svg', `${sources}/public/logo.svg`);
+// The site has the font of the console.
+for (const name of ['plex.woff2', 'plex-license.txt']) {
+  cpSync(`src/console/browser/styles/${name}`, `${sources}/public/${name}`);
+}
 for (const [path, content] of [...siteFiles(), ['sidebar.json', JSON.stringify(sidebar())]]) {
   mkdirSync(dirname(`${sources}/${path}`), { recursive: true });
   writeFileSync(`${sources}/${path}`, content);

@@ -1,9 +1,7 @@
 // The sidebar of the site, in the order of the map, docs/README.md.
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
-import { manualPages, sitePathOf } from './sources.mjs';
-
-const MAP = 'docs/README.md';
+import { HOME, MAP, manualPages, sitePathOf } from './sources.mjs';
 
 const isIndex = (page) => /^docs\/.+\/README\.md$/.test(page);
 
@@ -22,7 +20,7 @@ export function sidebar() {
 
 /** The pages of docs/ that neither the map lists, nor a README.md that it lists. */
 export function omittedPages() {
-  const listed = new Set([MAP, ...sectionsOfMap().flatMap(({ pages }) => pages)]);
+  const listed = new Set([HOME, MAP, ...sectionsOfMap().flatMap(({ pages }) => pages)]);
   return manualPages().filter((page) => !listed.has(page));
 }
 

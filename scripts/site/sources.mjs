@@ -2,6 +2,13 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
 
+export const HOME = 'docs/home.md';
+export const MAP = 'docs/README.md';
+
+/** The site opens with the product, and the map of the manual makes room for that. */
+const MOVED = { [HOME]: 'index.md', [MAP]: 'manual.md' };
+const HOME_SETTINGS = '---\nlayout: home\npageClass: home-page\nsearch: false\n---\n\n';
+
 const IMAGE = /\.(?:png|svg|jpg|gif)$/;
 const LANGUAGES = {
   '.mjs': 'js',
@@ -24,6 +31,7 @@ export const manualPages = () =>
 
 /** The place of a file or folder of the repository among the sources of the site. */
 export function sitePathOf(path) {
+  if (Object.hasOwn(MOVED, path)) return MOVED[path];
   // VitePress reads brackets as parameters of a route, and skips names that begin with a dot.
   const placed = path.startsWith('docs/') ? path.slice('docs/'.length) : `repository/${path}`;
   const safe = placed.replace(/[[\]]|(?<=\/)\./g, '_');
@@ -38,6 +46,7 @@ export function siteFiles() {
   // The loop also visits the paths that it adds.
   for (const path of paths) {
     if (IMAGE.test(path)) files.set(sitePathOf(path), readFileSync(path));
+    else if (path === HOME) files.set(sitePathOf(path), HOME_SETTINGS + relinked(path, paths));
     else if (path.endsWith('.md')) files.set(sitePathOf(path), relinked(path, paths));
     else files.set(sitePathOf(path), codePage(path));
   }

@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
+import { machineModule, withSourceImports } from './machine-source.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 
@@ -20,28 +21,15 @@ export function folderWith(files: Record<string, string>): string {
   return folder;
 }
 
-const ENTRIES: Record<string, string> = {
-  '': 'index',
-  '/machine': 'machine',
-  '/durable': 'durable/index',
-  '/testing': 'testing/index',
-};
-
 /** Imports the first of the files. */
 export function load(files: Record<string, string>) {
-  const entries = Object.entries(files).map(([name, text]) => [
-    name,
-    text.replace(/'chartmesh(\/\w+|)'/g, (_, path) => `'${root}src/${ENTRIES[path]}.ts'`),
-  ]);
+  const entries = Object.entries(files).map(([name, text]) => [name, withSourceImports(text)]);
   return import(`${folderWith(Object.fromEntries(entries))}/${Object.keys(files)[0]}`);
 }
 
 /** Imports one machine of a program, without running the code after it. */
 export async function machineIn(program: string, name = 'machine') {
-  const end = new RegExp(`const ${name} = [^]*?^(?:\\}\\)|\\S.*createMachine\\(.*\\));$`, 'm');
-  const [definition = ''] = end.exec(program) ?? [];
-  const head = program.slice(0, program.indexOf(definition) + definition.length);
-  return (await load({ 'machine.ts': `${head}\nexport default ${name};` })).default;
+  return (await load({ 'machine.ts': machineModule(program, name) })).default;
 }
 
 export function replaced(text: string, from: string | RegExp, to: string): string {

@@ -1,5 +1,6 @@
 // @module-tag full
 /** The site of the manual builds without a dead link, and works in a browser. */
+import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { deadLinks } from '../../scripts/site/dead-links.mjs';
 import { omittedPages } from '../../scripts/site/sidebar.mjs';
@@ -10,6 +11,29 @@ import { ROOT } from './packed.ts';
 
 /** The build takes half a minute of CPU time, and far longer on a busy machine. */
 const LIMIT_MS = 900_000;
+
+const WIDTHS = [390, 768, 1_280, 1_440, 1_512, 1_920];
+/** From this width on, the sidebar stands beside the page. */
+const WITH_SIDEBAR = 960;
+/** The theme's 272px, without its padding on both sides. */
+const MIN_SIDEBAR_CONTENT = 200;
+
+/** What is cut off at the present width of the window. */
+async function clippedIn(page: Page, width: number): Promise<string[]> {
+  const clipped = [];
+  const scrollWidth = await page.evaluate<number>('document.documentElement.scrollWidth');
+  if (scrollWidth > width) clipped.push(`the page is ${scrollWidth}px wide`);
+  if (width >= WITH_SIDEBAR && (await page.locator('.VPSidebar').count()) > 0) {
+    const items = await page.locator('#VPSidebarNav').boundingBox();
+    if (!items || items.x < 0 || items.width < MIN_SIDEBAR_CONTENT) {
+      clipped.push(`the sidebar has ${items?.width}px from ${items?.x}px on`);
+    }
+    const title = await page.locator('.VPNavBarTitle span').boundingBox();
+    const search = await page.getByRole('button', { name: 'Search' }).boundingBox();
+    if (!title || !search || search.x < title.x + title.width) clipped.push('the title is covered');
+  }
+  return clipped.map((what) => `${page.url()} at ${width}px: ${what}`);
+}
 
 test('the map of the manual has every page', () => {
   expect(omittedPages(), 'list the page in docs/README.md').toEqual([]);
@@ -25,7 +49,7 @@ test('a link to a missing page, anchor or image is dead', () => {
 });
 
 describeBrowser('the site', () => {
-  test('has its sidebar, search and diagrams, and asks no other host', {
+  test('opens with the product, has its sidebar, search and diagrams, and asks no other host', {
     timeout: LIMIT_MS,
   }, async () => {
     // Vite would take the mode of its build from Vitest's NODE_ENV.
@@ -42,6 +66,24 @@ describeBrowser('the site', () => {
     page.on('request', (request) => {
       if (!request.url().startsWith(url)) problems.push(request.url());
     });
+
+    await page.goto(url);
+    expect(await page.locator('h1').textContent()).toContain('Statecharts that outlive');
+    const paths = page.locator('section:has(#choose-your-path) article li:first-child a');
+    expect(
+      await paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))),
+    ).toEqual(['./cluster/services.html', './start/tutorial.html', './recipes/agent.html']);
+    // The chart and the console.
+    const loaded = `[...document.querySelectorAll('section img')].map((each) => each.naturalWidth > 0)`;
+    await expect.poll(() => page.evaluate(loaded)).toEqual([true, true]);
+
+    for (const path of ['', 'entities/timers.html']) {
+      await page.goto(url + path);
+      for (const width of WIDTHS) {
+        await page.setViewportSize({ width, height: 900 });
+        await expect.poll(() => clippedIn(page, width)).toEqual([]);
+      }
+    }
 
     await page.goto(`${url}internals/state-charts.html`);
     await expect.poll(() => page.locator('.diagram > svg').count()).toBe(3);

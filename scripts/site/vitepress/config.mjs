@@ -1,5 +1,6 @@
 // The configuration of VitePress. scripts/site.mjs copies this folder beside the pages.
 import { readFileSync } from 'node:fs';
+import { sections } from './sections.mjs';
 
 const sidebar = JSON.parse(readFileSync(new URL('../sidebar.json', import.meta.url), 'utf8'));
 
@@ -16,7 +17,11 @@ function extend({ renderer: { rules } }) {
     const render = rules[name];
     rules[name] = (...args) => render(...args).replaceAll('{', '&#123;');
   }
-  const { fence, table_open: table } = rules;
+  const { fence, image, table_open: table } = rules;
+  rules.image = (tokens, at, ...rest) => {
+    if (tokens[at].attrGet('src').includes('charts/')) tokens[at].attrSet('class', 'chart');
+    return image(tokens, at, ...rest);
+  };
   // Names, types and descriptions do not fit side by side, so the styles stack them.
   rules.table_open = (tokens, at, ...rest) => {
     const [, second, third] = tokens.slice(at, at + 12).filter(({ type }) => type === 'inline');
@@ -33,7 +38,7 @@ function extend({ renderer: { rules } }) {
 export default {
   title: 'chartmesh',
   description: 'A cluster of XState statecharts for Node.js',
-  head: [['link', { rel: 'icon', href: 'data:,' }]],
+  head: [['link', { rel: 'icon', href: '/logo.svg' }]],
   metaChunk: true,
   markdown: {
     // The pages are plain Markdown, in which `<T>` and `{ key }` are text.
@@ -41,13 +46,17 @@ export default {
     linkify: false,
     attrs: { disable: true },
     anchor: { slugify },
-    config: extend,
+    // The comments of the default dark theme have too little contrast.
+    theme: { light: 'github-light', dark: 'github-dark-default' },
+    config: (markdown) => markdown.use(extend).use(sections),
   },
   vite: { build: { chunkSizeWarningLimit: 2_000 } },
   themeConfig: {
+    logo: '/logo.svg',
     sidebar,
     nav: [
-      { text: 'Manual', link: '/' },
+      { text: 'Tutorial', link: '/start/tutorial' },
+      { text: 'Manual', link: '/manual' },
       { text: 'Recipes', link: '/recipes/' },
       { text: 'Reference', link: '/reference/' },
     ],

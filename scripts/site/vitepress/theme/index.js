@@ -1,8 +1,9 @@
 // The default theme, and a component that draws a Mermaid diagram.
 import { useData, withBase } from 'vitepress';
-import DefaultTheme from 'vitepress/theme';
+import DefaultTheme from 'vitepress/theme-without-fonts';
 import { h, onMounted, ref, watch } from 'vue';
 import './style.css';
+import './home.css';
 
 let loading;
 let count = 0;

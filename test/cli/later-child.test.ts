@@ -13,8 +13,10 @@ import { typed } from './shop.ts';
 /** An order that replaces its child at each `ship`. */
 async function shop() {
   const machine = setup({
-    actors: { ship: runEntity('parcels', { cancel: null }) },
+    actors: { ship: runEntity('parcels', { cancel: null }), audit: createMachine({}) },
   }).createMachine({
+    // With a child machine, the command asks even about a step that it does not see.
+    invoke: { src: 'audit' },
     initial: 'idle',
     on: { ship: '.shipping' },
     states: {

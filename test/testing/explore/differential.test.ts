@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { ExploreOptions, Scenario } from '../../../src/testing/index.ts';
 import { describeState, outcomeOn } from './engines.ts';
 import { generated } from './generated.ts';
+import { LIMITED, limited } from './limited.ts';
 
 /** The campaign `explore` sets this variable, and runs all seeds. */
 const isCampaign = process.env.CHARTMESH_EXPLORE === 'all';
@@ -44,5 +45,31 @@ describe('both engines give a generated scenario the same verdict and the same e
     'seed %i, with two faults and a choice',
     { tags: 'full', timeout: 900_000 },
     (seed) => expectAgreement(seed, { faults: 2, choices: 1 }),
+  );
+});
+
+describe('both engines agree on steps that wait for', () => {
+  async function expectSame({ scenario, watched }: ReturnType<typeof limited>, faults: number) {
+    const full = await outcomeOn('full', scenario, watched, { faults });
+    const quick = await outcomeOn('quick', scenario, watched, { faults });
+    const endings = 'endings' in full.verdict ? full.verdict.endings : [];
+    expect(endings).not.toEqual([]);
+    // A permit can arrive one write later in the quick engine, so a crash may lead to more endings.
+    // That is safe, since the full simulation confirms each failure.
+    expect(quick).toEqual({
+      fallback: null,
+      verdict: {
+        ...full.verdict,
+        endings: faults === 0 ? endings : expect.arrayContaining(endings),
+      },
+    });
+  }
+
+  const names = Object.keys(LIMITED) as (keyof typeof LIMITED)[];
+  test.for(names)('%s, without faults', { tags: 'slow' }, (name) =>
+    expectSame(limited(name, ['a1', 'a2', 'a3', 'b1']), 0),
+  );
+  test.for(isCampaign ? names : names.slice(0, 3))('%s, with one fault', { tags: 'full' }, (name) =>
+    expectSame(limited(name, ['a1', 'a2']), 1),
   );
 });

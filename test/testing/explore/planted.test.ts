@@ -93,8 +93,7 @@ describe('both engines give the same verdict', { tags: 'full' }, () => {
     };
     const [quick, full] = [await outcome('quick'), await outcome('full')];
     expect(quick.verdict).toEqual(full.verdict);
-    // The import reaches its rate limit with the first retry.
-    if (name !== 'importing') expect(quick.fallback).toBeNull();
+    expect(quick.fallback).toBeNull();
   }
 
   for (const [name, bug] of BUGS) test(`if the ${name} ${bug}`, () => expectAgreement(name, bug));

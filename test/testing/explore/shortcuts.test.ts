@@ -1,8 +1,8 @@
 /** Scenarios in which a shortcut of the quick engine would give a wrong pass. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type AnyStateMachine, assign, createMachine, fromCallback } from 'xstate';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
-import { limit, now, scheduledAt, step } from '../../../src/machine.ts';
+import { now, scheduledAt, step } from '../../../src/machine.ts';
 import {
   type ExploreOptions,
   explore,
@@ -126,6 +126,50 @@ describe('the search finds a bug that depends on', () => {
     expect([fallback, new Set(revisions)]).toEqual([null, new Set([6])]);
   });
 
+  test.for(['in the inbox', 'deferred'])(
+    'the content of a message that is %s',
+    SLOW,
+    async (where) => {
+      const isBad = ({ event }: { event: { isBad: boolean } }) => event.isBad;
+      const config: object = {
+        initial: 'calling',
+        states: {
+          calling: {
+            invoke: { src: 'call', onDone: 'open' },
+            meta: { defer: ['rate'] },
+          },
+          open: { on: { rate: [{ guard: isBad, target: 'bad' }, 'good'] } },
+          ...ENDS,
+        },
+      };
+      // The first attempt halts the entity or starts a backoff, during which the message arrives.
+      let hasPosted = false;
+      const logic = step(async () => {}, { retries: where === 'deferred' ? 1 : 0 });
+      const parts: Parts = {
+        steps: {
+          call: ({ attempt }: { attempt: number }, { of, will, maybe }: Play<unknown>) => {
+            const entity = () => of({ name: 'k' } as AnyKind).get('a');
+            if (attempt > 1 || hasPosted) return;
+            hasPosted = true;
+            will('Ann rates', () => entity().post({ type: 'rate', isBad: maybe('bad') } as never));
+            throw new Error('503');
+          },
+        },
+        world: () => {
+          hasPosted = false;
+        },
+      };
+      // The engine's audit could notice the mistake, and leave the search to the full simulation.
+      const fallbacks = new Set<unknown>();
+      const onProgress = ({ fallback }: { fallback?: string }) => fallbacks.add(fallback);
+      const machine = createMachine(config, { actors: { call: logic } });
+      await expect(
+        search(machine, parts, { faults: 0, choices: 1, onProgress }),
+      ).rejects.toMatchObject(VIOLATION);
+      expect([...fallbacks]).toEqual([undefined]);
+    },
+  );
+
   test('a variable that a guard reads', SLOW, async () => {
     let world = { isLate: false };
     const parts: Parts = {
@@ -175,13 +219,22 @@ describe('the search says why it falls back', () => {
     expect(fallback).toContain(reason);
   });
 
-  test.for([
-    [2, null],
-    [1, 'call may have to wait for a permit'],
-  ] as const)('with two attempts and %i permits: %s', SLOW, async ([concurrency, fallback]) => {
-    const limited = step(async () => {}, { limit: limit('bank', { concurrency }) });
-    const parts: Parts = { steps, start: (entities) => entities.create('b') };
-    expect(await search(deciding(never, [], limited), parts, NONE)).toMatchObject({ fallback });
+  test('once, as a warning', async () => {
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    await search(machine, { steps }, NONE);
+    await search(machine, { steps }, { ...NONE, prune: false });
+    await search(
+      machine,
+      swallowing((entities) => entities.list()),
+      NONE,
+    );
+    expect(warn.mock.calls).toEqual([
+      [
+        'explore needs the full simulation, which is many times slower, because the scenario uses list()',
+        { code: 'CHARTMESH_SLOW_SEARCH' },
+      ],
+    ]);
   });
 
   test('in its progress, and if it is incomplete', async () => {

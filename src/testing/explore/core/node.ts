@@ -53,7 +53,10 @@ export interface RunNode {
    * know of fire within `awakeMs`. Returns false if nothing is to come.
    */
   waitForWrite(awakeMs: number, isOver: () => boolean): Promise<boolean>;
-  /** Lets time pass until just before a deadline. `hasOpenCalls` is true while an attempt runs. */
+  /**
+   * Lets time pass until just before a deadline. It ends early if a queued step gets its permit,
+   * whose call would otherwise time out unanswered. `hasOpenCalls` is true while an attempt runs.
+   */
   approach(deadlineInMs: number, hasOpenCalls: boolean): Promise<void>;
   /** Inserts delayed messages into the inbox of one entity, which then reads them. */
   deliver(rows: readonly SentRow[]): Promise<void>;

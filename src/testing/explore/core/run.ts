@@ -295,12 +295,7 @@ export class Run {
   async #takeTurn(): Promise<boolean> {
     const { next, late } = this.#agenda;
     const turn = this.choices.choose(() => this.#turns());
-    if (turn?.isRace) {
-      const inMs = this.#deadlineInMs;
-      this.trace.push(entryOf('time', `${formatDuration(inMs)} later, just before a deadline`));
-      await this.#node.approach(inMs, this.calls.timeoutsMs.length > 0);
-      await this.#runUntilIdle();
-    }
+    if (turn?.isRace) await this.#approachDeadline();
     const prompt = turn?.move ?? next[0];
     if (prompt === undefined && (await this.#passTime())) return true;
     // The operator comes first, since a late move before the retry is among the alternatives.
@@ -315,6 +310,17 @@ export class Run {
     if (turn?.fault === DELAYED || turn?.fault === POSTPONED) this.#agenda.late.push(move);
     else await move.run(turn?.fault);
     return true;
+  }
+
+  async #approachDeadline(): Promise<void> {
+    const [inMs, fromMs, line] = [this.#deadlineInMs, this.#node.nowMs, this.trace.length];
+    this.trace.push(entryOf('time', `${formatDuration(inMs)} later, just before a deadline`));
+    await this.#node.approach(inMs, this.calls.timeoutsMs.length > 0);
+    const passedMs = this.#node.nowMs - fromMs;
+    if (passedMs < inMs - MIN_RACE_MS) {
+      this.trace[line] = entryOf('time', `${formatDuration(passedMs)} later`);
+    }
+    await this.#runUntilIdle();
   }
 
   #turns(): readonly Turn[] {

@@ -165,13 +165,13 @@ export interface ExploreResult {
    */
   readonly deadLetters: readonly string[];
   /**
-   * Why the search needed the full simulation, which is many times slower; null if it did not. The
-   * usual causes are:
+   * Why the search needed the full simulation, which is many times slower; null if it did not.
+   * Unless `prune` is false, the search also prints it once, as the warning `CHARTMESH_SLOW_SEARCH`.
+   * The usual causes are:
    *
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
    *   as `tx`. Read entities with `state`.
    * - An action that makes another call after a `post`. Give each `post` its own action.
-   * - A step that may have to wait for its `limit` or `concurrency`.
    * - A fake that is actor logic, or a result that is not plain data.
    *
    * A kind with actions needs no fallback, but each run computes its transitions. An action that is

@@ -156,9 +156,16 @@ export class ExploredNode implements RunNode {
 
   async approach(deadlineInMs: number, hasOpenCalls: boolean): Promise<void> {
     const atMs = this.nowMs + deadlineInMs - EXPLORE.raceMs;
+    if (this.#host.stored.hasQueuedStep) {
+      const before = this.#writes;
+      const hasPermit = () => this.#writes !== before;
+      await this.#pass(Math.min(atMs - this.nowMs, EXPLORE.maxQueueMs), hasPermit);
+      if (hasPermit()) return;
+    }
+    const skipMs = atMs + EXPLORE.raceMs - MIN_SKIP_MS - this.nowMs;
     // A skip makes the node lose its lease, which would abort open calls.
-    if (!hasOpenCalls && deadlineInMs > MIN_SKIP_MS) await this.#skip(deadlineInMs - MIN_SKIP_MS);
-    await this.#pass(atMs - this.nowMs);
+    if (!hasOpenCalls && skipMs > 0) await this.#skip(skipMs);
+    await this.#pass(Math.max(0, atMs - this.nowMs));
   }
 
   async deliver(rows: readonly SentRow[]): Promise<void> {

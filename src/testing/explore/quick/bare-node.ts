@@ -8,6 +8,7 @@
  */
 import type { EntitiesOf } from '../../../durable/entity-types.ts';
 import { type AnyKind, definitionOf } from '../../../durable/kind.ts';
+import { isQueuedDue } from '../../../durable/record/due-times.ts';
 import type { SentRow } from '../../../durable/store/entity-store.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
 import { formatDuration } from '../core/format.ts';
@@ -60,7 +61,7 @@ export class BareNode implements RunNode {
   get fingerprint(): string {
     let text = '';
     for (const cell of this.#dispatcher.cells) text += `${cell.fingerprint(this.nowMs)} `;
-    return text;
+    return text + this.#dispatcher.permits.fingerprint(this.nowMs);
   }
 
   get timeprint(): number | null {
@@ -126,7 +127,10 @@ export class BareNode implements RunNode {
   }
 
   approach(deadlineInMs: number): Promise<void> {
-    return this.#pass(deadlineInMs - EXPLORE.raceMs);
+    const { writes } = this.#dispatcher;
+    const { hasQueuedStep } = this.#host.stored;
+    const hasPermit = () => hasQueuedStep && this.#dispatcher.writes !== writes;
+    return this.#pass(deadlineInMs - EXPLORE.raceMs, hasPermit);
   }
 
   async deliver(rows: readonly SentRow[]): Promise<void> {
@@ -149,8 +153,12 @@ export class BareNode implements RunNode {
     const due = this.#kinds.flatMap(({ name }) =>
       dispatcher.cells.filter((cell) => cell.graph.kind.name === name && cell.isDue(this.nowMs)),
     );
-    dispatcher.hold = this.#host.restarting(due.map(({ id }) => id));
-    for (const cell of due) if (!dispatcher.hold?.(cell.id)) dispatcher.tick(cell);
+    // It finds those that only wait for a permit afterwards.
+    const queued = due.filter(({ state }) => isQueuedDue(state.disk.write?.due));
+    const resumed = due.filter((cell) => !queued.includes(cell));
+    dispatcher.hold = this.#host.restarting(resumed.map(({ id }) => id));
+    for (const cell of [...resumed, ...queued])
+      if (!dispatcher.hold?.(cell.id)) dispatcher.tick(cell);
     await this.#work();
     if (dispatcher.hold) {
       dispatcher.hold = null;
@@ -164,6 +172,12 @@ export class BareNode implements RunNode {
     const endMs = this.nowMs + Math.max(0, ms);
     while (!this.#isStopped && !isOver()) {
       const cell = this.#earliest((each) => each.timerAtMs <= endMs);
+      const grantAtMs = this.#dispatcher.permits.nextGrantAtMs;
+      if (grantAtMs < (cell?.timerAtMs ?? endMs)) {
+        this.nowMs = Math.max(this.nowMs, grantAtMs);
+        await this.#work();
+        continue;
+      }
       if (cell === undefined) {
         this.nowMs = Math.max(this.nowMs, endMs);
         // The next timer is as far away as `nowMs` says, however much work was done before.

@@ -5,7 +5,6 @@ import type { Reply } from './signals.ts';
 
 export interface OpenAttempt {
   readonly controller: AbortController;
-  readonly freePermit: (() => void) | null;
 }
 
 export class Cell {

@@ -7,7 +7,7 @@ import type { Hold } from '../core/restart-order.ts';
 import { Cell, type OpenAttempt } from './cell.ts';
 import type { EntityGraph } from './entity-graph.ts';
 import { drain, type Environment } from './environment.ts';
-import { LimitWatch } from './limit-watch.ts';
+import { type Place, RunPermits } from './run-permits.ts';
 import {
   type AttemptStart,
   type Call,
@@ -22,6 +22,7 @@ export type Graphs = (kind: string, key: string) => EntityGraph | undefined;
 
 type Task = { readonly cell: Cell } & (
   | { readonly type: 'commit' | 'tick' }
+  | { readonly type: 'grant'; readonly place: Place }
   | { readonly type: 'rows'; readonly rows: readonly SentRow[] }
   | { readonly type: 'call'; readonly call: Call; settle(reply: Reply): void }
   | {
@@ -41,6 +42,7 @@ export interface Time {
 export class Dispatcher {
   /** Sorted by id. */
   readonly cells: Cell[] = [];
+  readonly permits = new RunPermits();
   writes = 0;
   /** Selects the entities whose inputs have to wait, during a restart. */
   hold: Hold | null = null;
@@ -48,7 +50,6 @@ export class Dispatcher {
   readonly #environment: Environment;
   readonly #graphs: Graphs;
   readonly #time: Time;
-  readonly #limits = new LimitWatch((reason) => this.#environment.traits.fallBack(reason));
   #tasks: Task[] = [];
   #inputs = 0;
   /** Whether a machine has read the current date. */
@@ -98,6 +99,7 @@ export class Dispatcher {
   /** Works until nothing is left, the process crashes, or `isOver` holds. */
   async work(isOver: () => boolean): Promise<void> {
     while (!this.#time.isDown && !isOver()) {
+      this.#grantPermits();
       // An entity that waits for its write takes nothing else.
       const task = this.#tasks.find(
         ({ type, cell }) => type === 'commit' || !(cell.state.pending || this.hold?.(cell.id)),
@@ -116,11 +118,19 @@ export class Dispatcher {
 
   /** Drops all that was in memory. Messages that are on their way stay in the inbox. */
   async crash(): Promise<void> {
-    this.#limits.crashed();
     for (const cell of this.cells) cell.crash(false);
+    this.permits.crashed();
     for (const task of this.#tasks.splice(0)) {
       if (task.type !== 'rows') continue;
       await this.#follow(task.cell, [{ type: 'rows', rows: task.rows, isDown: true }]);
+    }
+  }
+
+  /** A ledger needs longer than a write or a load, so permits are granted after those. */
+  #grantPermits(): void {
+    if (this.#tasks.some(({ type }) => type === 'commit' || type === 'tick')) return;
+    for (const place of this.permits.grant(this.#time.nowMs)) {
+      this.#tasks.push({ type: 'grant', cell: place.cell, place });
     }
   }
 
@@ -143,7 +153,7 @@ export class Dispatcher {
     this.#tasks = this.#tasks.filter((task) => !batch.includes(task));
     const inputs: Input[] = [];
     for (const task of batch) {
-      const input = inputOf(task);
+      const input = inputOf(task, this.permits);
       if (input) inputs.push(input);
     }
     return inputs;
@@ -161,7 +171,9 @@ export class Dispatcher {
       if (to.pending) this.#tasks.push({ type: 'commit', cell });
       return outputs;
     };
-    const edge = cell.graph.follow(cell.state, inputs, nowMs - cell.sinceMs);
+    const counts = this.permits.takenBeside(cell);
+    const all = counts.length === 0 ? inputs : [{ type: 'taken', counts } as const, ...inputs];
+    const edge = cell.graph.follow(cell.state, all, nowMs - cell.sinceMs);
     return edge instanceof Promise ? edge.then(arrive) : arrive(edge);
   }
 
@@ -185,17 +197,16 @@ export class Dispatcher {
     else if (output.type === 'reply') {
       cell.callers[slot]?.(output.reply);
       cell.callers[slot] = undefined;
-    } else {
-      cell.attempts[slot]?.freePermit?.();
+    } else if (output.type === 'abort') {
       cell.attempts[slot]?.controller.abort(output.reason);
       cell.attempts[slot] = undefined;
-    }
+    } else this.permits.apply(cell, output, this.#time.nowMs);
   }
 
   #startAttempt(cell: Cell, { slot, step, args }: AttemptStart): void {
     const environment = this.#environment;
     const controller = new AbortController();
-    const attempt = { controller, freePermit: this.#limits.start(step, this.#time.nowMs) };
+    const attempt = { controller };
     const queue = (input: Input & { slot: number }) => {
       this.#tasks.push({ type: 'result', cell, attempt, input });
     };
@@ -211,10 +222,12 @@ export class Dispatcher {
   }
 }
 
-/** Null for the result of an attempt that is over. */
-function inputOf(task: Task): Input | null {
+/** Null for the result or the permit of an attempt that is over. */
+function inputOf(task: Task, permits: RunPermits): Input | null {
   const { cell } = task;
   switch (task.type) {
+    case 'grant':
+      return permits.has(task.place) ? { type: 'grant', slot: task.place.slot } : null;
     case 'rows':
       return { type: 'rows', rows: task.rows, isDown: false };
     case 'call': {
@@ -226,7 +239,6 @@ function inputOf(task: Task): Input | null {
       const { attempt, input } = task;
       if (cell.attempts[input.slot] !== attempt) return null;
       if (input.type === 'report') return input;
-      attempt.freePermit?.();
       cell.attempts[input.slot] = undefined;
       return input;
     }

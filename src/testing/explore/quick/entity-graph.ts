@@ -67,7 +67,8 @@ export class EntityGraph {
 
   constructor(kind: EntityKind, key: string, environment: Environment, isLive: boolean) {
     // When an entity is unloaded must not depend on when it was last used.
-    this.kind = { ...kind, idleMs: 0 };
+    // A finite `maxAwake` keeps it loaded while a step is queued, so that it keeps its ticket.
+    this.kind = { ...kind, idleMs: 0, maxAwake: Math.min(kind.maxAwake, Number.MAX_SAFE_INTEGER) };
     this.#key = key;
     this.#environment = environment;
     this.#isDated = environment.traits.dated.has(kind.name);

@@ -14,6 +14,7 @@ export class Environment {
   /** The entity that is processing an input. The attempts of steps find their entity here. */
   current: { attempt(step: FakedStep, args: StepArgs<unknown>): Promise<unknown> } | null = null;
   readonly #numbers = new Map<string, number>();
+  readonly #ids = new Map<object, number>();
 
   constructor(traits: Traits) {
     this.traits = traits;
@@ -24,6 +25,13 @@ export class Environment {
     const number = this.#numbers.get(key) ?? this.#numbers.size;
     this.#numbers.set(key, number);
     return number;
+  }
+
+  /** A number that identifies the object. */
+  idOf(object: object): number {
+    const id = this.#ids.get(object) ?? this.#ids.size;
+    this.#ids.set(object, id);
+    return id;
   }
 
   /** Falls back for a value that cannot be encoded. `what` names it in the reason. */

@@ -17,6 +17,7 @@ import type { FakedStep } from '../core/faked-kinds.ts';
 import { hashOf } from '../core/keys.ts';
 import { CALL_PREFIX, type Disk, read, unknownFieldOf, withRows, withWrite } from './disk.ts';
 import { drain, type Environment } from './environment.ts';
+import { HostedPermits } from './hosted-permits.ts';
 import { loneEntity } from './lone-entity.ts';
 import { PrivateClock } from './private-clock.ts';
 import { type Call, freeSlot, type Input, type Output } from './signals.ts';
@@ -50,6 +51,7 @@ export class HostedEntity {
   readonly #environment: Environment;
   readonly #attempts: (Attempt | undefined)[] = [];
   readonly #calls: ({ readonly id: string; readonly call: Call } | undefined)[] = [];
+  readonly #permits: HostedPermits;
   #entity: Entity | null = null;
   #outputs: Output[] = [];
 
@@ -59,6 +61,7 @@ export class HostedEntity {
     this.#environment = environment;
     this.disk = disk;
     this.clock = new PrivateClock(date);
+    this.#permits = new HostedPermits(environment, (output) => this.#outputs.push(output));
   }
 
   get isLoaded(): boolean {
@@ -70,7 +73,8 @@ export class HostedEntity {
     const attempts = this.#attempts.flatMap((each, slot) =>
       each ? [slot, each.args.key, each.args.progress, each.reported] : [],
     );
-    return [attempts, this.#calls.flatMap((each, slot) => (each ? [slot, each] : []))];
+    const calls = this.#calls.flatMap((each, slot) => (each ? [slot, each] : []));
+    return [attempts, calls, this.#permits.memory];
   }
 
   /** Lets `elapsedMs` pass, and takes the inputs within one tick. */
@@ -79,6 +83,7 @@ export class HostedEntity {
     this.clock.date += elapsedMs;
     this.#outputs = [];
     this.hasReadDate = false;
+    this.#permits.taken = [];
     for (const input of inputs) this.#apply(input);
     await drain();
     return this.#outputs;
@@ -104,6 +109,11 @@ export class HostedEntity {
 
   #apply(input: Input): void {
     switch (input.type) {
+      case 'taken':
+        this.#permits.taken = input.counts;
+        return;
+      case 'grant':
+        return this.#permits.grant(input.slot);
       case 'rows':
         this.disk = withRows(this.disk, input.rows, this.clock.date);
         if (!input.isDown) this.#load().wakeForStoredWork(true);
@@ -189,6 +199,7 @@ export class HostedEntity {
   #load(): Entity {
     this.#entity ??= loneEntity(this.#kind, this.#key, this.#environment, {
       clock: this.clock,
+      permitSource: this.#permits,
       store: {
         read: async (request) => read(this.disk, this.#checked(request)),
         write: (request) =>

@@ -6,7 +6,7 @@ import { IdleCache } from '../../../durable/entity/idle-cache.ts';
 import type { EntityKind } from '../../../durable/entity/kind.ts';
 import { Refusals } from '../../../durable/entity/refusals.ts';
 import { AttemptGate } from '../../../durable/machine/attempt-gate.ts';
-import { NodePermits } from '../../../durable/machine/node-permits.ts';
+import type { PermitSource } from '../../../durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../durable/machine/running-attempts.ts';
 import { EnvelopeCodec } from '../../../durable/record/envelope.ts';
 import type { StoreSession } from '../../../durable/store/entity-store.ts';
@@ -18,6 +18,7 @@ import { START_MS } from './private-clock.ts';
 export interface Surroundings {
   readonly clock: Clock;
   readonly store: Pick<StoreSession, 'read' | 'write'>;
+  readonly permitSource: PermitSource;
   /** Stands in for random bytes: those of generation ids and of compare-and-swap tags. */
   bytes(length: number): Uint8Array;
   dateRead(): void;
@@ -34,10 +35,8 @@ export function loneEntity(
   kind: EntityKind,
   key: string,
   { traits, form, references }: Environment,
-  { clock, store, bytes, dateRead, unloaded }: Surroundings,
+  { clock, store, permitSource, bytes, dateRead, unloaded }: Surroundings,
 ): Entity {
-  const permits = new NodePermits();
-  const unlimited = { limit: undefined, concurrency: Number.POSITIVE_INFINITY };
   const random = { bytes, float: () => 0 };
   const host: EntityHost = {
     node: NO_NODE_ID,
@@ -58,8 +57,7 @@ export function loneEntity(
     form,
     envelopes,
     crashIsolation: new CrashIsolation(),
-    // No step waits for a permit here. `LimitWatch` falls back if one would have to.
-    permitSource: { of: (rules, name) => permits.of({ ...rules, ...unlimited }, name, clock) },
+    permitSource,
     attempts: new RunningAttempts(clock),
     idle: NO_CACHE,
     refusals: new Refusals(),

@@ -1,11 +1,12 @@
 /**
  * What goes into an entity and what comes out, in a form that many runs can share. Values are
- * encoded, so that no run can change them. An open call or attempt is known by its `slot`.
+ * encoded, so that no run can change them. An open call, attempt or permit is known by its `slot`.
  */
 import type { SentRow } from '../../../durable/store/entity-store.ts';
 import type { Delivered } from '../../../errors/actors.ts';
 import type { EntityErrorReason } from '../../../errors/durable.ts';
 import type { FakedStep } from '../core/faked-kinds.ts';
+import type { QuotaRules } from './quota.ts';
 
 export interface Call {
   readonly mode: 'ask' | 'send' | 'create' | 'retry';
@@ -16,7 +17,13 @@ export interface Call {
   readonly timeoutMs: number;
 }
 
+/** For each step with `concurrency`, how many attempts of other entities hold or want a permit. */
+export type Taken = readonly (readonly [semaphore: number, count: number])[];
+
 export type Input =
+  /** Precedes the other inputs of an edge, unless it is empty. */
+  | { readonly type: 'taken'; readonly counts: Taken }
+  | { readonly type: 'grant'; readonly slot: number }
   /** With `isDown`, the rows only reach the inbox, since no process runs. */
   | { readonly type: 'rows'; readonly rows: readonly SentRow[]; readonly isDown: boolean }
   | { readonly type: 'call'; readonly slot: number; readonly call: Call }
@@ -44,8 +51,26 @@ export interface AttemptStart {
   readonly args: Uint8Array;
 }
 
+export interface PermitRequest {
+  /** The name of a limit, or the number of a step with `concurrency`. */
+  readonly semaphore: string | number;
+  readonly rules: QuotaRules;
+  /** Identifies the step within its entity, as `StepAttempt.path` does. */
+  readonly path: string;
+  readonly group: string;
+  readonly priority: number;
+  /** Whether the entity has taken a free permit at once, and so needs no `grant`. */
+  readonly isGranted: boolean;
+}
+
+export type PermitOutput =
+  | { readonly type: 'enter'; readonly slot: number; readonly request: PermitRequest }
+  | { readonly type: 'start'; readonly slot: number }
+  | { readonly type: 'leave'; readonly slot: number; readonly pauseMs: number };
+
 export type Output =
   | AttemptStart
+  | PermitOutput
   | { readonly type: 'reply'; readonly slot: number; readonly reply: Reply }
   | { readonly type: 'abort'; readonly slot: number; readonly reason: unknown };
 

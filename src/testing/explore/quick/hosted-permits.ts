@@ -1,0 +1,108 @@
+/**
+ * The permits of a hosted entity. Whether a permit is free depends on the other entities of a run,
+ * so each request is an output, which `RunPermits` answers with an input.
+ */
+import { StepAttempt } from '../../../durable/executor/logic/step-attempt.ts';
+import { type AttemptRules, isLimited } from '../../../durable/machine/attempts.ts';
+import type { PermitClock } from '../../../durable/machine/local-permits.ts';
+import { NodePermits, type PermitSource } from '../../../durable/machine/node-permits.ts';
+import { Permits, type Ticket } from '../../../durable/machine/permits.ts';
+import { PERMITS } from '../../../limits/steps.ts';
+import type { Environment } from './environment.ts';
+import { freeSlot, type Output, type PermitRequest, type Taken } from './signals.ts';
+
+export class HostedPermits implements PermitSource {
+  /** The input `taken` of the current edge. */
+  taken: Taken = [];
+  readonly #environment: Environment;
+  readonly #emit: (output: Output) => void;
+  readonly #unlimited = new NodePermits();
+  readonly #places: ({ readonly ticket: Ticket; readonly request: PermitRequest } | undefined)[] =
+    [];
+
+  constructor(environment: Environment, emit: (output: Output) => void) {
+    this.#environment = environment;
+    this.#emit = emit;
+  }
+
+  /** Which step has which slot. The record says whether it still waits. */
+  get memory(): unknown {
+    return this.#places.flatMap((each, slot) => (each ? [slot, each.request.path] : []));
+  }
+
+  of(step: AttemptRules, name: string, clock: PermitClock): Permits {
+    return isLimited(step) ? new Forwarding(this, step) : this.#unlimited.of(step, name, clock);
+  }
+
+  grant(slot: number): void {
+    this.#places[slot]?.ticket.holder.granted();
+  }
+
+  /** As on a node, a free permit of `concurrency` is granted at once, and one of a limit later. */
+  enter(ticket: Ticket, step: AttemptRules): boolean {
+    const { limit, concurrency } = step;
+    const { group, priority, holder } = ticket;
+    const semaphore = limit?.name ?? this.#environment.idOf(step);
+    const own = this.#places.filter((each) => each?.request.semaphore === semaphore).length;
+    const [, others = 0] = this.taken.find(([id]) => id === semaphore) ?? [];
+    const request = {
+      semaphore,
+      rules: limit ?? { concurrency, graceMs: PERMITS.graceMs },
+      path: holder instanceof StepAttempt ? holder.path : '',
+      group,
+      priority,
+      isGranted: limit === undefined && own + others < concurrency,
+    };
+    const slot = freeSlot(this.#places);
+    this.#places[slot] = { ticket, request };
+    this.#emit({ type: 'enter', slot, request });
+    return request.isGranted;
+  }
+
+  start(ticket: Ticket): void {
+    this.#emit({ type: 'start', slot: this.#slotOf(ticket) });
+  }
+
+  leave(ticket: Ticket, pauseMs: number): void {
+    const slot = this.#slotOf(ticket);
+    if (slot === -1) return;
+    this.#places[slot] = undefined;
+    this.#emit({ type: 'leave', slot, pauseMs });
+  }
+
+  #slotOf(ticket: Ticket): number {
+    return this.#places.findIndex((each) => each?.ticket === ticket);
+  }
+}
+
+/** The semaphore of one attempt. */
+class Forwarding extends Permits {
+  protected readonly running = [];
+  readonly #to: HostedPermits;
+  readonly #step: AttemptRules;
+  #pauseMs = 0;
+
+  constructor(to: HostedPermits, step: AttemptRules) {
+    super(null);
+    this.#to = to;
+    this.#step = step;
+  }
+
+  enter(ticket: Ticket): boolean {
+    return this.#to.enter(ticket, this.#step);
+  }
+
+  start(ticket: Ticket): boolean {
+    this.#to.start(ticket);
+    return true;
+  }
+
+  /** A ticket pauses its limit only just before it leaves. */
+  pause(pauseMs: number): void {
+    this.#pauseMs = pauseMs;
+  }
+
+  leave(ticket: Ticket): void {
+    this.#to.leave(ticket, this.#pauseMs);
+  }
+}

@@ -18,8 +18,8 @@ export interface PauseOptions extends AskOptions {
 
 export interface Limits {
   /**
-   * The limits that the steps of all served kinds use, by name. A limit that a step chooses from its
-   * input is listed once a step has chosen it, and up to 200 such limits for each kind.
+   * The limits that the steps of all served kinds use, by name. A limit that a step chooses from
+   * its input is listed once a step has chosen it, and up to 200 such limits for each kind.
    *
    * @throws EntityError, with the reason `not_served` while a node of release 0.2.0 answers
    */
@@ -30,8 +30,8 @@ export interface Limits {
    * retry and no timeout of a step, but the machine's own delays still fire. The pause is stored,
    * so it outlasts restarts.
    *
-   * @throws InvalidEntityOptionError if no served kind uses the limit, or no step has chosen it yet;
-   * EntityError
+   * @throws InvalidEntityOptionError if no served kind uses the limit, or no step has chosen it
+   * yet; EntityError
    */
   pause(name: string, options?: PauseOptions): Promise<void>;
   /**

@@ -82,11 +82,12 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * and its delays are late.
  *
  * In plain XState, a limit uses the actor's clock, and steps share it only if they use the same
- * object. A step that chooses its limit with a function keeps the first object of each name, for the
- * 10,000 names that it has used last.
+ * object. A step that chooses its limit with a function keeps the first object of each name, for
+ * the 10,000 names that it has used last.
  *
- * All permits that are held under `perGroup` are in the limit's row, with the names of their groups.
- * So the cost of a permit grows with the number of groups that run at once. A `concurrency` bounds it.
+ * All permits that are held under `perGroup` are in the limit's row, with the names of their
+ * groups. So the cost of a permit grows with the number of groups that run at once. A `concurrency`
+ * bounds it.
  *
  * @example
  * ```ts

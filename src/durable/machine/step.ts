@@ -109,8 +109,8 @@ export interface StepOptions<TInput = unknown> {
    * - If it throws or returns no limit, the step fails with an `InvalidArgumentError`, without a
    *   further attempt. The node logs that, and `check` finds the stored steps that would fail.
    * - A limit is listed, and can be paused, once a step has chosen it. It stays listed for at least
-   *   30 days after the last choice, and while it is paused. Up to 200 limits are listed for a kind.
-   *   Further ones apply too, and the node warns.
+   *   30 days after the last choice, and while it is paused. Up to 200 limits are listed for a
+   *   kind. Further ones apply too, and the node warns.
    */
   readonly limit?: AnyLimit | ((args: { readonly input: TInput }) => AnyLimit) | undefined;
   /**

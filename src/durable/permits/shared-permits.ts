@@ -354,8 +354,8 @@ export class SharedPermits extends Permits {
    * `perGroup` or `groupRate` do not count towards that maximum, so that they cannot crowd out the
    * groups that can get a permit.
    *
-   * The node asks for no more than `perGroup` leaves beside its own permits, and so omits the groups
-   * that these saturate. It writes the ledger anyway when it releases one of them.
+   * The node asks for no more than `perGroup` leaves beside its own permits, and so omits the
+   * groups that these saturate. It writes the ledger anyway when it releases one of them.
    */
   #wantedLanes(ledger: Ledger, own: Report, most: number, now: number): readonly Lane[] {
     const { members } = ledger;

@@ -16,8 +16,8 @@ export class PermitWaits {
   }
 
   /**
-   * The time for which a pause or a full rate holds back all steps that wait for a limit. It is 0 if
-   * some step waits for another reason, and null if no ledger has a waiting step.
+   * The time for which a pause or a full rate holds back all steps that wait for a limit. It is 0
+   * if some step waits for another reason, and null if no ledger has a waiting step.
    */
   idleMs(now: number): number | null {
     const waitsMs = [...this.#bodies.values()].flatMap((body) => {

@@ -31,7 +31,9 @@ interface Attempt {
 }
 
 export class TestNode {
-  /** For each entity, in how many rounds it has written. That is about the number of its deadlines. */
+  /**
+   * For each entity, in how many rounds it has written. That is about the number of its deadlines.
+   */
   readonly deadlines = new Map<string, number>();
   /** The entities that have written since time last passed. */
   readonly #writers = new Set<string>();

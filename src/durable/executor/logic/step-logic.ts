@@ -96,8 +96,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     try {
       return !newAttempt(state, queuedAt, scope).request();
     } catch {
-      // A function of the application, such as `limit` or `group`, has thrown. Return false, so that
-      // the step resumes. `queue()` then calls it again, and fails the step if it throws.
+      // A function of the application, such as `limit` or `group`, has thrown. Return false, so
+      // that the step resumes. `queue()` then calls it again, and fails the step if it throws.
       return false;
     }
   };

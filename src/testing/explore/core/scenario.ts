@@ -166,8 +166,8 @@ export interface ExploreResult {
   readonly deadLetters: readonly string[];
   /**
    * Why the search needed the full simulation, which is many times slower; null if it did not.
-   * Unless `prune` is false, the search also prints it once, as the warning `CHARTMESH_SLOW_SEARCH`.
-   * The usual causes are:
+   * Unless `prune` is false, the search also prints it once, as the warning
+   * `CHARTMESH_SLOW_SEARCH`. The usual causes are:
    *
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
    *   as `tx`. Read entities with `state`.

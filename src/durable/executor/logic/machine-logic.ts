@@ -31,6 +31,7 @@ import { throwIfFailed } from './effects.ts';
 import { HoldingScope } from './holding-scope.ts';
 import { type Computing, hostedOf, nameActor } from './hosts.ts';
 import { fieldCheckOf, unnamedLogic } from './machine-checks.ts';
+import { stopInGroups, warnOfManyChildren } from './many-children.ts';
 import { invokerOf } from './new-invocations.ts';
 import { withoutKeptReplyTo } from './whole-events.ts';
 
@@ -133,7 +134,10 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     // - The logic is not a machine, so an identical snapshot does not prove that nothing changed.
     // - The transition was logged for the entity's history or a change feed (`isStep`).
     if (snapshot !== before || machine === null || isStep) host.markDirty();
-    if (machine && snapshot.children !== before?.children) checkAdopted(snapshot);
+    if (machine && snapshot.children !== before?.children) {
+      checkAdopted(snapshot);
+      warnOfManyChildren(name, snapshot, kind.actions, host);
+    }
     return snapshot;
   };
 
@@ -163,6 +167,8 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
       throwIfFailed(event);
       const invoke = invokerOf(event);
       if (invoke) return compute(scope, snapshot, event, (inside) => invoke(snapshot, inside));
+      if (machine && !isWrapped && event.type === STOP_EVENT)
+        return compute(scope, snapshot, event, (inside) => stopInGroups(machine, snapshot, inside));
       return compute(scope, snapshot, event, (inside) => logic.transition(snapshot, event, inside));
     },
   };

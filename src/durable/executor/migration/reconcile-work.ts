@@ -469,8 +469,9 @@ function pairDuplicates(
   const open = all.filter((child) => !child.inline && !pairs.slotOf.has(child));
   for (const first of open) {
     const { src, id, byId } = first;
-    const duplicates = open.filter((each) => each.src === src && each.byId?.node === byId?.node);
-    if (byId?.node === undefined || duplicates[0] !== first) continue;
+    if (byId?.node === undefined) continue;
+    const duplicates = open.filter((each) => each.src === src && each.byId?.node === byId.node);
+    if (duplicates[0] !== first) continue;
     const slots = [...pairs.free].filter((p) => p.node === byId.node && p.definition.src === src);
     if (slots.length === 0 || slots.length + duplicates.length === 2) continue;
     const unnamed = slots.filter(({ node, index }) => !namesInvoke(node, index));

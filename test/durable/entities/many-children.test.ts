@@ -1,0 +1,70 @@
+/** Parents with many children: unloading them, and the warning. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { enqueueActions, StateMachine, setup } from 'xstate';
+import { defineKind, entities } from '../../../src/durable/index.ts';
+import { runEntity, step } from '../../../src/machine.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+
+async function startParents() {
+  const signals: AbortSignal[] = [];
+  const warnings: string[] = [];
+  const machine = setup({
+    types: { input: {} as { child: 'wait' | 'ship'; count: number } },
+    actors: {
+      wait: step(({ signal }) => new Promise(() => signals.push(signal))),
+      ship: runEntity('parcels', { cancel: null }),
+    },
+  }).createMachine({
+    context: ({ input }) => input,
+    entry: enqueueActions(({ context: { child, count }, enqueue }) => {
+      for (let at = 0; at < count; at += 1) enqueue.spawnChild(child, { id: `c${at}`, input: {} });
+    }),
+  });
+  const sim = createSimulation({ nodes: 1 });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  await sim.advance(1_000);
+  const { cluster } = sim.node('n1');
+  cluster.events$.subscribe((event) => {
+    if (event.type === 'entity.troubled') warnings.push(String(event.error));
+  });
+  const parents = entities(cluster, defineKind({ name: 'parents', machine, idleMs: 100 }));
+  await sim.settle(parents.started);
+  const transition = vi.spyOn(StateMachine.prototype, 'transition');
+  onTestFinished(() => transition.mockRestore());
+  /** The children in each stop of a machine. XState copies them all for each one that it stops. */
+  const stopped = () =>
+    transition.mock.calls
+      .filter(([, { type }]) => type === 'xstate.stop')
+      .map(([{ children }]) => Object.keys(children).length);
+  const create = (key: string, child: 'wait' | 'ship', count: number) =>
+    sim.settle(parents.create(key, { child, count }));
+  return { sim, parents, create, signals, warnings, stopped };
+}
+
+test('unloading a parent stops its children in small groups, and keeps them all', async () => {
+  const { sim, parents, create, stopped } = await startParents();
+  await create('a', 'ship', 100);
+  await sim.advance(5_000);
+  expect(Math.max(...stopped())).toBe(16);
+  expect((await sim.settle(parents.get('a').snapshot()))?.questions).toHaveLength(100);
+});
+
+test('forgetting a parent aborts each of its steps', async () => {
+  const { sim, parents, create, signals } = await startParents();
+  await create('a', 'wait', 40);
+  await sim.advance(100);
+  await sim.settle(parents.forget('a'));
+  await sim.advance(100);
+  expect(signals.map(({ reason }) => reason?.reason)).toEqual(Array(40).fill('cancelled'));
+});
+
+test('a node warns once of more than 1,000 children', { tags: 'slow' }, async () => {
+  const { create, warnings } = await startParents();
+  await create('a', 'ship', 1_000);
+  expect(warnings).toEqual([]);
+  for (const key of ['b', 'c']) await create(key, 'ship', 1_001);
+  expect(warnings).toEqual([
+    expect.stringMatching(/'parents' has more than 1000 children.*docs\/recipes\/fan-out\.md/),
+  ]);
+});

@@ -5,6 +5,7 @@ import type { Clock } from '../../../ports.ts';
 import { Alarm } from '../../support/timers.ts';
 import { textArray } from './binary-array.ts';
 import type { Dialer, PlainQuery, PlainResults, PostgresClient } from './client.ts';
+import { MAY_USE_LZ4 } from './compression.ts';
 import {
   dialFailureOf,
   failure,
@@ -41,6 +42,7 @@ interface Connection {
   prepared: PreparedStatements | null;
   /** True if the connection's default isolation level is not `read committed`. */
   isStrict: boolean;
+  usesLz4: boolean;
   /**
    * True if the connection leads directly to the server, false behind a pooler such as PgBouncer.
    */
@@ -71,6 +73,8 @@ const CONNECT_TIMEOUT_SETTINGS =
 
 const SESSION_INFO = `
 select gen_random_uuid(), pg_backend_pid(), current_setting('default_transaction_isolation')`;
+
+const NOT_PERMITTED = '42501';
 
 /**
  * Finds the statements that the server is still running although this node has closed their
@@ -270,7 +274,7 @@ export class Connections {
     limitMs: number,
     isFrequent = false,
   ): Promise<readonly Row[]> {
-    const { client, comment, prepared, isStrict } = connection;
+    const { client, comment, prepared, isStrict, usesLz4 } = connection;
     const statement = {
       comment,
       text,
@@ -282,6 +286,7 @@ export class Connections {
       ),
       searchPath: this.#searchPath,
       isStrict,
+      usesLz4,
     };
     return new Promise((resolve, reject) => {
       client.query(
@@ -409,6 +414,7 @@ export class Connections {
       comment: '',
       prepared: null,
       isStrict: false,
+      usesLz4: false,
       isDirect: false,
       isListening: null,
       expiresAt: clock.now() + dialer.lifetimeMs,
@@ -430,7 +436,13 @@ export class Connections {
     await dialer.connect(connection.client);
     const query = (text: string, ...values: readonly Parameter[]) =>
       this.#query(connection, text, values, dialer.connectTimeoutMs);
-    const [[name, pid, isolation] = []] = await query(SESSION_INFO);
+    const info = query(`${SESSION_INFO}, ${MAY_USE_LZ4}`).catch((error: unknown) => {
+      // A hardened server may deny reading `pg_settings`.
+      if (fieldsOf(error).code === NOT_PERMITTED) return query(SESSION_INFO);
+      throw error;
+    });
+    const [[name, pid, isolation, mayUseLz4] = []] = await info;
+    connection.usesLz4 = mayUseLz4 === 't';
     connection.isStrict = isolation !== 'read committed';
     connection.comment = `/* chartmesh ${name} */`;
     connection.isDirect = Number(pid) === connection.client.processID;

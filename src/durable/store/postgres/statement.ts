@@ -1,3 +1,4 @@
+import { USE_LZ4 } from './compression.ts';
 import type { Prepared, PreparedStatements } from './prepared.ts';
 
 /** A parameter value: a string in the text format, or a buffer in the type's binary format. */
@@ -38,6 +39,7 @@ export interface Statement {
   readonly searchPath: string | null;
   /** True if the connection's default isolation level is not `read committed`. */
   readonly isStrict: boolean;
+  readonly usesLz4: boolean;
 }
 
 export interface Result {
@@ -84,6 +86,10 @@ select current_setting('transaction_read_only'), set_config('statement_timeout',
  */
 const PREPARED_SETTINGS = `${SETTINGS}, set_config('plan_cache_mode', 'force_generic_plan', true)`;
 
+/** The texts are constants, so that the cache of prepared statements need not hash them again. */
+const USUAL = { plain: SETTINGS, prepared: PREPARED_SETTINGS };
+const LZ4 = { plain: `${SETTINGS}, ${USE_LZ4}`, prepared: `${PREPARED_SETTINGS}, ${USE_LZ4}` };
+
 /**
  * Forces `read committed` for one transaction, so that the statement takes its own snapshot. At a
  * stricter level, it would reuse the snapshot of the `SETTINGS` query before it. If an
@@ -114,7 +120,7 @@ export class LimitedStatement {
   submit(connection: WireConnection): void {
     const { comment, text, values, prepared, serverTimeoutMs, searchPath, isStrict } =
       this.#statement;
-    const settings = prepared ? PREPARED_SETTINGS : SETTINGS;
+    const settings = (this.#statement.usesLz4 ? LZ4 : USUAL)[prepared ? 'prepared' : 'plain'];
     connection.stream.cork?.();
     if (isStrict) this.#send(connection, '', READ_COMMITTED, []);
     this.#send(connection, '', settings, [`${Math.ceil(serverTimeoutMs)}`, searchPath]);

@@ -44,7 +44,13 @@ import { scheduleWarning } from './migration/schedules.ts';
 import { NestedRequests } from './nested-requests.ts';
 import { OpenCalls } from './open-calls.ts';
 import { type MessagesHost, OutgoingMessages } from './outgoing-messages.ts';
-import { dueOfWork, maySleepQueued, type QueuedSteps, takeTickets } from './queued-work.ts';
+import {
+  dueOfWork,
+  hasHeldStep,
+  maySleepQueued,
+  type QueuedSteps,
+  takeTickets,
+} from './queued-work.ts';
 import type { RecordForm, ReferenceResolver } from './record-form.ts';
 import { RecoveredWork } from './recovered-work.ts';
 import type { Refusal } from './refusal.ts';
@@ -296,7 +302,8 @@ export class Execution implements ActorsOwner {
   takeQueuedSteps(): QueuedSteps | null {
     const { tree, delays } = this.#actors;
     if (!tree.hasRunningCode) return null;
-    return { tickets: takeTickets(tree), nextDelay: delays.all[0]?.due ?? null };
+    const nextDelay = delays.all[0]?.due ?? null;
+    return { tickets: takeTickets(tree), isHeld: hasHeldStep(tree), nextDelay };
   }
 
   get hasRunningPromise(): boolean {
@@ -460,7 +467,7 @@ export class Execution implements ActorsOwner {
     return this.invalidation;
   }
 
-  /** Gives an invocation its result, within the invocation's trace, on behalf of `by`. */
+  /** Gives an invocation its result, on behalf of `by`. */
   #end(invocation: AnyActorRef, by: string | null, send: () => void): void {
     const run = () => this.tracing.within(invocation.getSnapshot().trace, send);
     if (this.transitions) this.transitions.attribute(by, run);

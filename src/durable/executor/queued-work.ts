@@ -23,6 +23,8 @@ export interface QueuedSteps {
    * Such a step has no ticket, and is not listed.
    */
   readonly tickets: readonly { readonly path: string; readonly ticket: Ticket }[];
+  /** True if some step is held back in that way. */
+  readonly isHeld?: boolean;
   /** The deadline of the next delay, in milliseconds since 1970; null without delays. */
   readonly nextDelay: number | null;
 }
@@ -72,6 +74,11 @@ export function takeTickets(tree: ActorTree): QueuedSteps['tickets'] {
   // Return a copy, which V8 allocates at its exact length. The original has spare capacity, which
   // would add up over many waiting entities.
   return tickets.slice();
+}
+
+/** Whether some step waits at the gate of its shard. */
+export function hasHeldStep(tree: ActorTree): boolean {
+  return tree.running(isInvokedCode).some((actor) => latestAttempts.get(actor)?.waitsAtGate);
 }
 
 function queuedSince(actor: AnyActorRef): number | undefined {

@@ -4,20 +4,31 @@
  *
  * - `open`: every attempt starts.
  * - `draining`: the shard moves as soon as its running attempts have ended. Some new attempts may
- *   still start (see `admits`), but they delay the move by at most twice the longest `timeoutMs`.
- *   The others start on the node that takes over the shard.
+ *   still start (see `admits`). The others are held, to start on the node that takes over the
+ *   shard. If that would take long, the draining starts over, unless the shard has to move.
  * - `closed`: the shard is moving, or the node is stopping. No attempt starts.
  */
-import type { Clock } from '../../ports.ts';
+import { STEPS } from '../../limits/steps.ts';
+import type { Clock, Timer } from '../../ports.ts';
+
+type GateClock = Pick<Clock, 'now' | 'setTimeout' | 'clearTimeout'>;
+
+/** Attempts are held for this long behind a running attempt that may take much longer. */
+const HOLD_MS = 5_000;
+/**
+ * Attempts are held for up to this long if the timeouts of the running ones then force the move. So
+ * a shard whose steps have the default timeout always moves, however busy it is.
+ */
+const CERTAIN_HOLD_MS = STEPS.timeoutMs;
 
 interface Admitted {
   /** When the attempt times out, on the monotonic clock (`clock.now`). */
   readonly timesOutAt: number;
-  readonly predatesDrain: boolean;
+  predatesDrain: boolean;
 }
 
 export class AttemptGate {
-  readonly #clock: Pick<Clock, 'now'>;
+  readonly #clock: GateClock;
   readonly #admitted = new Set<Admitted>();
   /**
    * The callbacks of the steps that may not start because the shard is about to move, in arrival
@@ -25,13 +36,19 @@ export class AttemptGate {
    */
   readonly #waiting = new Set<() => void>();
   #state: 'open' | 'draining' | 'closed' = 'open';
+  #mustMove = false;
+  #holdTimer: Timer = null;
 
-  constructor(clock: Pick<Clock, 'now'>) {
+  constructor(clock: GateClock) {
     this.#clock = clock;
   }
 
   get isOpen(): boolean {
     return this.#state === 'open';
+  }
+
+  get isDraining(): boolean {
+    return this.#state === 'draining';
   }
 
   get isClosed(): boolean {
@@ -70,11 +87,12 @@ export class AttemptGate {
   }
 
   /**
-   * Registers `resume` to be called if the shard's move is cancelled, so that attempts may start
-   * again.
+   * Registers `resume` to be called once attempts may start again, because the shard's move is
+   * cancelled or the draining starts over.
    */
   wait(resume: () => void): void {
     this.#waiting.add(resume);
+    this.#boundHold();
   }
 
   isWaiting(resume: () => void): boolean {
@@ -85,16 +103,51 @@ export class AttemptGate {
     this.#waiting.delete(resume);
   }
 
-  drain(): void {
+  /**
+   * With `mustMove`, attempts are held for as long as it takes, so that the shard moves within twice
+   * the longest `timeoutMs`. Without it, a shard that is never idle may stay on this node.
+   */
+  drain(mustMove = false): void {
     if (this.#state === 'open') this.#state = 'draining';
+    this.#mustMove = mustMove;
+    if (mustMove) this.stopTimer();
+    else this.#boundHold();
   }
 
   close(): void {
     this.#state = 'closed';
+    this.stopTimer();
   }
 
   open(): void {
     this.#state = 'open';
+    this.stopTimer();
+    this.#resumeAll();
+  }
+
+  stopTimer(): void {
+    if (this.#holdTimer !== null) this.#clock.clearTimeout(this.#holdTimer);
+    this.#holdTimer = null;
+  }
+
+  #boundHold(): void {
+    if (!this.isDraining || this.#mustMove || this.#waiting.size === 0) return;
+    this.#holdTimer ??= this.#clock.setTimeout(() => this.#reviewHold(), HOLD_MS);
+  }
+
+  #reviewHold(): void {
+    this.#holdTimer = null;
+    if (!this.isBusy || this.#waiting.size === 0) return;
+    const running = [...this.#admitted];
+    const latestEnd = this.#clock.now() + CERTAIN_HOLD_MS - HOLD_MS;
+    if (running.some(({ timesOutAt }) => timesOutAt > latestEnd)) {
+      for (const attempt of running) attempt.predatesDrain = true;
+    }
+    if (running.some(({ predatesDrain }) => predatesDrain)) this.#resumeAll();
+    else this.#boundHold();
+  }
+
+  #resumeAll(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const resume of waiting) resume();

@@ -214,11 +214,13 @@ export class Balancer {
     // also accepts this process's own leases (one per store object), which are all about to end.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
+    // A node is no candidate once another has a higher `version` of the kind.
+    const mustMove = this.#isLeaving || !candidates.includes(leaseId);
     for (const [index, shard] of all.entries()) {
       if (shard.state !== 'owned' && shard.state !== 'preparing') continue;
       const to = targets[index] ?? null;
-      if (to !== null && to !== leaseId && isAvailable(to)) handOver.send(shard, to);
-      else if (this.#isLeaving) handOver.send(shard, null);
+      if (to !== null && to !== leaseId && isAvailable(to)) handOver.send(shard, to, mustMove);
+      else if (this.#isLeaving) handOver.send(shard, null, mustMove);
       else if (shard.state === 'preparing') handOver.keep(shard);
     }
   }

@@ -62,10 +62,11 @@ export class HandOver {
 
   /**
    * Starts handing a shard over to the lease `to`, or giving it up without a successor if `to` is
-   * null. If the shard's hand-over has already started, only the successor is changed.
+   * null. If the shard's hand-over has already started, only the successor is changed. `mustMove`
+   * says that this node should no longer run the kind at all.
    */
-  send(shard: Shard, to: LeaseId | null): void {
-    this.#needs.host.drain?.(shard.kind, shard.shard);
+  send(shard: Shard, to: LeaseId | null, mustMove: boolean): void {
+    this.#needs.host.drain?.(shard.kind, shard.shard, mustMove);
     const known = this.#departures.get(shard);
     if (known?.epoch === shard.epoch) {
       known.to = to;

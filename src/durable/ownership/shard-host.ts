@@ -11,8 +11,11 @@ export interface ShardHost {
    * answers their waiting requests with "moved".
    */
   lost(kind: string, shard: number): void;
-  /** The shard is about to move, so the host holds back new work in it. `kept` undoes this. */
-  drain?(kind: string, shard: number): void;
+  /**
+   * The shard is about to move, so the host holds back new work in it. `kept` undoes this.
+   * `mustMove` is false for mere balancing, for which work is not held back long.
+   */
+  drain?(kind: string, shard: number, mustMove: boolean): void;
   /**
    * True if an entity of the shard is running an attempt of a `step()`. Moving the shard would make
    * that attempt run again, so rebalancing waits for it. The wait needs no timeout, since each

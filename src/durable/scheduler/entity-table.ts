@@ -96,7 +96,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#host = host;
     this.#ownership = ownership;
     this.watchers = new Watchers(clock);
-    this.#gates = new ShardGates(clock);
+    this.#gates = new ShardGates(clock, (kind, shard) => this.#resume(kind, shard));
     this.#sleepers = new Sleepers({
       clock,
       permitSource: host.permitSource,
@@ -423,6 +423,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     }
     if (queued) this.#sleepers.add(kind.name, shard, key, queued);
     else this.#sleepers.remove(kind.name, shard, key);
+    if (queued?.isHeld) this.#gates.holdSleepers(kind.name, shard);
     const { alarms, waking } = this.#wakers.get(kind.name) ?? {};
     if (due !== null) alarms?.set(kind.name, shard, key, due);
     this.#slots.get(kind)?.leave(entity);
@@ -454,9 +455,12 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#host.moved(kind, shard);
   }
 
-  drain(kind: string, shard: number): void {
-    this.#gates.of(kind, shard).drain();
-    this.#sleepers.dequeue(kind, shard);
+  drain(kind: string, shard: number, mustMove: boolean): void {
+    const gate = this.#gates.of(kind, shard);
+    // Each rebalance repeats this call. Steps that the gate has let back in keep their places.
+    const isRepeated = gate.isDraining && !mustMove;
+    gate.drain(mustMove);
+    if (!isRepeated && this.#sleepers.dequeue(kind, shard)) this.#gates.holdSleepers(kind, shard);
   }
 
   isPinned(kind: string, shard: number): boolean {

@@ -9,9 +9,14 @@ export class ShardGates {
   readonly #clock: Clock;
   readonly #gates = new Map<string, Map<number, AttemptGate>>();
   readonly #stopping = new Set<string>();
+  readonly #requeue: (kind: string, shard: number) => void;
+  /** The gates at which unloaded entities wait. */
+  readonly #holdingSleepers = new WeakSet<AttemptGate>();
 
-  constructor(clock: Clock) {
+  /** `requeue` puts a shard's unloaded entities back into the queues for permits. */
+  constructor(clock: Clock, requeue: (kind: string, shard: number) => void) {
     this.#clock = clock;
+    this.#requeue = requeue;
   }
 
   of(kind: string, shard: number): AttemptGate {
@@ -24,8 +29,24 @@ export class ShardGates {
     return gate;
   }
 
+  /**
+   * Notes that unloaded entities of the shard have steps without a place in the queues for permits.
+   * If the shard is draining, they wait at its gate together, as the steps of loaded entities do.
+   */
+  holdSleepers(kind: string, shard: number): void {
+    const gate = this.#gates.get(kind)?.get(shard);
+    if (!gate?.isDraining || this.#holdingSleepers.has(gate)) return;
+    this.#holdingSleepers.add(gate);
+    gate.wait(() => {
+      this.#holdingSleepers.delete(gate);
+      // The caller of `reopen` queues them itself.
+      if (gate.isDraining) this.#requeue(kind, shard);
+    });
+  }
+
   /** Drops the `AttemptGate` of a shard that has moved to another node. */
   remove(kind: string, shard: number): void {
+    this.#gates.get(kind)?.get(shard)?.stopTimer();
     this.#gates.get(kind)?.delete(shard);
   }
 

@@ -128,10 +128,12 @@ export class Sleepers {
   /**
    * Takes the shard's unloaded entities out of the queues for permits. Called when their steps may
    * no longer start here, because the shard is being handed over or the kind is stopping. The
-   * entities' delays still fire.
+   * entities' delays still fire. Returns false if the shard has no such entity.
    */
-  dequeue(kind: string, shard: number): void {
-    for (const sleeper of this.#sleepers.of(kind, shard)) sleeper.releaseTickets();
+  dequeue(kind: string, shard: number): boolean {
+    const sleepers = this.#sleepers.of(kind, shard);
+    for (const sleeper of sleepers) sleeper.releaseTickets();
+    return sleepers.length > 0;
   }
 
   removeShard(kind: string, shard: number): void {

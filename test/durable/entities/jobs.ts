@@ -17,6 +17,8 @@ interface JobsOptions extends StepOptions<string> {
   /** The nodes that start at first. Default: all. */
   readonly running?: readonly string[];
   readonly handOverMs?: number;
+  /** The node that has version 2 of the kind. */
+  readonly newer?: string;
   readonly config?: SimulationOptions['config'];
   /** Without `onError`, the last error halts the entity. */
   readonly halts?: boolean;
@@ -52,7 +54,15 @@ function jobMachine(work: ReturnType<typeof step<unknown, string>>, halts: boole
 }
 
 export async function startJobs(run: (attempt: Attempt) => unknown, options: JobsOptions = {}) {
-  const { nodes = 1, running, handOverMs, config = {}, halts = false, ...stepOptions } = options;
+  const {
+    nodes = 1,
+    running,
+    handOverMs,
+    newer,
+    config = {},
+    halts = false,
+    ...stepOptions
+  } = options;
   const attempts: Attempt[] = [];
   /** As `type entity: error`. */
   const reports: string[] = [];
@@ -74,7 +84,8 @@ export async function startJobs(run: (attempt: Attempt) => unknown, options: Job
       attempts.push(attempt);
       return run(attempt);
     }, stepOptions);
-    return defineKind({ name: 'jobs', machine: jobMachine(work, halts), handOverMs });
+    const upgrade = node === newer && { version: 2, migrate: { 1: {} } };
+    return defineKind({ name: 'jobs', machine: jobMachine(work, halts), handOverMs, ...upgrade });
   };
   const served = new Map<string, ReturnType<typeof serve>>();
   const serve = (node: string) => entities(sim.node(node).cluster, kindOn(node));

@@ -3,7 +3,8 @@ import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
 
 function gateAt() {
   const time = { now: 0 };
-  return { time, gate: new AttemptGate({ now: () => time.now }) };
+  const clock = { now: () => time.now, setTimeout: () => null, clearTimeout: () => {} };
+  return { time, gate: new AttemptGate(clock) };
 }
 
 test('a draining gate admits any attempt while one from before the drain runs', () => {

@@ -7,7 +7,7 @@ function createGates(): ShardGates {
   const sim = createSimulation({ nodes: 1 });
   onTestFinished(() => sim.dispose());
   sim.start();
-  return new ShardGates(sim.node('n1').clock);
+  return new ShardGates(sim.node('n1').clock, () => {});
 }
 
 test('a shard that is first used during the stop of its kind admits no attempt', () => {

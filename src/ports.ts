@@ -217,8 +217,8 @@ export interface Probe {
   resume(trace: string): Work;
   /** Starts the span of a step's attempt. Without a `trace`, it is the root of a new one. */
   attempt(kind: string, step: string, attempt: number, trace: string | undefined): Work;
-  /** Starts a new trace for a delay that has fired, with a link to the one that scheduled it. */
-  fired(kind: string, link: string | undefined): Work;
+  /** Starts a new trace for a delay or a late reply, with a link to the one that caused it. */
+  fired(kind: string, link: string | undefined, cause: 'delay' | 'reply'): Work;
   heartbeat(roundTripMs: number): void;
   /** Records by how much a delay of an entity has fired late. */
   delay(lateMs: number, kind: string): void;

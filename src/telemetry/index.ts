@@ -63,8 +63,10 @@ const NAME = 'chartmesh';
  * An entity stores the trace with its invocations and deferred events, so the trace continues after
  * a backoff, a queue or a crash. The events of a callback or an observable do not continue the
  * trace in which it started. Each attempt of a step has a span `step NAME`. A delay that fires
- * starts a new trace with the span `delay KIND`, which links to the trace that scheduled it. A node
- * without telemetry stores no trace, and ignores stored ones. Spans have these attributes:
+ * starts a new trace with the span `delay KIND`, which links to the trace that scheduled it. So
+ * does the reply of a `runEntity` or `askEntity`, with the span `reply KIND`, once that request and
+ * those whose replies have led directly to it have taken over a minute. A node without
+ * telemetry stores no trace, and ignores stored ones. Spans have these attributes:
  *
  * - `chartmesh.to`: `actor`, `entity` or `shard`.
  * - `chartmesh.entity.kind`: the kind of the entity.

@@ -76,11 +76,11 @@ export class NodeProbe implements Probe {
     return workOf(this.#tracer.startSpan(`step ${step}`, { attributes }, contextOf(trace)));
   }
 
-  fired(kind: string, link: string | undefined): Work {
+  fired(kind: string, link: string | undefined, cause: 'delay' | 'reply'): Work {
     const linked = link === undefined ? undefined : read(link);
     const links = linked ? [{ context: linked }] : [];
     const options = { attributes: { 'chartmesh.entity.kind': kind }, links };
-    return workOf(this.#tracer.startSpan(`delay ${kind}`, options, ROOT_CONTEXT));
+    return workOf(this.#tracer.startSpan(`${cause} ${kind}`, options, ROOT_CONTEXT));
   }
 
   trace(): string | undefined {

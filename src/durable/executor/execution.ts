@@ -469,7 +469,8 @@ export class Execution implements ActorsOwner {
 
   /** Gives an invocation its result, on behalf of `by`. */
   #end(invocation: AnyActorRef, by: string | null, send: () => void): void {
-    const run = () => this.tracing.within(invocation.getSnapshot().trace, send);
+    const now = this.#host.clock.wallNow();
+    const run = () => this.tracing.answered(invocation.getSnapshot(), now, send);
     if (this.transitions) this.transitions.attribute(by, run);
     else run();
   }

@@ -4,10 +4,16 @@
  * that work continues. Without telemetry, each method only checks `probe`.
  */
 import type { Counters, Work } from '../../ports.ts';
+import type { StoredActor } from '../record/entity-record.ts';
+
+/** A reply continues a trace only for this long, or a looping parent would keep one forever. */
+const MAX_TRACE_MS = 60_000;
 
 export class Tracing {
   /** The span in which the machine is computing. Its effects and messages inherit it. */
   work: Work | null = null;
+  /** While a reply continues its trace: the `tracedAt` that further requests inherit. */
+  tracedAt: number | undefined;
   readonly #counters: Pick<Counters, 'probe'>;
   readonly #kind: string;
 
@@ -54,7 +60,27 @@ export class Tracing {
    * may last months, which no trace should.
    */
   delayed(link: string | undefined, run: () => void): void {
-    const work = this.#counters.probe?.fired(this.#kind, link);
+    this.#linked('delay', link, run);
+  }
+
+  /** Runs the result of an invocation in its trace, or in a linked one if that trace is old. */
+  answered(
+    { trace, tracedAt }: Pick<StoredActor, 'trace' | 'tracedAt'>,
+    now: number,
+    run: () => void,
+  ): void {
+    if (now - (tracedAt ?? now) > MAX_TRACE_MS) return this.#linked('reply', trace, run);
+    const outer = this.tracedAt;
+    this.tracedAt = tracedAt;
+    try {
+      this.within(trace, run);
+    } finally {
+      this.tracedAt = outer;
+    }
+  }
+
+  #linked(cause: 'delay' | 'reply', link: string | undefined, run: () => void): void {
+    const work = this.#counters.probe?.fired(this.#kind, link, cause);
     this.during(work, run);
     work?.end(false);
   }

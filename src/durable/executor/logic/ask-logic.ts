@@ -77,7 +77,12 @@ export function wrapRequest(
   child?: ChildHandlers,
 ): AnyActorLogic {
   const logic: AnyActorLogic = {
-    getInitialSnapshot: firstState,
+    getInitialSnapshot: (scope, input) => {
+      const state = firstState(scope, input);
+      if (state.trace === undefined) return state;
+      const { tracing, clock } = hostOf(scope);
+      return { ...state, tracedAt: tracing.tracedAt ?? Math.floor(clock.wallNow()) };
+    },
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (stored) => without(stored, 'step'),
     start: ({ status, asked }: CodeState, scope) => {

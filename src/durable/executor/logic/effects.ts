@@ -133,6 +133,7 @@ export interface EffectHost {
   readonly observer?: MachineObserver | undefined;
   /** Carries traces through the entity's work (see `Tracing`). */
   readonly tracing: {
+    readonly tracedAt: number | undefined;
     current(): string | undefined;
     within<T>(trace: string | undefined, run: () => T): T;
     attempt(step: string, attempt: number, trace: string | undefined): Work | undefined;

@@ -21,7 +21,10 @@ export const RESOLVED = 'xstate.step.resolved';
 
 export type InvocationResult = { readonly output: unknown } | { readonly error: unknown };
 
-export type CodeState = Pick<StoredActor, 'input' | 'step' | 'asked' | 'cancel' | 'trace'> & {
+export type CodeState = Pick<
+  StoredActor,
+  'input' | 'step' | 'asked' | 'cancel' | 'trace' | 'tracedAt'
+> & {
   readonly status: 'active' | 'done' | 'error' | 'stopped';
   readonly output: unknown;
   readonly error: unknown;

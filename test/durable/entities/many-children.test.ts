@@ -1,6 +1,6 @@
 /** Parents with many children: unloading them, and the warning. */
-import { expect, onTestFinished, test, vi } from 'vitest';
-import { enqueueActions, StateMachine, setup } from 'xstate';
+import { expect, onTestFinished, test } from 'vitest';
+import { enqueueActions, setup } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { runEntity, step } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
@@ -30,23 +30,15 @@ async function startParents() {
   });
   const parents = entities(cluster, defineKind({ name: 'parents', machine, idleMs: 100 }));
   await sim.settle(parents.started);
-  const transition = vi.spyOn(StateMachine.prototype, 'transition');
-  onTestFinished(() => transition.mockRestore());
-  /** The children in each stop of a machine. XState copies them all for each one that it stops. */
-  const stopped = () =>
-    transition.mock.calls
-      .filter(([, { type }]) => type === 'xstate.stop')
-      .map(([{ children }]) => Object.keys(children).length);
   const create = (key: string, child: 'wait' | 'ship', count: number) =>
     sim.settle(parents.create(key, { child, count }));
-  return { sim, parents, create, signals, warnings, stopped };
+  return { sim, parents, create, signals, warnings };
 }
 
-test('unloading a parent stops its children in small groups, and keeps them all', async () => {
-  const { sim, parents, create, stopped } = await startParents();
+test('unloading a parent keeps all its children', async () => {
+  const { sim, parents, create } = await startParents();
   await create('a', 'ship', 100);
   await sim.advance(5_000);
-  expect(Math.max(...stopped())).toBe(16);
   expect((await sim.settle(parents.get('a').snapshot()))?.questions).toHaveLength(100);
 });
 

@@ -298,27 +298,46 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
       options,
     );
   },
-  'the agent recipe': async (options) => {
-    const kind = kindOf(await machineIn(blockOf('docs/recipes/agent.md', 'const machine')));
-    const think = ({ input }: StepArgs<{ role: string }[]>) => ({
-      role: 'assistant',
-      call: input.at(-1)?.role === 'user' ? { euros: 20 } : undefined,
-    });
-    const refund = ({ key }: StepArgs<unknown>, { world }: Play<Set<string>>) => {
-      world.add(key);
-      return 'refunded';
+  'the agent example': async (options) => {
+    const names = ['chat.ts', 'steps.ts', 'messages.ts'];
+    const files = Object.fromEntries(
+      names.map((name) => [name, sourceOf(`examples/agent/${name}`)]),
+    );
+    // The steps have fakes here, so the AI SDK is not needed.
+    const loaded = await load({ ...files, 'services.ts': 'export const services = {};' });
+    const kind: ReturnType<typeof kindOf> = loaded.chatKind;
+    type World = { refunds: Set<string>; result?: string };
+    const refund = { toolCallId: 'c', toolName: 'refund', needsApproval: true };
+    const steps = {
+      saveQuestion: () => {},
+      think: ({ input }: StepArgs<{ position: number }>) => (input.position === 1 ? [refund] : []),
+      saveDraft: () => [],
+      tool: ({ key }: StepArgs<unknown>, { world }: Play<World>) => {
+        world.refunds.add(key);
+      },
+      closeCalls: (
+        { input }: StepArgs<{ calls: { outcome: string }[] }>,
+        { world }: Play<World>,
+      ) => {
+        world.result ??= input.calls[0]?.outcome ?? '';
+      },
     };
     return explore(
       {
         kinds: [kind],
-        world: () => new Set<string>(),
-        steps: { think, refund },
+        world: (): World => ({ refunds: new Set() }),
+        steps,
         start: async ({ of, may }) => {
-          await of(kind).create('e');
-          await of(kind).get('e').ask({ type: 'say' });
-          may('Ann approves', () => of(kind).get('e').ask({ type: 'approve' }));
+          const click = (type: string) => () =>
+            of(kind).get('e').ask({ type, turn: 1, position: 1, draft: '' });
+          await of(kind).get('e').ask({ type: 'say', text: 'A refund, please' });
+          may('Ann approves', click('approve'));
+          may('Ann stops', click('stop'));
         },
-        always: { 'one refund at most': ({ world }) => world.size <= 1 },
+        atEnd: {
+          'one refund if the model is told so, and otherwise none': ({ world }) =>
+            world.refunds.size === Number(world.result === 'The call has succeeded.'),
+        },
       },
       options,
     );

@@ -6,7 +6,7 @@ import { examplesOfPage, examplesOfSource, typeErrors } from './compile-examples
 import { sourceOf } from './load-source.ts';
 
 /** These need their framework's packages, so test/package compiles them in real projects. */
-const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md'];
+const IN_FRAMEWORKS = ['docs/guides/nestjs.md', 'docs/guides/next.md', 'docs/recipes/agent.md'];
 
 const WRONG_PAGE = [
   ...['```ts', '// price.ts', 'export const price = 1;', '```'],

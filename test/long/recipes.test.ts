@@ -5,10 +5,6 @@ import { runFiles } from '../readme/run-program.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 
 const RECIPES = {
-  agent: [
-    everyBlockOf('docs/recipes/agent.md', 'ts'),
-    everyBlockOf('docs/recipes/agent.md', 'text'),
-  ],
   approval: [
     everyBlockOf('docs/recipes/approval.md', 'ts'),
     everyBlockOf('docs/recipes/approval.md', 'text'),
@@ -65,9 +61,10 @@ async function expectPrints([programs, outputs]: (readonly string[])[], variable
 test.each(Object.entries(RECIPES))('%s', (_, blocks) => expectPrints(blocks));
 
 test('each recipe requires names, and has no cast beside the `types` of XState', () => {
-  const blocks = PAGES.filter((page) => page.startsWith('docs/recipes/')).flatMap(fencesOf);
+  // The agent's page shows parts of examples/agent, which has its own tests.
+  const blocks = PAGES.filter((page) => /^docs\/recipes\/(?!agent)/.test(page)).flatMap(fencesOf);
   const programs = blocks.filter(({ language }) => language !== 'text');
-  expect(programs).toHaveLength(14);
+  expect(programs).toHaveLength(13);
   for (const { code } of programs) {
     expect(code.match(/requireNames: true/g)?.length, code).toBe(
       code.match(/defineKind\(/g)?.length,

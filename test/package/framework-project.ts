@@ -63,18 +63,24 @@ function installedModules(packageFile: string): string {
   return join(cwd, 'node_modules');
 }
 
-/** Creates a project and a PostgreSQL server for one test. */
-export async function frameworkProject(
-  tarball: string,
-  type: 'module' | 'commonjs' = 'module',
-  packageFile = 'test/package/frameworks/package.json',
-) {
+/** Creates a project for one test, with the packages of `packageFile`, and returns its folder. */
+export function installedProject(tarball: string, type: string, packageFile: string): string {
   const folder = emptyProject({ 'package.json': JSON.stringify({ private: true, type }) });
   // Hard links, because tools resolve symbolic links and would then not find chartmesh.
   execFileSync('cp', ['-al', installedModules(packageFile), folder]);
   const home = join(folder, 'node_modules/chartmesh');
   fs.mkdirSync(home);
   execFileSync('tar', ['-xzf', tarball, '-C', home, '--strip-components=1']);
+  return folder;
+}
+
+/** Creates a project and a PostgreSQL server for one test. */
+export async function frameworkProject(
+  tarball: string,
+  type: 'module' | 'commonjs' = 'module',
+  packageFile = 'test/package/frameworks/package.json',
+) {
+  const folder = installedProject(tarball, type, packageFile);
   const server = await PostgresServer.start();
   onTestFinished(() => server.stop());
   const { NODE_ENV: _, ...inherited } = process.env;

@@ -1,0 +1,38 @@
+/** The recipe, the types and the own tests of examples/agent. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { installedProject } from '../package/framework-project.ts';
+import { packedTarball } from '../package/packed.ts';
+import { everyBlockOf } from '../readme/blocks.ts';
+import { Program } from '../support/program.ts';
+import { copyExample, describeAgent, EXAMPLE, LONG, PACKAGE_FILE } from './agent-project.ts';
+
+const unindented = (code: string) => code.replace(/^ +/gm, '');
+
+async function run(...args: readonly string[]): Promise<Program> {
+  const cwd = installedProject(packedTarball().path, 'module', PACKAGE_FILE);
+  copyExample(cwd);
+  const program = new Program(args, { cwd });
+  onTestFinished(() => program.dispose());
+  expect(await program.exit(240_000), program.log).toBe(0);
+  return program;
+}
+
+test('the recipe shows parts of the example', () => {
+  for (const block of everyBlockOf('docs/recipes/agent.md', 'ts')) {
+    const [, file = '', code = ''] = /^\/\/ (\S+)\n(.+)$/s.exec(block) ?? [];
+    expect(unindented(readFileSync(join(EXAMPLE, file), 'utf8'))).toContain(unindented(code));
+  }
+});
+
+describeAgent('the agent example', () => {
+  test('passes its own tests', LONG, async () => {
+    const { stdout } = await run('--test', '--test-reporter=tap');
+    expect(stdout).toContain('# pass 20\n# fail 0\n');
+  });
+
+  test('compiles', { ...LONG, tags: 'full' }, async () => {
+    await run('node_modules/typescript/bin/tsc');
+  });
+});

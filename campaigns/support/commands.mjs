@@ -39,6 +39,7 @@ export const COMMANDS = {
     all: '--import tsx scripts/all-campaigns.mjs',
   },
   bench: {
+    agent: 'bench/agent/run.mjs',
     backlogs: 'bench/backlogs/run.mjs',
     capacity: 'bench/capacity/run.mjs',
     durable: 'bench/durable/run.mjs',

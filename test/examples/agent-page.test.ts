@@ -173,7 +173,6 @@ describeAgent('the agent example', () => {
         await page.reload();
         await expectShown(page, ...offered);
         await button(page, 'Approve').waitFor();
-        await page.screenshot({ path: '/tmp/agent-deps/shot.png' }); // SHOT
         expect(program.stdout).not.toContain('refund');
         await button(page, 'Approve').click();
         const refunded = '20 EUR were refunded.';

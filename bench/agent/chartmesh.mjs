@@ -14,20 +14,22 @@ serveTurns(async ({ config, example, pool }) => {
   await chats.started;
   const api = apiOf(chats);
 
+  const bytes = { api: 0, rows: 0 };
+  /** A `fetch` that calls the handler, and counts the bodies of its responses. */
+  const counting = (handler, name) => async (url, init) => {
+    const response = await handler(new Request(url, init));
+    const counter = new TransformStream({
+      transform(chunk, controller) {
+        bytes[name] += chunk.length;
+        controller.enqueue(chunk);
+      },
+    });
+    return new Response(response.body.pipeThrough(counter), response);
+  };
+  const client = connect('http://localhost/api', { fetch: counting(api, 'api') });
+
   return async (key, question) => {
-    const bytes = { api: 0, rows: 0 };
-    /** A `fetch` that calls the handler, and counts the bodies of its responses. */
-    const counting = (handler, name) => async (url, init) => {
-      const response = await handler(new Request(url, init));
-      const counter = new TransformStream({
-        transform(chunk, controller) {
-          bytes[name] += chunk.length;
-          controller.enqueue(chunk);
-        },
-      });
-      return new Response(response.body.pipeThrough(counter), response);
-    };
-    const client = connect('http://localhost/api', { fetch: counting(api, 'api') });
+    Object.assign(bytes, { api: 0, rows: 0 });
     const load = rowsOf('http://localhost/messages', key, counting(messages, 'rows'));
     const chunks = await new EntityTransport(chatOf(client, key), load).sendMessages({
       trigger: 'submit-message',

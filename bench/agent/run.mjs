@@ -72,15 +72,15 @@ function withProgram({ name, file, options }, measure) {
   );
 }
 
+/** Bytes are counts, and each program has its own server, so the programs can run at once. */
 async function stream() {
-  const rows = [];
-  for (const program of programs) {
-    const cost = await withProgram(program, async ({ run, costOf }) => {
+  const measured = (program) =>
+    withProgram(program, async ({ run, costOf }) => {
       await run('warm-up', { questionBytes: 100, answerMs: 1_000 });
-      return costOf('measured', { questionBytes: 100, answerMs: seconds * 1_000 });
+      const cost = await costOf('measured', { questionBytes: 100, answerMs: seconds * 1_000 });
+      return { program: program.name, ...cost };
     });
-    rows.push({ program: program.name, ...cost });
-  }
+  const rows = await Promise.all(programs.map(measured));
   console.table(
     rows.map(({ program, updates, pageBytes, rowBytes = 0, walBytes }) => ({
       program,

@@ -1,7 +1,7 @@
 // The load of both programs. They share the example's mock model, its call of the AI SDK and its
 // table of messages.
 import { readdirSync, readFileSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { runCommands } from '../durable/commands.mjs';
 
 const TOKEN_BYTES = 4;
@@ -36,7 +36,8 @@ export function serveTurns(start) {
     const startedAt = performance.now();
     for (let at = 0; at < text.length; at += size) {
       const waitMs = startedAt + (answerMs * at) / text.length - performance.now();
-      if (waitMs > 0) await sleep(waitMs);
+      // A model that is behind its schedule must not block the event loop.
+      await (waitMs > 0 ? sleep(waitMs) : setImmediate());
       yield text.slice(at, at + size);
     }
   }

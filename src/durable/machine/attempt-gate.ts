@@ -104,8 +104,8 @@ export class AttemptGate {
   }
 
   /**
-   * With `mustMove`, attempts are held for as long as it takes, so that the shard moves within twice
-   * the longest `timeoutMs`. Without it, a shard that is never idle may stay on this node.
+   * With `mustMove`, attempts are held for as long as it takes, so that the shard moves within
+   * twice the longest `timeoutMs`. Without it, a shard that is never idle may stay on this node.
    */
   drain(mustMove = false): void {
     if (this.#state === 'open') this.#state = 'draining';

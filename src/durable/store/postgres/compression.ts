@@ -1,8 +1,8 @@
 /**
  * Compresses large values with LZ4, which costs the server far less CPU time than its default,
  * pglz. The method is a setting of each transaction and not of the columns, so it needs no
- * privilege, no `alter table` and no lock, and works behind a pooler. PostgreSQL notes the method in
- * each value, and a column with its own `compression` ignores the setting.
+ * privilege, no `alter table` and no lock, and works behind a pooler. PostgreSQL notes the method
+ * in each value, and a column with its own `compression` ignores the setting.
  */
 
 /**

@@ -36,7 +36,8 @@ export function outlineOf(
   const { shape = null, dates = [] } = record ? outlineOfRecord(kind, record) : {};
   const key = keyOf([
     [write?.columns.status, write?.columns.attempts, due === null, deletions],
-    [shape, write?.body && envelopeOf(write.body).inputHash, isDated && record?.firedAt],
+    [shape, write?.body && envelopeOf(write.body).inputHash],
+    isDated && [record?.firedAt, record?.deferred?.waiting.map(({ storedAt }) => storedAt)],
     write?.body && envelopeOf(write.body).haltedCalls?.map(({ path, error }) => [path, !error]),
     receipts.map(({ id, print, answer }) => [id, print, answer]),
     inbox.map(({ once, body }) => [once, body]),
@@ -64,7 +65,9 @@ function outlineOfRecord(kind: EntityKind, record: EntityRecord) {
       ...deferred,
       // The entity has sent these ids to its own inbox. The prefix keeps them from being numbered.
       refused: deferred.refused.map((event) => ({ ...event, id: `#${event.id}` })),
-      waiting: deferred.waiting.map(({ id: _id, at: _at, message: _message, ...event }) => event),
+      waiting: deferred.waiting.map(
+        ({ id: _id, at: _at, storedAt: _storedAt, message: _message, ...event }) => event,
+      ),
     },
   ];
   const expiries = open.flatMap(({ back, until }) => (back === null ? until : []));

@@ -67,8 +67,10 @@ export function orderMachine(ledger, version) {
       waited: ({ context, key }) =>
         note({ what: 'wait', key, order: context.key, lateMs: Date.now() - context.due }),
       plan: enqueueActions(({ event, enqueue }) => {
+        // A plan that arrives late keeps its gaps: overdue delays would all end now, in any order.
+        const from = Math.min(Date.now(), ...event.moments);
         for (const at of event.moments) {
-          enqueue.raise({ type: 'remind', at }, { delay: at - Date.now() });
+          enqueue.raise({ type: 'remind', at }, { delay: at - from });
         }
       }),
       remind: ({ context, event, key }) =>

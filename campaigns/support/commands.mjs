@@ -4,8 +4,9 @@
 /** @type {Record<string, Record<string, string>>} */
 export const COMMANDS = {
   campaign: {
-    'endurance-asks': '--expose-gc --no-opt campaigns/endurance/asks.mjs',
-    'endurance-cycles': '--expose-gc --no-opt --no-sparkplug campaigns/endurance/cycles.mjs',
+    'endurance-asks': '--expose-gc --no-opt --no-maglev campaigns/endurance/asks.mjs',
+    'endurance-cycles':
+      '--expose-gc --no-opt --no-maglev --no-sparkplug campaigns/endurance/cycles.mjs',
     'endurance-virtual': 'campaigns/endurance/virtual.mjs',
     entities: 'campaigns/entities/run.mjs',
     'entities-at-most-once': 'campaigns/entities/at-most-once.mjs',

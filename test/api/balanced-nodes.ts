@@ -35,7 +35,10 @@ export function balanced(seed: number, count: number): Balanced {
 }
 
 export const isWhole = (sim: Simulation) =>
-  sim.nodes.every(({ cluster }) => cluster.getConnectedNodeCount() === sim.nodes.length - 1);
+  sim.nodes.every(
+    ({ cluster }) =>
+      cluster.getStatus() === 'running' && cluster.getConnectedNodeCount() === sim.nodes.length - 1,
+  );
 
 /** For each of `starts` starts of eight nodes, the time until all are connected, sorted. */
 export async function startsMs(starts: number): Promise<readonly number[]> {

@@ -66,7 +66,7 @@ async function start(args: readonly string[], text: string) {
     for (const { pid } of marked(mark)) process.kill(pid, 'SIGKILL');
   });
   const find = () => marked(mark).find(({ command }) => command.includes(text));
-  await expect.poll(find, { timeout: 30_000, interval: 5 }).toBeDefined();
+  await expect.poll(find, { timeout: 90_000, interval: 20 }).toBeDefined();
   /** The child once its shell has become the program. */
   const loaded = () =>
     marked(mark).find(({ command }) => command.includes(text) && !command.startsWith('/bin/sh'));

@@ -72,22 +72,23 @@ test.each([
   expect(rest).toEqual(['']);
 });
 
-test('every command that takes options checks them', async () => {
-  const lines = Object.values(COMMANDS).flatMap((names) => Object.values(names));
-  const files = lines.flatMap(
-    (line) => /(?:campaigns|bench)\/\S+\.mjs|scripts\/sim\S*/.exec(line) ?? [],
-  );
-  const unique = [...new Set(files)];
-  expect(unique.length).toBeGreaterThan(14);
-  for (const file of unique) {
-    const { code, stdout, stderr } = await run(file, '--no-such-option');
-    expect([file, code, stdout, stderr.split('\n')[0]]).toEqual([
-      file,
-      2,
-      '',
-      'there is no option --no-such-option',
-    ]);
-  }
+const PROGRAMS = new Set(
+  Object.values(COMMANDS)
+    .flatMap((names) => Object.values(names))
+    .flatMap((line) => /(?:campaigns|bench)\/\S+\.mjs|scripts\/sim\S*/.exec(line) ?? []),
+);
+
+test('the commands name their programs', () => {
+  expect(PROGRAMS.size).toBeGreaterThan(14);
+});
+
+test.each([...PROGRAMS])('%s checks its options', async (file) => {
+  const { code, stdout, stderr } = await run(file, '--no-such-option');
+  expect([code, stdout, stderr.split('\n')[0]]).toEqual([
+    2,
+    '',
+    'there is no option --no-such-option',
+  ]);
 });
 
 test.each([

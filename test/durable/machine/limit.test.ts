@@ -145,8 +145,8 @@ test('in plain XState, a function that creates its limits holds each name to its
 
 test('the function limit is typed', () => {
   const known = new Map([['a', limit('a', { concurrency: 1 })]]);
-  // @ts-expect-error The map may lack the input.
   expect(
+    // @ts-expect-error The map may lack the input.
     step<void, string>(async () => {}, { limit: ({ input }) => known.get(input) }),
   ).toBeDefined();
 });

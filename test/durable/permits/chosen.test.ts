@@ -117,7 +117,7 @@ test.for([
   [() => ({ name: 'a', concurrency: 1 }), 'must return a limit(), got'],
   [() => limit('a', { perGroup: 1 }), "the limit 'a' has perGroup, so the step needs a group"],
 ] as const)('a wrong choice halts without a call, until a deploy (%#)', async ([wrong, text]) => {
-  let choose = wrong as typeof byTenant;
+  let choose: typeof byTenant = wrong as never;
   const { sim, site, keys } = await started(() => ({ limit: choose }));
   await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
   await sim.advance(1_000);
@@ -132,7 +132,7 @@ test.for([
 
 function paymentsWith(choose: typeof byTenant, name = 'payments') {
   const call = step<void, string>(async () => {}, { limit: choose });
-  const onError = [{ guard: isDefiniteFailure, target: 'refused' }, 'unknown'];
+  const onError = [{ guard: isDefiniteFailure, target: 'refused' }, { target: 'unknown' }];
   const machine = setup({ actors: { call } }).createMachine({
     initial: 'calling',
     states: { calling: { invoke: { src: 'call', input: 'a', onError } }, refused: {}, unknown: {} },

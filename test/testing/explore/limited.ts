@@ -53,6 +53,11 @@ export function limited(name: keyof typeof LIMITED, keys: readonly string[]) {
   const start = async ({ of }: Play<string[]>) => {
     for (const key of keys) await of(jobs).create(key, { key });
   };
-  const scenario = { kinds: [jobs], world: () => [], steps: { call }, start } as Scenario;
+  const scenario: Scenario = {
+    kinds: [jobs],
+    world: () => [],
+    steps: { call } as never,
+    start: start as never,
+  };
   return { scenario, watched: keys.map((key) => `jobs/${key}`) };
 }

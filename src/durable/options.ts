@@ -82,8 +82,8 @@ export interface Tuning {
    *
    * A new node takes over its share without aborting any attempt. Entities move in shards, each
    * 1/256 of a kind's keys. A shard moves once its running attempts have ended and their results
-   * are stored. Events, delays and reads continue meanwhile. A new attempt may stay `queued` for 5
-   * s, or for up to a minute if the running attempts time out by then. So a shard that always has a
+   * are stored. Events, delays and reads continue meanwhile. A new attempt may stay `queued` for
+   * 5 s, or up to a minute if the running attempts time out by then. So a shard that always has a
    * running attempt with a longer timeout stays where it is. Invoked promises get `handOverMs` to
    * finish, and then run again.
    *

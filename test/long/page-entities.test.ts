@@ -173,7 +173,7 @@ describeBrowser('the page of 100,000 entities', () => {
       '100,000 entities on 1 node',
       '523 halted',
     ]);
-    expect(await page.locator('.state').count()).toBe(70);
+    await expect.poll(() => page.locator('.state').count()).toBe(70);
     expect(await page.locator('.rows .key').count()).toBe(25);
     expect(await page.evaluate(overlaps)).toMatchObject({ covered: [], cut: [] });
     await leave(page, 'kind');

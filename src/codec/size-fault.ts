@@ -27,7 +27,7 @@ export function sizeFault(
   return { path, reason };
 }
 
-/** The deepest part that holds a large share of the value. Sizes are in bytes, or else in values. */
+/** The deepest part that holds a large share of the value. Sizes count bytes or values. */
 export function largestPartOf(
   value: unknown,
   countsBytes = true,

@@ -28,8 +28,8 @@ import { checkNames, type Exposure, exposureOf } from './expose.ts';
  * not fit is `unavailable`. Reaching a limit on streams or states is logged once a minute, as
  * `WEB_STREAM_LIMIT`.
  *
- * They also count the last `progress` that each stream has sent, but only up to half of either limit.
- * Beyond that, pages get reports at the pace of `reportMs`, which is logged in the same way.
+ * They also count the last `progress` that each stream has sent, but only up to half of either
+ * limit. Beyond that, pages get reports at the pace of `reportMs`, which is logged in the same way.
  *
  * An entity without a first state after `askMs`, or after half the lifetime of its stream, is
  * `unavailable`. So is a request whose `caller` or schema takes longer than `askMs`, which is

@@ -179,15 +179,15 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * names from `setup({ actors })`. Pages read the result as `state.progress[name]`.
    *
    * A function gets `{ caller, progress, all }`, and runs while a step of its name has a report.
-   * `all` has `{ id, progress }` for each such step, where `id` is the actor's id, or a path such as
-   * `child/actor`. `progress` is the first of these reports. A result of undefined shows nothing.
+   * `all` has `{ id, progress }` for each such step, where `id` is the actor's id, or a path such
+   * as `child/actor`. `progress` is the first of these reports. Undefined shows nothing.
    *
-   * A page's stream gets a report after 50 ms, whether or not it is stored. Each report passes `read`
-   * and this rule. Strings that grow anywhere in the result travel as their tails. If the exposed
-   * reports of an entity exceed 50 kB, the interval is 1 ms for each kB.
+   * A page's stream gets a report after 50 ms, whether or not it is stored. Each report passes
+   * `read` and this rule. Strings that grow anywhere in the result travel as their tails. If the
+   * exposed reports of an entity exceed 50 kB, the interval is 1 ms for each kB.
    *
    * Pages that poll, the handler's `read`, and nodes or clients of release 0.3.0 follow the stored
-   * reports, which are up to `reportMs` older. A page may go back to the stored report after a crash.
+   * reports, which are up to `reportMs` older. After a crash, a page goes back to them.
    */
   readonly progress?: TProgress & Readonly<Record<string, ProgressRule>>;
 }

@@ -171,7 +171,7 @@ export class Stream {
       isViewDue = true;
       queue(seen, reports);
     };
-    // Without patches, each live report would travel whole, so the page keeps the pace of the writes.
+    // Without patches, each live report would travel whole, so the page follows the writes.
     const reported = (seen: Seen | null, reports: readonly LiveReport[]) => {
       if (isViewDue || this.#patches?.has(wanted)) queue(seen, reports);
     };

@@ -1,4 +1,4 @@
-/** The live reports that the notices of one long poll have brought. See `service/report-sender.ts`. */
+/** The live reports from the notices of one long poll. See `service/report-sender.ts`. */
 import { type Patch, patched } from '../../codec/patch.ts';
 import { isPlain } from '../../fields.ts';
 import type { LiveReport } from '../machine/live-reports.ts';

@@ -288,8 +288,8 @@ export class EntityTable implements ShardHost, EntityOwner {
 
   /**
    * Waits until the entity's stored state changes, and returns the new state. `tag` identifies the
-   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`. `waiting` is
-   * called if the caller's state is still the present one.
+   * write that the caller saw last. Returns null if nothing changes within `timeoutMs`. `waiting`
+   * is called if the caller's state is still the present one.
    */
   async next(
     kind: string,

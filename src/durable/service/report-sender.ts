@@ -144,8 +144,8 @@ class ReportSender {
     const reports = [...this.#newest.values()].map((report) => this.#decode(report));
     const patch = patchOf(this.#sent, reports);
     if (patch === undefined && tag === this.#tag) return;
-    // A notice above the limits of a message is skipped, and the next patch starts from the last one
-    // that was sent. If such a report is stored, the reply to the poll fails as `too_large`.
+    // A notice above the limits of a message is skipped, and the next patch starts from the last
+    // one that was sent. If such a report is stored, the reply to the poll fails as `too_large`.
     if (!this.#response.offer([tag, this.#count, patch ?? {}] satisfies ReportNotice)) return;
     this.#sent = reports;
     this.#count += 1;

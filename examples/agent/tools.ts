@@ -13,7 +13,7 @@ interface RunArgs {
 interface Tool<TInput> {
   readonly description: string;
   readonly inputSchema: z.ZodType<TInput>;
-  /** Set it for each tool with an effect. Such a call waits for the user, and `stop` lets it end. */
+  /** For each tool with an effect. Its calls wait for the user, and `stop` lets them end. */
   readonly needsApproval?: boolean;
   run(input: TInput, args: RunArgs): Promise<string>;
 }

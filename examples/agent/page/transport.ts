@@ -1,6 +1,6 @@
 /**
- * A `ChatTransport` that follows a chat entity. It ignores the SDK's `abortSignal`, which also fires
- * when a component unmounts: leaving the page must not stop an answer. Send `stop` for that.
+ * A `ChatTransport` that follows a chat entity. It ignores the SDK's `abortSignal`, which also
+ * fires when a component unmounts: leaving the page must not stop an answer. Send `stop` for that.
  */
 import type { ChatTransport, UIMessage, UIMessageChunk } from 'ai';
 import type { Client } from 'chartmesh/client';

@@ -24,8 +24,12 @@ export interface GuideChart {
 /** By the name of the file in docs/charts. */
 export const GUIDE_CHARTS: Readonly<Record<string, GuideChart>> = {
   'approval.svg': { page: 'docs/recipes/approval.md', words: 'const machine' },
+  'children-order.svg': { page: 'docs/entities/children.md', words: '// order.ts' },
+  'children-shipment.svg': { page: 'docs/entities/children.md', words: '// shipment.ts' },
   'home.svg': { page: 'docs/home.md', words: '// shop.ts' },
   'saga.svg': { page: 'docs/recipes/saga.md', words: 'const machine' },
+  'steps-order.svg': { page: 'docs/entities/steps.md', words: '// order.ts' },
+  'steps-post.svg': { page: 'docs/entities/steps.md', words: '// post.ts' },
   'timers.svg': { page: 'docs/entities/timers.md', words: '// subscription.ts' },
   'tutorial.svg': { page: 'docs/start/tutorial.md', words: '// order.ts' },
 };

@@ -57,6 +57,7 @@ function payment(machine: AnyStateMachine, options: ExploreOptions, paid = 'paid
 const WRONG_PAYMENT = violates('charged once if paid, and otherwise not');
 
 const tutorial = () => blockOf('docs/start/tutorial.md', '// order.ts');
+const homePage = () => blockOf('docs/home.md', '// shop.ts');
 const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const charge');
 const stepsPage = () => blockOf('docs/entities/steps.md', '// order.ts');
 
@@ -192,6 +193,7 @@ function total(machine: AnyStateMachine, type: string, options: ExploreOptions, 
 
 const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> = {
   'the fixed tutorial': async (options) => payment(await machineIn(fixedTutorial()), options),
+  'the home page': async (options) => payment(await machineIn(homePage()), options),
   'the retry recipe': async (options) => payment(await machineIn(retryRecipe()), options),
   'the order of steps.md': async (options) => payment(await machineIn(stepsPage()), options),
   'the shop': (options) => shop(options),

@@ -3,7 +3,7 @@
  * machine is easy to get wrong, the search must also fail for the wrong version.
  */
 import { describe, expect, test } from 'vitest';
-import type { AnyStateMachine } from 'xstate';
+import type { AnyEventObject, AnyStateMachine } from 'xstate';
 import { defineKind } from '../../src/durable/index.ts';
 import type { StepArgs } from '../../src/machine.ts';
 import { type ExploreOptions, explore, type Play } from '../../src/testing/index.ts';
@@ -330,9 +330,9 @@ const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> =
         world: (): World => ({ refunds: new Set() }),
         steps,
         start: async ({ of, may }) => {
-          const click = (type: string) => () =>
-            of(kind).get('e').ask({ type, turn: 1, position: 1, draft: '' });
-          await of(kind).get('e').ask({ type: 'say', text: 'A refund, please' });
+          const ask = (event: AnyEventObject) => of(kind).get('e').ask(event);
+          const click = (type: string) => () => ask({ type, turn: 1, position: 1, draft: '' });
+          await ask({ type: 'say', text: 'A refund, please' });
           may('Ann approves', click('approve'));
           may('Ann stops', click('stop'));
         },

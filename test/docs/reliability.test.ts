@@ -3,7 +3,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { provenance, releaseOf } from '../../campaigns/support/provenance.mjs';
-import { hasFailed, notOfRelease, outdated, PAGE_PATH, recordedFigures, reliabilityPage } from '../../scripts/reliability.ts';
+import {
+  hasFailed,
+  notOfRelease,
+  outdated,
+  PAGE_PATH,
+  recordedFigures,
+  reliabilityPage,
+} from '../../scripts/reliability.ts';
 import { section, tableRows } from '../readme/markdown.ts';
 import { runProgram } from '../readme/run-program.ts';
 import { folderWith } from './load-source.ts';
@@ -11,7 +18,9 @@ import { folderWith } from './load-source.ts';
 const recorded = recordedFigures();
 const MEASURED = { version: '1.2.0', commit: 'abc123', source: 'def456' };
 const racesWith = (changes: Partial<typeof MEASURED>) =>
-  recorded.filter(({ name }) => name === 'races').map((each) => ({ ...each, ...MEASURED, ...changes }));
+  recorded
+    .filter(({ name }) => name === 'races')
+    .map((each) => ({ ...each, ...MEASURED, ...changes }));
 const races = racesWith({});
 
 test('docs/internals/reliability.md is made of the figures that were recorded', () => {
@@ -26,7 +35,10 @@ test('a release has only results of its own version', () => {
   const advice =
     'CHANGELOG.md has no section "Unreleased", so this commit is a release: add that section, or ' +
     'run `npm run campaign -- all --record` and commit the results';
-  expect(others.map(({ name, version, commit }) => `${name}: ${version} (${commit})`), advice).toEqual([]);
+  expect(
+    others.map(({ name, version, commit }) => `${name}: ${version} (${commit})`),
+    advice,
+  ).toEqual([]);
 });
 
 test.each([
@@ -37,10 +49,13 @@ test.each([
   [{ version: 'after 1.2.0' }, false, false],
   [{ commit: 'abc123+' }, false, false],
   [{ commit: 'unknown' }, false, false],
-])('a result with %j counts for 1.2.0: %s, and need not be repeated: %s', (changes, counts, isKept) => {
-  expect(notOfRelease(racesWith(changes), '1.2.0')).toHaveLength(counts ? 0 : 1);
-  expect(outdated(racesWith(changes), MEASURED)).toHaveLength(isKept ? 0 : 1);
-});
+])(
+  'a result with %j counts for 1.2.0: %s, and need not be repeated: %s',
+  (changes, counts, isKept) => {
+    expect(notOfRelease(racesWith(changes), '1.2.0')).toHaveLength(counts ? 0 : 1);
+    expect(outdated(racesWith(changes), MEASURED)).toHaveLength(isKept ? 0 : 1);
+  },
+);
 
 describe('the code that a campaign measures', () => {
   function checkout(changelog: string) {

@@ -107,9 +107,9 @@ test('an unused limit leaves the list after a month, unless it is paused', async
   expect(await listed()).toEqual(['b 0', 'c 0']);
 });
 
-const broken = (): never => {
+function broken(): undefined {
   throw new Error('no such provider');
-};
+}
 
 test.for([
   [broken, 'the function limit of a step has thrown: no such provider'],

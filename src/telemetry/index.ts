@@ -65,8 +65,8 @@ const NAME = 'chartmesh';
  * trace in which it started. Each attempt of a step has a span `step NAME`. A delay that fires
  * starts a new trace with the span `delay KIND`, which links to the trace that scheduled it. So
  * does the reply of a `runEntity` or `askEntity`, with the span `reply KIND`, once that request and
- * those whose replies have led directly to it have taken over a minute. A node without
- * telemetry stores no trace, and ignores stored ones. Spans have these attributes:
+ * the invocations whose results have led to it have taken over a minute. A node without telemetry
+ * stores no trace, and ignores stored ones. Spans have these attributes:
  *
  * - `chartmesh.to`: `actor`, `entity` or `shard`.
  * - `chartmesh.entity.kind`: the kind of the entity.

@@ -1,7 +1,7 @@
 /** A trace follows a workflow through its creation, steps, children, queues and crashes. */
 import { trace } from '@opentelemetry/api';
 import { expect, onTestFinished, test } from 'vitest';
-import { setup } from 'xstate';
+import { fromPromise, setup } from 'xstate';
 import { type AnyKind, defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { runEntity, step } from '../../src/machine.ts';
 import { telemetry } from '../../src/telemetry/index.ts';
@@ -127,40 +127,60 @@ test('a deferred event keeps its trace, and a delay starts a linked one', slow, 
   expect(await tracesOf('remind')).toEqual([delay?.spanContext().traceId]);
 });
 
-test('a parent that loops over children starts a linked trace each minute', slow, async () => {
-  const collected = new Collected();
-  const sim = createSimulation({ nodes: 1 });
-  onTestFinished(() => sim.dispose());
-  sim.start();
-  await sim.advance(1_000);
-  const { cluster } = sim.node('n1');
-  onTestFinished(telemetry(cluster));
-  const nap = setup({}).createMachine({
-    initial: 'asleep',
-    states: { asleep: { after: { 25000: 'done' } }, done: { type: 'final' } },
-  });
-  const loop = setup({
-    actors: { nap: runEntity('naps', { cancel: null }) },
-    actions: { round: mark('round') },
-  }).createMachine({
-    initial: 'waiting',
-    states: {
-      waiting: {
-        entry: 'round',
-        invoke: { src: 'nap', input: {}, onDone: { target: 'waiting', reenter: true } },
-      },
+const BETWEEN = {
+  nothing: null,
+  'a promise': fromPromise(async () => {}),
+  'a step that is retried': step(
+    async ({ attempt }) => {
+      if (attempt === 1) throw new Error('busy');
     },
-  });
-  entities(cluster, defineKind({ name: 'naps', machine: nap }));
-  const loops = entities(cluster, defineKind({ name: 'loops', machine: loop, idleMs: 100 }));
-  const id = await sim.settle(traced(() => loops.create('l')));
-  await sim.advance(160_000);
+    { minDelayMs: 1 },
+  ),
+};
 
-  const named = (name: string) => collected.spans.filter((span) => span.name === name);
-  const replies = named('reply loops');
-  const [second, third] = replies.map((span) => span.spanContext().traceId);
-  const rounds = named('round').map((span) => span.spanContext().traceId);
-  expect(rounds).toEqual([id, id, id, second, second, second, third]);
-  expect(new Set(rounds).size).toBe(3);
-  expect(replies.map(({ links }) => links[0]?.context.traceId)).toEqual([id, second]);
-});
+test.each(Object.entries(BETWEEN))(
+  'a parent that loops over children, with %s in between, starts a linked trace each minute',
+  slow,
+  async (_, work) => {
+    const collected = new Collected();
+    const sim = createSimulation({ nodes: 1 });
+    onTestFinished(() => sim.dispose());
+    sim.start();
+    await sim.advance(1_000);
+    const { cluster } = sim.node('n1');
+    onTestFinished(telemetry(cluster));
+    const nap = setup({}).createMachine({
+      initial: 'asleep',
+      states: { asleep: { after: { 25000: 'done' } }, done: { type: 'final' } },
+    });
+    const loop = setup({
+      actors: { nap: runEntity('naps', { cancel: null }), work: work ?? BETWEEN['a promise'] },
+      actions: { round: mark('round') },
+    }).createMachine({
+      initial: 'waiting',
+      states: {
+        waiting: {
+          entry: 'round',
+          invoke: {
+            src: 'nap',
+            input: {},
+            onDone: { target: work ? 'working' : 'waiting', reenter: true },
+          },
+        },
+        working: { invoke: { src: 'work', onDone: 'waiting' } },
+      },
+    });
+    entities(cluster, defineKind({ name: 'naps', machine: nap }));
+    const loops = entities(cluster, defineKind({ name: 'loops', machine: loop, idleMs: 100 }));
+    const id = await sim.settle(traced(() => loops.create('l')));
+    await sim.advance(160_000);
+
+    const named = (name: string) => collected.spans.filter((span) => span.name === name);
+    const replies = named('reply loops');
+    const [second, third] = replies.map((span) => span.spanContext().traceId);
+    const rounds = named('round').map((span) => span.spanContext().traceId);
+    expect(rounds).toEqual([id, id, id, second, second, second, third]);
+    expect(new Set(rounds).size).toBe(3);
+    expect(replies.map(({ links }) => links[0]?.context.traceId)).toEqual([id, second]);
+  },
+);

@@ -261,7 +261,7 @@ export class EntityActors implements EffectHost {
     const deliver = () => this.#deliver(from, to, event);
     this.markDirty();
     // The end of a step's backoff continues the step's trace.
-    if (event.type === GO_ON) this.tracing.within(from.getSnapshot().trace, deliver);
+    if (event.type === GO_ON) this.tracing.continuing(from.getSnapshot(), deliver);
     else {
       this.#host.delayed?.(lateMs);
       this.machineClock.fired(due);

@@ -9,10 +9,12 @@ import type { StoredActor } from '../record/entity-record.ts';
 /** A reply continues a trace only for this long, or a looping parent would keep one forever. */
 const MAX_TRACE_MS = 60_000;
 
+type Traced = Pick<StoredActor, 'trace' | 'tracedAt'>;
+
 export class Tracing {
   /** The span in which the machine is computing. Its effects and messages inherit it. */
   work: Work | null = null;
-  /** While a reply continues its trace: the `tracedAt` that further requests inherit. */
+  /** While an invocation continues its trace: the `tracedAt` that further invocations inherit. */
   tracedAt: number | undefined;
   readonly #counters: Pick<Counters, 'probe'>;
   readonly #kind: string;
@@ -63,13 +65,15 @@ export class Tracing {
     this.#linked('delay', link, run);
   }
 
-  /** Runs the result of an invocation in its trace, or in a linked one if that trace is old. */
-  answered(
-    { trace, tracedAt }: Pick<StoredActor, 'trace' | 'tracedAt'>,
-    now: number,
-    run: () => void,
-  ): void {
-    if (now - (tracedAt ?? now) > MAX_TRACE_MS) return this.#linked('reply', trace, run);
+  /** Like `continuing`, but the reply to a request runs in a linked trace if its own is old. */
+  answered(invocation: Traced & Pick<StoredActor, 'asked'>, now: number, run: () => void): void {
+    const { trace, tracedAt = now, asked } = invocation;
+    if (asked !== undefined && now - tracedAt > MAX_TRACE_MS) this.#linked('reply', trace, run);
+    else this.continuing(invocation, run);
+  }
+
+  /** Runs an event of an invocation in its trace, whose age passes on to further invocations. */
+  continuing({ trace, tracedAt }: Traced, run: () => void): void {
     const outer = this.tracedAt;
     this.tracedAt = tracedAt;
     try {

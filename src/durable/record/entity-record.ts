@@ -42,8 +42,8 @@ export interface StoredActor {
   /** The trace in which this invocation started, as a W3C `traceparent`. Missing if none. */
   readonly trace?: string;
   /**
-   * Only for an `askEntity` or `runEntity` with a `trace`: when it started, or when the first of
-   * the requests did whose replies have led to it. In milliseconds since 1970.
+   * Only with a `trace`: when this invocation started, or the first of the invocations whose
+   * results have led to it. In milliseconds since 1970.
    */
   readonly tracedAt?: number;
 }

@@ -77,12 +77,7 @@ export function wrapRequest(
   child?: ChildHandlers,
 ): AnyActorLogic {
   const logic: AnyActorLogic = {
-    getInitialSnapshot: (scope, input) => {
-      const state = firstState(scope, input);
-      if (state.trace === undefined) return state;
-      const { tracing, clock } = hostOf(scope);
-      return { ...state, tracedAt: tracing.tracedAt ?? Math.floor(clock.wallNow()) };
-    },
+    getInitialSnapshot: firstState,
     getPersistedSnapshot: (state) => state,
     restoreSnapshot: (stored) => without(stored, 'step'),
     start: ({ status, asked }: CodeState, scope) => {

@@ -136,6 +136,7 @@ export interface EffectHost {
     readonly tracedAt: number | undefined;
     current(): string | undefined;
     within<T>(trace: string | undefined, run: () => T): T;
+    continuing(invocation: Pick<StoredActor, 'trace' | 'tracedAt'>, run: () => void): void;
     attempt(step: string, attempt: number, trace: string | undefined): Work | undefined;
   };
   /** Is notified when a `runEntity` invocation has sent the request that creates its child. */

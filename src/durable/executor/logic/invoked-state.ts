@@ -42,7 +42,8 @@ export function firstState(scope: AnyActorScope, given: unknown): CodeState {
 /** Adds the current trace, if there is one, so that the invocation continues it after a restore. */
 export function withTrace<const TState extends object>(state: TState, host: EffectHost): TState {
   const trace = host.tracing.current();
-  return trace === undefined ? state : { ...state, trace };
+  if (trace === undefined) return state;
+  return { ...state, trace, tracedAt: host.tracing.tracedAt ?? Math.floor(host.clock.wallNow()) };
 }
 
 export function ended({ key }: CodeState, result: InvocationResult): CodeState {

@@ -334,7 +334,8 @@ export class StepAttempt implements TicketHolder {
 
   #send(type: string, data?: unknown): void {
     if (this.#host.isInputStopped || !this.#isActive) return;
-    this.#host.tracing.within(this.#trace, () => sendToSelf(this.#scope, { type, data }));
+    const send = () => sendToSelf(this.#scope, { type, data });
+    this.#host.tracing.continuing(this.#scope.self.getSnapshot(), send);
   }
 
   checkOverdue(): void {

@@ -48,6 +48,11 @@ export class Writer extends RecordMemory {
     this.takesBrokenText = takesBrokenText;
   }
 
+  /** The number of values that the last `payload` or `stored` has written. */
+  get valueCount(): number {
+    return this.#values;
+  }
+
   /** Writes a non-negative integer. */
   number(value: number): void {
     this.ensure(9);

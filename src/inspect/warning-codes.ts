@@ -20,7 +20,7 @@ export type WarningCode =
   | 'CHARTMESH_FIXED_LEASE'
   /** A shorter `forgetAfterMs` or `history.keepMs` will delete old data. A rollback cancels it. */
   | 'CHARTMESH_RETENTION'
-  /** An entity stores over half of `maxMessageBytes`. Move the field that grows into a table. */
+  /** An entity stores over half of what a message holds. Move the growing field into a table. */
   | 'CHARTMESH_LARGE_STATE'
   /** The clock of this node is over a minute ahead of the store's. Synchronize them. */
   | 'CHARTMESH_CLOCK'

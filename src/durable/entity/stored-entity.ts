@@ -97,6 +97,8 @@ export class StoredEntity {
   /** The compare-and-swap tag. Null if the store has no row, or before the first read. */
   tag: Tag | null = null;
   row: Row | null = null;
+  /** The number of values in the state that this object last tried to save. */
+  stateValues = 0;
   /**
    * When the entity was deleted, in milliseconds since 1970. It comes from the last tombstone row
    * (the row that a deletion leaves) that this node saw. Null if it saw none.
@@ -274,6 +276,7 @@ export class StoredEntity {
   async save(written: Written, generation: string, attempts: number, parts: Parts, kept?: Kept) {
     const { kind, leaseId: writer } = this.#assignment;
     const { due, nextDelay, snapshot } = written;
+    this.stateValues = written.stateValues;
     this.#host.simulation?.planned(this.id, due === nextDelay ? null : nextDelay);
     const before = parts.erases === undefined ? this.envelope : null;
     const columns = this.row?.columns;

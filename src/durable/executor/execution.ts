@@ -100,6 +100,8 @@ export interface LastRecord {
 export interface Written extends Pick<StoredAsks, 'answered' | 'receipts'> {
   readonly body: Uint8Array;
   readonly format: RecordFormat;
+  /** The number of values in the stored state. A message holds far fewer than a record. */
+  readonly stateValues: number;
   /**
    * True if the record has deferred events that are waiting, or that were refused and have yet to
    * become dead letters.
@@ -524,6 +526,7 @@ export class Execution implements ActorsOwner {
       asks,
     };
     const body = form.write({ ...unwritten, deferred }, this.#resolver, this.#recordBytes);
+    const { stateValues } = form;
     const transitions = this.transitions?.take(tree.root.getSnapshot().context);
     const { answered, receipts } = stored;
     let awaitedUntil = 0;
@@ -545,6 +548,7 @@ export class Execution implements ActorsOwner {
     return {
       body,
       format: owesMessage || deferred?.queued ? 4 : deferred ? 3 : 2,
+      stateValues,
       hasDeferred: deferred !== undefined,
       due,
       nextDelay,

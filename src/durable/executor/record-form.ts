@@ -106,6 +106,8 @@ export class RecordForm {
    * The codec for values that contain none of the entity's own actors, such as replies to callers.
    */
   readonly outside: RecordCodec;
+  /** The number of values in the state of the record that was written last. */
+  stateValues = 0;
   readonly #codec: RecordCodec;
   readonly #foreign: Foreign;
   /**
@@ -193,7 +195,11 @@ export class RecordForm {
       return [life, at, counter, spilledUntil, asks.map(askParts), ...rare];
     };
     const parts = [
-      { value: () => (deferred ? { ...state, deferred } : state), limits },
+      {
+        value: () => (deferred ? { ...state, deferred } : state),
+        limits,
+        counted: this.#counted,
+      },
       // Effects get twice the limits: an action may hold a copy of its transition's context.
       {
         value: storedEffects,
@@ -208,6 +214,10 @@ export class RecordForm {
       this.#ended = null;
     }
   }
+
+  readonly #counted = (values: number): void => {
+    this.stateValues = values;
+  };
 
   /** Decodes a record. The entity's actors become `ActorPlaceholder`s. @throws MalformedError */
   read(bytes: Uint8Array, resolver = NO_RESOLVER): EntityRecord {

@@ -22,6 +22,8 @@ export interface RecordPart {
    */
   value(): unknown;
   readonly limits?: SizeLimits | undefined;
+  /** Gets the number of values in this part, once it is written. */
+  counted?(values: number): void;
 }
 
 /**
@@ -71,7 +73,10 @@ export class RecordCodec {
    */
   writeParts(parts: readonly RecordPart[]): Uint8Array {
     return this.#withWriter((writer) => {
-      for (const part of parts) this.#put(writer, part.value(), part.limits);
+      for (const part of parts) {
+        this.#put(writer, part.value(), part.limits);
+        part.counted?.(writer.valueCount);
+      }
       return writer.finish(0);
     });
   }

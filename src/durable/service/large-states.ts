@@ -1,11 +1,12 @@
 /** Warns before the state of an entity outgrows the messages in which its readers get it. */
 import { largestPartOf } from '../../codec/size-fault.ts';
 import { preview } from '../../errors.ts';
+import { FIXED } from '../../limits.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
 import type { StoredEntity } from '../entity/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 
-/** The share of `maxMessageBytes` that leaves time to change the machine. */
+/** The share of a message's limits that leaves time to change the machine. */
 const WARNING_SHARE = 0.5;
 
 export class LargeStates {
@@ -23,23 +24,31 @@ export class LargeStates {
   /** Called after each write. Warns once for each kind. */
   check(kind: string, stored: StoredEntity): void {
     const bytes = stored.row?.body?.length ?? 0;
-    if (bytes <= this.#maxMessageBytes * WARNING_SHARE || this.#warnedKinds.has(kind)) return;
+    const inBytes = bytes > this.#maxMessageBytes * WARNING_SHARE;
+    // Each value takes a byte. This skips a small row that has replaced a failed, larger write.
+    const values = Math.min(stored.stateValues, bytes);
+    if (!inBytes && values <= FIXED.maxPayloadValues * WARNING_SHARE) return;
+    if (this.#warnedKinds.has(kind)) return;
     this.#warnedKinds.add(kind);
+    const [size, limit] = inBytes
+      ? [kB(bytes), `limits.maxMessageBytes (${kB(this.#maxMessageBytes)})`]
+      : [valuesText(values), `the ${valuesText(FIXED.maxPayloadValues)} of a message`];
     const message =
-      `The entity ${preview(stored.id)} stores ${kB(bytes)}${this.#largestField(stored)}. ` +
-      `Each write stores all of it, and snapshot() and pages fail once its state exceeds limits.maxMessageBytes (${kB(this.#maxMessageBytes)}). ` +
+      `The entity ${preview(stored.id)} stores ${size}${this.#largestField(stored, inBytes)}. ` +
+      `Each write stores all of it, and snapshot() and pages fail once its state exceeds ${limit}. ` +
       'Keep data that grows in a table of your own, as docs/recipes/agent.md does with the messages of a chat. ' +
       `Further entities of ${preview(kind)} are not reported`;
     this.#warn({ code: 'CHARTMESH_LARGE_STATE', message });
   }
 
-  #largestField(stored: StoredEntity): string {
+  #largestField(stored: StoredEntity, inBytes: boolean): string {
     try {
       const { envelope } = stored;
       if (envelope === null) return '';
       const { root, ...rest } = this.#form.read(envelope.record);
-      const { path, size } = largestPartOf({ ...rest, ...root });
-      return path === '' ? '' : `, of which about ${kB(size)} are in ${preview(path)}`;
+      const { path, size } = largestPartOf({ ...rest, ...root }, inBytes);
+      const share = inBytes ? kB(size) : valuesText(size);
+      return path === '' ? '' : `, of which about ${share} are in ${preview(path)}`;
     } catch {
       // The record is unreadable, which its entity reports itself.
       return '';
@@ -49,4 +58,8 @@ export class LargeStates {
 
 function kB(bytes: number): string {
   return `${Math.round(bytes / 1_000).toLocaleString('en-US')} kB`;
+}
+
+function valuesText(values: number): string {
+  return `${values.toLocaleString('en-US')} values`;
 }

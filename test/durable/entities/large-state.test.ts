@@ -42,3 +42,41 @@ test('a record above half of `maxMessageBytes` is reported once for each kind', 
     expect.stringContaining('"notes/n-1"'),
   ]);
 });
+
+test('a state with over half of the 65,000 values of a message is reported', {
+  tags: 'slow',
+}, async () => {
+  const sim = createSimulation({ nodes: 1 });
+  onTestFinished(() => sim.dispose());
+  sim.start();
+  const { cluster } = sim.node('n1');
+  const warnings: string[] = [];
+  cluster.events$.subscribe((event) => {
+    const isMeant = event.type === 'warning' && event.code === 'CHARTMESH_LARGE_STATE';
+    if (isMeant) warnings.push(event.message);
+  });
+  const machine = createMachine({
+    context: { readings: [] as number[] },
+    on: {
+      add: {
+        actions: assign({
+          readings: ({ context }) => context.readings.concat(Array(16_500).fill(1)),
+        }),
+      },
+    },
+  });
+  const kind = defineKind({ name: 'meters', machine, input: () => undefined });
+  const meter = entities(cluster, kind).get('m-1');
+  await sim.settle(meter.ask({ type: 'add' }));
+  expect(warnings).toEqual([]);
+  await sim.settle(meter.ask({ type: 'add' }));
+  expect(warnings).toEqual([
+    expect.stringMatching(
+      /stores 33,0\d\d values, of which about 33,001 values are in "context.readings"\..*the 65,000 values of a message/,
+    ),
+  ]);
+  await sim.settle(meter.ask({ type: 'add' }));
+  expect((await sim.settle(meter.snapshot()))?.context.readings).toHaveLength(49_500);
+  await sim.settle(meter.ask({ type: 'add' }));
+  await expect(sim.settle(meter.snapshot())).rejects.toMatchObject({ reason: 'too_large' });
+});

@@ -32,7 +32,10 @@ export class ActionRejectedError extends ClusterError {
   }
 }
 
-/** A machine does something that works in a plain actor but would not survive a process restart. */
+/**
+ * A machine does something that works in a plain actor but not in an entity: it would not survive a
+ * process restart, or it overloads the node. The message has the remedy.
+ */
 export class NotDurableError extends ClusterError {
   readonly code = 'NOT_DURABLE';
   readonly hint: string;

@@ -9,9 +9,9 @@ export type TroubleCode =
   /** An async action has rejected. Use a `step`. */
   | 'ACTION_REJECTED'
   /**
-   * The machine does something that cannot be stored. Change it as the message says. Equal events
-   * of one entity are emitted once per `limits.reportIntervalMs`, and an action that returns a
-   * promise is reported once for its kind.
+   * The machine does something that cannot be stored, or has too many children. Change it as the
+   * message says. Equal events of one entity are emitted once per `limits.reportIntervalMs`, and an
+   * action that returns a promise is reported once for its kind.
    */
   | 'NOT_DURABLE'
   /** A stop has cut off an attempt. Raise `handOverMs`. */

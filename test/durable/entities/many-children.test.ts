@@ -1,18 +1,21 @@
 /** Parents with many children: unloading them, and the warning. */
 import { expect, onTestFinished, test } from 'vitest';
-import { enqueueActions, setup } from 'xstate';
+import { createMachine, enqueueActions, StateMachine, setup } from 'xstate';
 import { defineKind, entities } from '../../../src/durable/index.ts';
 import { runEntity, step } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
+
+type Child = 'wait' | 'ship' | 'finish';
 
 async function startParents() {
   const signals: AbortSignal[] = [];
   const warnings: string[] = [];
   const machine = setup({
-    types: { input: {} as { child: 'wait' | 'ship'; count: number } },
+    types: { input: {} as { child: Child; count: number } },
     actors: {
       wait: step(({ signal }) => new Promise(() => signals.push(signal))),
       ship: runEntity('parcels', { cancel: null }),
+      finish: createMachine({ initial: 'done', states: { done: { type: 'final' } } }),
     },
   }).createMachine({
     context: ({ input }) => input,
@@ -30,7 +33,7 @@ async function startParents() {
   });
   const parents = entities(cluster, defineKind({ name: 'parents', machine, idleMs: 100 }));
   await sim.settle(parents.started);
-  const create = (key: string, child: 'wait' | 'ship', count: number) =>
+  const create = (key: string, child: Child, count: number) =>
     sim.settle(parents.create(key, { child, count }));
   return { sim, parents, create, signals, warnings };
 }
@@ -40,6 +43,28 @@ test('unloading a parent keeps all its children', async () => {
   await create('a', 'ship', 100);
   await sim.advance(5_000);
   expect((await sim.settle(parents.get('a').snapshot()))?.questions).toHaveLength(100);
+});
+
+test('unloading a parent copies a number of children that is linear in their count', async () => {
+  const { transition } = StateMachine.prototype;
+  let copied = 0;
+  // A method keeps the name by which a machine is known to be XState's own.
+  Object.assign(StateMachine.prototype, {
+    transition(...given: Parameters<typeof transition>) {
+      const [{ children }, { type }] = given;
+      // XState copies the remaining children for each one that it stops.
+      const count = Object.keys(children).length;
+      if (type === 'xstate.stop') copied += (count * (count + 1)) / 2;
+      return transition.apply(this, given);
+    },
+  });
+  onTestFinished(() => void Object.assign(StateMachine.prototype, { transition }));
+  const { sim, create } = await startParents();
+  await create('a', 'ship', 160);
+  await sim.advance(5_000);
+  expect(copied).toBeGreaterThanOrEqual(160);
+  // One transition for all would make 12,880 copies.
+  expect(copied).toBeLessThan(160 * 20);
 });
 
 test('forgetting a parent aborts each of its steps', async () => {
@@ -57,6 +82,16 @@ test('a node warns once of more than 1,000 children', { tags: 'slow' }, async ()
   expect(warnings).toEqual([]);
   for (const key of ['b', 'c']) await create(key, 'ship', 1_001);
   expect(warnings).toEqual([
-    expect.stringMatching(/'parents' has more than 1000 children.*docs\/recipes\/fan-out\.md/),
+    expect.stringMatching(/'parents' runs more than 1000 children.*docs\/recipes\/fan-out\.md/),
+  ]);
+});
+
+test('finished children that stay in the record are not called running', {
+  tags: 'slow',
+}, async () => {
+  const { create, warnings } = await startParents();
+  await create('a', 'finish', 1_001);
+  expect(warnings).toEqual([
+    expect.stringMatching(/keeps more than 1000 children, including finished ones.*stopChild/),
   ]);
 });

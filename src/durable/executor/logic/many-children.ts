@@ -1,5 +1,5 @@
 /** Keeps a machine with many children from blocking the event loop, or reports that it may. */
-import type { AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
+import type { AnyActorRef, AnyActorScope, AnyMachineSnapshot, AnyStateMachine } from 'xstate';
 import { STOP_EVENT } from '../../../xstate/logic.ts';
 import type { ActionNames } from './action-names.ts';
 import type { EffectHost } from './effects.ts';
@@ -36,10 +36,20 @@ export function warnOfManyChildren(
   names: ActionNames,
   host: EffectHost,
 ): void {
-  if (Object.keys(children ?? {}).length <= MAX_QUIET_CHILDREN) return;
-  names.warnOnce(
-    host,
-    `'${name}' has more than ${MAX_QUIET_CHILDREN} children at once. Each event rewrites all of them, and starting or stopping them together can block the node until it loses its lease`,
-    'Start a few at a time, and remove each finished one with stopChild, as in the fan-out recipe (docs/recipes/fan-out.md).',
-  );
+  const all = Object.values<AnyActorRef | undefined>(children ?? {});
+  if (all.length <= MAX_QUIET_CHILDREN) return;
+  const running = all.filter((child) => child?.getSnapshot().status === 'active').length;
+  if (running > MAX_QUIET_CHILDREN) {
+    names.warnOnce(
+      host,
+      `'${name}' runs more than ${MAX_QUIET_CHILDREN} children at once. Each write stores all of them, and starting or stopping them together can block the node until it loses its lease`,
+      'Start a few at a time, as in the fan-out recipe (docs/recipes/fan-out.md).',
+    );
+  } else {
+    names.warnOnce(
+      host,
+      `'${name}' keeps more than ${MAX_QUIET_CHILDREN} children, including finished ones. Each write stores all of them`,
+      'Remove each finished child with stopChild, as in the fan-out recipe (docs/recipes/fan-out.md).',
+    );
+  }
 }

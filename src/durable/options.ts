@@ -85,7 +85,7 @@ export interface Tuning {
    * are stored. Events, delays and reads continue meanwhile. A new attempt may stay `queued` for
    * 5 s, or up to a minute if the running attempts time out by then. So a shard that always has a
    * running attempt with a longer timeout stays where it is. Invoked promises get `handOverMs` to
-   * finish, and then run again.
+   * finish, and then run again. New attempts in their shard may stay `queued` for that time too.
    *
    * A node with a higher `version` gets every shard, at the latest after twice the longest
    * `timeoutMs` of its steps. A new attempt may then stay `queued` for that longest `timeoutMs`, so

@@ -96,7 +96,7 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#host = host;
     this.#ownership = ownership;
     this.watchers = new Watchers(clock);
-    this.#gates = new ShardGates(clock, (kind, shard) => this.#resume(kind, shard));
+    this.#gates = new ShardGates(clock, (kind, shard) => this.#requeue(kind, shard));
     this.#sleepers = new Sleepers({
       clock,
       permitSource: host.permitSource,
@@ -506,6 +506,15 @@ export class EntityTable implements ShardHost, EntityOwner {
   }
 
   #resume(kind: string, shard: number): void {
+    this.#requeue(kind, shard);
+    this.#sweeps.get(kind)?.rewind();
+    this.poll.gained();
+    for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
+      if (shardOf(key) === shard) this.#wake(kind, key, false);
+    }
+  }
+
+  #requeue(kind: string, shard: number): void {
     // `#sleepers` keeps unloaded entities in the queues for the permits of `limit()`. It may have
     // lost some of them while this node was not serving the shard, so clear it for the whole shard.
     // `BacklogScan` then finds the waiting entities in the store and wakes them, and they queue
@@ -513,11 +522,6 @@ export class EntityTable implements ShardHost, EntityOwner {
     this.#sleepers.removeShard(kind, shard);
     this.#wakers.get(kind)?.backlog.gained(shard);
     this.#wakers.get(kind)?.alarms.add(kind, shard);
-    this.#sweeps.get(kind)?.rewind();
-    this.poll.gained();
-    for (const key of this.#kinds.get(kind)?.keepAwake ?? []) {
-      if (shardOf(key) === shard) this.#wake(kind, key, false);
-    }
   }
 
   moved(kind: string, shard: number): void {

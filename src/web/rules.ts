@@ -102,8 +102,23 @@ interface ProgressFacts {
   readonly all: readonly { readonly id: string; readonly progress: unknown }[];
 }
 
-/** Any function passes, so that a rule may declare the facts that it uses, with their types. */
-type ProgressRule = ((facts: ProgressFacts) => unknown) | CallableFunction;
+type ProgressRule = (facts: ProgressFacts) => unknown;
+
+/** A method, so that a rule may declare only the facts that it uses, with narrower types. */
+interface AnnotatedRule {
+  show(facts: Partial<ProgressFacts>): unknown;
+}
+
+/**
+ * The first part gives the facts to rules without annotations, and the second checks the others.
+ * A union of both signatures would leave the facts without a type.
+ */
+type ProgressRules<TRules> = Readonly<Record<string, ProgressRule | CallableFunction>> &
+  NoInfer<{
+    readonly [TName in keyof TRules]: TRules[TName] extends AnnotatedRule['show']
+      ? unknown
+      : ProgressRule;
+  }>;
 
 /**
  * The access rules of a kind. Rules are synchronous, and only `true` allows. Do asynchronous
@@ -189,5 +204,5 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * Pages that poll, the handler's `read`, and nodes or clients of release 0.3.0 follow the stored
    * reports, which are up to `reportMs` older. After a crash, a page goes back to them.
    */
-  readonly progress?: TProgress & Readonly<Record<string, ProgressRule>>;
+  readonly progress?: TProgress & ProgressRules<TProgress>;
 }

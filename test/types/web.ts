@@ -107,3 +107,43 @@ expose(orders, { ...closed, events: { pay: null, steal: null } });
 expose(orders, { ...closed, read: async () => false });
 // @ts-expect-error the input lacks the owner
 expose(orders, { ...closed, create: { schema: null, allow: () => true, input: () => ({}) } });
+
+const reporting = web({
+  caller: () => null,
+  kinds: {
+    orders: expose(orders, {
+      ...closed,
+      progress: {
+        plain: ({ caller, all }) => (caller.isAuditor ? all.length : 0),
+        text: ({ progress }: { progress: string }) => progress,
+        both: ({ progress }: { caller: { id: string }; progress: { n: number } }) => progress.n,
+        each: ({ all }: { all: readonly { id: string; progress: string }[] }) => all[0]?.id ?? '',
+        wide: (_: { caller: unknown }) => true,
+        none: () => 1,
+      },
+    }),
+  },
+});
+const { progress } = connect<typeof reporting>('/api').entity('orders', 'o-1').getSnapshot();
+progress satisfies Partial<
+  Record<'plain' | 'both' | 'none', number | undefined> &
+    Record<'text' | 'each', string | undefined>
+>;
+// @ts-expect-error the rule has the type of its result
+progress.plain satisfies string | undefined;
+// @ts-expect-error a rule gets the facts, and not the report itself
+expose(orders, { ...closed, progress: { think: (text: string) => text } });
+// @ts-expect-error the context is not among the facts
+expose(orders, { ...closed, progress: { think: (_: { context: object }) => 1 } });
+// @ts-expect-error `all` is a list
+expose(orders, { ...closed, progress: { think: (_: { all: string }) => 1 } });
+// @ts-expect-error a rule has one parameter
+expose(orders, { ...closed, progress: { think: (_: unknown, more: string) => more } });
+
+type Shows<TReport> = (facts: { caller: { id: string }; progress: TReport }) => unknown;
+export function exposeWith<TRules extends Record<string, Shows<unknown>>>(progress: TRules) {
+  return expose(orders, { ...closed, progress });
+}
+export function exposeOne<TReport>(think: Shows<TReport>) {
+  return expose(orders, { ...closed, progress: { think } });
+}

@@ -34,6 +34,9 @@ export interface LimitOptions<TRate extends Rate | readonly Rate[] = Rate> {
   /**
    * If true, an attempt that fails with a `retryAfterMs` pauses the whole limit for that long, on
    * all nodes. Running attempts finish. `limits(cluster).resume` ends the pause. Default: false.
+   *
+   * The node logs each such pause. One of more than 15 minutes is a warning, and `doctor` reports
+   * it. A common cause is a date where `retryAfterMs` needs a duration.
    */
   readonly pauseOnRetryAfter?: boolean | undefined;
   /**
@@ -68,6 +71,7 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * While nodes disagree about its settings, as during a deploy, the strictest ones apply. On each
  * node, the steps of one group and priority run oldest first, even after a restart, and a retry
  * goes behind them. Attempts that get their permits at the same moment may start in any order.
+ * Among the steps of different nodes, age does not count.
  *
  * A permit is released when the step's function settles, even if the attempt was aborted earlier.
  * The node reports `STEP_FAILED_UNSETTLED` if an attempt holds its permit for a minute beyond its

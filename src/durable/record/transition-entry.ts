@@ -33,6 +33,10 @@ export const FORGET_EVENT = 'chartmesh.forget';
  * transitions and emitted events of a child machine are not recorded. An event that is refused,
  * throws or repeats a `once` has no entry, and neither has a migration.
  *
+ * **Paths.** `chartmesh history` prints the guards that passed, those of an `always` as in
+ * `[always: isLarge]`. It takes their names from a running node, so it omits them when it reads the
+ * store alone.
+ *
  * **Redaction.** In the history, a field of the event or of an emitted event gets the value
  * `'[hidden]'` if it has a name such as `password`, `token`, `card` or `email`, or one in the
  * `secretNames` of the entity's node. In the strings of an error, anything that looks like a secret

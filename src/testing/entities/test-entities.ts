@@ -36,7 +36,8 @@ export interface TestEntities<TKinds extends AnyKind = AnyKind>
    * The entities of a kind, with the same methods as in production. Each call resolves once the
    * entities have done all that needs no waiting. `result()` also skips from deadline to deadline.
    * It rejects with the `SimulationError` `not_in_time` if nothing more can happen, if each entity
-   * with work ahead has had 2,000 deadlines, or after about 20,000 deadlines of all entities.
+   * with work ahead has had 2,000 deadlines, or after about 20,000 deadlines of all entities. The
+   * permit of a rate is a deadline too.
    */
   of<TKind extends TKinds>(kind: TKind): EntitiesOf<TKind>;
   /** Lets virtual time pass. Each delay and each retry on the way happens at its time. */

@@ -35,6 +35,9 @@ import { quickSearch } from './quick/quick-search.ts';
  * simulated node confirms each failure. It also takes over the whole search, which is then much
  * slower, if the shortcut could change the verdict: see `ExploreResult.fallback`.
  *
+ * Steps wait for the permits of their limits. In a scenario without `forMs`, a wait of an hour
+ * fails the search.
+ *
  * A search that passes is no proof. It leaves out:
  *
  * - Runs with more faults, and events, keys and inputs that the scenario does not have.

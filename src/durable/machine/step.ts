@@ -58,12 +58,12 @@ export interface StepOptions<TInput = unknown> {
    * - After a crash, a deploy, a lost lease, a halt or `retry` with `restart`, `onError` gets a
    *   `StepError` with the reason `interrupted`. The call may have been made, may still be under
    *   way, or may never have begun.
-   * - Without a matching `onError`, the entity halts. `retry` of that one entity, without `event`,
-   *   `restart` or `resetAttempts`, then repeats the step on purpose. It repeats no step whose
-   *   error has not halted the entity. After `repair`, a bulk retry or any other `retry`, the step
-   *   fails with the reason `not_repeated`. So it does for a `retry` that arrived before the halt.
-   * - A parallel step that the halt has interrupted, and that has no `onError` for this, makes the
-   *   `retry` halt with its own error before any call. The next `retry` repeats both steps.
+   * - Without a matching `onError`, the entity halts. Use `resolve`. After `retry` or `repair`, the
+   *   step fails with the reason `not_repeated`. Only an operator can repeat the call, by
+   *   confirming that attempt in `chartmesh retry` or in the console. That repeats no step whose
+   *   error has not halted the entity.
+   * - A parallel step that the halt has interrupted, and that has no `onError` for this, makes that
+   *   retry halt with its own error before any call. The next confirmed retry repeats both steps.
    * - A stored promise, or a step that has been attempted, fails with `not_repeated` when a deploy
    *   gives it this option. Raise the kind's `version` in that deploy, so that a node with the
    *   previous machine cannot take over a call and repeat it.

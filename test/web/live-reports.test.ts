@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, setup } from 'xstate';
 import { connect } from '../../src/client/index.ts';
 import { defineKind, type EntitiesOf, entities } from '../../src/durable/index.ts';
+import { LiveReports, withLiveReports } from '../../src/durable/machine/live-reports.ts';
 import { Response as Reply } from '../../src/durable/routing/entity-mesh.ts';
 import { type StepArgs, step } from '../../src/machine.ts';
 import { createSimulation, type SimulationOptions, seededRandom } from '../../src/testing/index.ts';
@@ -236,6 +237,32 @@ test.each([
   await report('abc');
   expect(texts).toEqual(expected);
 });
+
+test('a live report replaces only that of the same running attempt', () => {
+  const own = { id: 'think', key: 'k', attempt: 2, status: 'running', progress: 'stored' };
+  const others = [{ id: 'tool' }, { key: 'other' }, { attempt: 3 }, { status: 'paused' }];
+  const steps = [own, ...others.map((change) => ({ ...own, ...change }))];
+  const shown = withLiveReports(steps, [{ id: 'think', key: 'k', attempt: 2, progress: 'live' }]);
+  expect(shown.map(({ progress }) => progress)).toEqual(['live', ...Array(4).fill('stored')]);
+});
+
+test.each(['a failure', 'a stop', 'forget', 'a hand-over'] as const)(
+  'the owner frees a report after %s',
+  async (end) => {
+    const { sim, owner, chats, attempts, report } = await start();
+    const set = vi.spyOn(LiveReports.prototype, 'set');
+    await report('Hello');
+    const [reports] = set.mock.contexts;
+    if (!(reports instanceof LiveReports)) return expect.unreachable();
+    expect(reports.of('chats/c')).toHaveLength(1);
+    if (end === 'a failure') attempts.get('think')?.fail(new Error('503'));
+    if (end === 'a stop') await sim.settle(chats.get('c').ask({ type: 'stop' }));
+    if (end === 'forget') await sim.settle(chats.forget('c'));
+    if (end === 'a hand-over') sim.stop(owner);
+    await sim.advance(2_000);
+    expect(reports.of('chats/c')).toEqual([]);
+  },
+);
 
 test('the reports of a time without a link arrive after it', async () => {
   const { sim, owner, other, report, open } = await start();

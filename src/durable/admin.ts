@@ -101,6 +101,9 @@ export interface AdminCalls<TMachine = AnyActorLogic, TEvent = AnyEventObject> {
    * The step may be halted, paused or queued. An `askEntity` or a `runEntity` can be resolved too:
    * its real reply is dropped, and a child that is still running gets its `cancel`.
    *
+   * The compiler checks a name and its output. It accepts any id with a digit or one of `-:./`,
+   * such as `tool-2`. Pass another id as a `string`.
+   *
    * @throws InvalidEntityOptionError; EntityError, after which the entity is as it was. Its reason
    * is `unexpected` if an attempt is running, the name is unknown or ambiguous, or the step has
    * another `idempotencyKey`. It is `threw` if the machine throws or has no `onError` for the

@@ -68,20 +68,25 @@ type Steps<TActor, TDepth extends unknown[] = []> = TActor extends {
         }
   : never;
 
-/** Whether the string is a path, or is computed, so that the machine's type cannot know it. */
-type IsPath<TStep extends string> = TStep extends `${string}/${string}`
-  ? true
-  : Record<never, never> extends Record<TStep, unknown>
-    ? true
-    : false;
+/** Whether the string is computed, as from a template, so that it has no fixed value. */
+type IsComputed<TStep extends string> =
+  Record<never, never> extends Record<TStep, unknown> ? true : false;
+
+/**
+ * A path, or an id such as `tool-2`. The type of a machine lacks the ids that `invoke` and
+ * `spawnChild` assign, so only their form tells them from a misspelt name.
+ */
+type IdLike = `${string}${'/' | '-' | ':' | '.' | 0 | 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9}${string}`;
+
+type KnownName<TMachine> = Steps<ActorsOf<TMachine>>['name'];
 
 /** `TStep` if it may name a step of the machine, and otherwise the names that do. */
 export type StepName<TMachine, TStep extends string> =
-  IsPath<TStep> extends true
+  IsComputed<TStep> extends true
     ? TStep
-    : TStep extends Steps<ActorsOf<TMachine>>['name']
+    : TStep extends IdLike | KnownName<TMachine>
       ? TStep
-      : Steps<ActorsOf<TMachine>>['name'];
+      : KnownName<TMachine>;
 
 type OutputIn<TSteps, TStep> = TSteps extends { name: infer TName; output: infer TOutput }
   ? TStep extends TName
@@ -90,7 +95,7 @@ type OutputIn<TSteps, TStep> = TSteps extends { name: infer TName; output: infer
   : never;
 
 export type StepOutput<TMachine, TStep extends string> =
-  IsPath<TStep> extends true ? unknown : OutputIn<Steps<ActorsOf<TMachine>>, TStep>;
+  TStep extends KnownName<TMachine> ? OutputIn<Steps<ActorsOf<TMachine>>, TStep> : unknown;
 
 export async function resolve(
   router: Router,

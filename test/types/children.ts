@@ -74,6 +74,15 @@ orders.resolve('o', 'charge', { error: 'no such payment' });
 orders.resolve('o', 'ship', { output: { isDelivered: false } });
 orders.resolve('o', 'label', { output: 7 });
 orders.resolve('o', 'inner/label', { output: 7 });
+orders.resolve('o', 'tool-2', { output: 7 });
+orders.resolve('o', 'call_7', { error: 'no' });
+orders.resolve('o', `tool-${now()}`, { output: 7 });
+orders.resolve('o', 'ann' as string, { output: 7 });
+const mailer = setup({ actors: { 'send-mail': step(async () => 7) } }).createMachine({});
+const mails = entities(Cluster, defineKind({ name: 'mails', machine: mailer }));
+mails.resolve('m', 'send-mail', { output: 7 });
+// @ts-expect-error a name that looks like an id keeps its output
+mails.resolve('m', 'send-mail', { output: 'sent' });
 // @ts-expect-error the machine has no such step
 orders.resolve('o', 'charg', { error: 'no' });
 // @ts-expect-error the step has another output

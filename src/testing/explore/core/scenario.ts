@@ -51,7 +51,10 @@ type ActorsOf<TMachine, TDepth extends readonly unknown[] = []> = TDepth['length
       }[keyof TActors]
     : never;
 
-/** A fake for each step of the kinds. A function gets `TMore` after the step's arguments. */
+/**
+ * A fake for each step of the kinds. A function gets `TMore` after the step's arguments. Its
+ * `progress` has the type `unknown`, because the type of a machine lacks that of its reports.
+ */
 export type Fakes<TKinds extends AnyKind, TMore extends unknown[]> = FakesOf<
   ActorsOf<TKinds['machine']>,
   TMore

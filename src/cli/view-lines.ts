@@ -12,6 +12,7 @@ import { dueText, durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 
 const CONTEXT_WIDTH = 80;
+const MAX_UNREAD_LISTED = 10;
 
 export interface Shown {
   /** The instance, as the user has named it. */
@@ -49,9 +50,11 @@ export function viewLines(shown: Shown): readonly string[] {
   for (const [event, count] of Object.entries(view.overflow ?? {})) {
     lines.push(`deferred: ${event}, ${count} more in the store`);
   }
-  const names = invocations.map(({ name }) => name).join(', ');
+  const names = [...countsByName(invocations)]
+    .map(([name, count]) => (count === 1 ? name : `${name} (${count} times)`))
+    .join(', ');
   if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
-  lines.push(...work.flatMap((each) => workLines(each, shown)));
+  lines.push(...allWorkLines(work, shown));
   // A halted or finished entity refuses all events.
   const isListening = halted === null && view.status === 'active';
   if (events.length > 0 && isListening) lines.push(`waits for: ${events.join(', ')}`);
@@ -76,31 +79,50 @@ function blockerLines(work: readonly FollowedWork[]): readonly string[] {
   return [`blocked by ${who}${first.entity}, which is ${first.status}: ${first.error}`];
 }
 
-function workLines(work: FollowedWork, shown: Shown): readonly string[] {
+function countsByName(all: readonly { readonly name: string }[]): ReadonlyMap<string, number> {
+  const counts = new Map<string, number>();
+  for (const { name } of all) counts.set(name, (counts.get(name) ?? 0) + 1);
+  return counts;
+}
+
+/** Entities that the search has not read are only counted, since a parent may have thousands. */
+function allWorkLines(all: readonly FollowedWork[], shown: Shown): readonly string[] {
+  const counts = countsByName(all);
+  const linesOf = (work: FollowedWork) =>
+    workLines(work, counts.get(work.name) === 1 ? work.name : pathOf(work), shown);
+  const read = all.filter(({ awaited }) => awaited?.status !== 'skipped');
+  const unread = all.length - read.length;
+  if (unread <= MAX_UNREAD_LISTED) return all.flatMap(linesOf);
+  const rest = `${unread} further entities are awaited, and were not read; --json lists them`;
+  return [...read.flatMap(linesOf), rest];
+}
+
+/** `label` tells a step from the other steps of its name. */
+function workLines(work: FollowedWork, label: string, shown: Shown): readonly string[] {
   const { name, entity, isChild, awaited, progress } = work;
   if (entity === null) {
-    const reported = progress === undefined ? [] : valueLines(`${name}: progress `, progress);
-    return [stepLine(work, shown.now), ...reported];
+    const reported = progress === undefined ? [] : valueLines(`${label}: progress `, progress);
+    return [stepLine(work, label, shown.now), ...reported];
   }
   if (awaited === undefined) {
     return [`${pathOf(work)}: ${isChild ? 'its child is' : 'its request went to'} ${entity}`];
   }
-  const inner = 'work' in awaited ? awaited.work.flatMap((each) => workLines(each, shown)) : [];
+  const inner = 'work' in awaited ? allWorkLines(awaited.work, shown) : [];
   return [
     `${name}: waits for ${isChild ? 'its child' : 'the answer of'} ${entity}`,
     ...[`${entity}  ${statusText(awaited, shown)}`, ...inner].map((line) => `  ${line}`),
   ];
 }
 
-function stepLine(work: FollowedWork, now: number): string {
-  const { name, status, key, attempt, lastError, retryAt } = work;
+function stepLine(work: FollowedWork, label: string, now: number): string {
+  const { status, key, attempt, lastError, retryAt } = work;
   if (status === 'halted') {
     const when = attempt > 0 ? `after attempt ${attempt}` : 'before its first attempt';
     return `${pathOf(work)}: halted ${when}${key ? `; idempotency key: ${key}` : ''}`;
   }
   const next = retryAt === null ? 'waits for a permit' : dueText(retryAt, now);
   const progress = status === 'running' ? `${attempt} runs` : `${attempt + 1} ${next}`;
-  return `${name}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
+  return `${label}: attempt ${progress}${lastError === null ? '' : `; last error: ${lastError}`}`;
 }
 
 /** The name, followed by the path for `resolve` if that differs. */

@@ -32,8 +32,8 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
   const machine = setup({ actors: { failing, endless, hold } }).createMachine({
     invoke: [
       { src: 'failing' },
-      { src: 'endless' },
-      { src: 'endless' },
+      { id: 'first', src: 'endless' },
+      { id: 'second', src: 'endless' },
       { src: 'hold', input: { key: 'gig' } },
     ],
   });
@@ -49,11 +49,11 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
     .toBe('paused');
   const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
   expect(stdout.split('\n').slice(1, 7)).toEqual([
-    'held: the step endless waits for a permit of its concurrency',
-    'runs: failing, endless, endless, hold',
+    'held: the step second waits for a permit of its concurrency',
+    'runs: failing, endless (2 times), hold',
     'failing: attempt 2 in 2 h; last error: Error: 503\uFFFD',
-    'endless: attempt 1 runs',
-    'endless: attempt 1 waits for a permit',
+    'endless (first): attempt 1 runs',
+    'endless (second): attempt 1 waits for a permit',
     'hold: waits for the answer of shows/gig',
   ]);
 });

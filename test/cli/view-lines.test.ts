@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { viewLines } from '../../src/cli/view-lines.ts';
-import type { AwaitedEntity } from '../../src/inventory/awaited.ts';
+import type { AwaitedEntity, FollowedWork } from '../../src/inventory/awaited.ts';
 import type { InstanceView } from '../../src/inventory/view.ts';
 
 const view: InstanceView = {
@@ -54,4 +54,32 @@ test.each([
 ])('the timer %s of a state that a deploy has renamed keeps its label', (delay, label) => {
   const delays = [{ event: `xstate.after.${delay}.order.open`, due: 2_000 }];
   expect(linesOf({ delays })).toEqual([`planned: ${label}, in 2 s`]);
+});
+
+function linesOfWork(work: readonly FollowedWork[]) {
+  const shown = { id: 'orders/a', view, chart: undefined, hasHistory: false, isFromStore: false };
+  return viewLines({ ...shown, work, now: 0 }).slice(1);
+}
+
+test('steps of one name show their ids, also with their progress', () => {
+  const tool = { ...ASKING, name: 'tool', status: 'running', entity: null };
+  const work = [20, 60].map((progress, n) => ({ ...tool, id: `tool-${n}`, progress }));
+  expect(linesOfWork(work)).toEqual([
+    'tool (tool-0): attempt 1 runs',
+    'tool (tool-0): progress 20',
+    'tool (tool-1): attempt 1 runs',
+    'tool (tool-1): progress 60',
+  ]);
+});
+
+test('many awaited entities that were not read take one line', () => {
+  const work = Array.from({ length: 1_001 }, (_, n) => ({
+    ...{ ...ASKING, entity: `shows/${n}` },
+    awaited: { status: n === 0 ? 'unserved' : 'skipped' } as const,
+  }));
+  expect(linesOfWork(work)).toEqual([
+    'hold: waits for the answer of shows/0',
+    '  shows/0  no node serves its kind',
+    '1000 further entities are awaited, and were not read; --json lists them',
+  ]);
 });

@@ -39,7 +39,8 @@ const MISTAKES = {
   },
   store: {
     says: 'the entities of the node wait for their store',
-    remedy: 'Start the store, or correct its address, its password or the network between them.',
+    remedy:
+      'If the store is slow, check its load and its locks. Otherwise start it, or correct its address, its password or the network between them.',
   },
   uncounted: {
     says: 'the kind could not be read, so its problems are unknown',

@@ -57,9 +57,12 @@ export const pause: Command = {
   run: async (call) => {
     const { guest, target: name, options, printer } = call;
     const ms = call.event as number | undefined;
+    const earlier = (await limits(guest).list(options)).find((each) => each.name === name)?.paused;
     await limits(guest).pause(name, { ...options, ms, by: operatorOf(call) });
     const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
-    printer.say([`the limit ${name} is paused ${end}`], { limit: name, ms: ms ?? null });
+    const lines = [`the limit ${name} is paused ${end}`];
+    if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
+    printer.say(lines, { limit: name, ms: ms ?? null });
   },
 };
 

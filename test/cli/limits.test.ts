@@ -82,6 +82,14 @@ test('`pause --for` takes a time', async () => {
   expect(await cli('pause', 'mail', '--for', 'long')).toMatchObject({ code: 2 });
 });
 
+test('`pause` says which earlier pause it replaces', async () => {
+  const { cli } = await mailer();
+  await cli('pause', 'mail');
+  expect((await cli('pause', 'mail', '--for', '10m')).stdout).toBe(
+    'the limit mail is paused for 10 min\nthis replaces the pause until resumed, by chartmesh:ada\n',
+  );
+});
+
 test('`pause` names the limits after a typo, and needs guestsMayManage', async () => {
   const { cli } = await mailer(false);
   expect((await cli('pause', 'mial')).stderr).toContain(

@@ -126,6 +126,11 @@ export const DURABLE = {
   maxOpenRequests: 100_000,
   /** Events, messages or timers that one entity processes per write. More would save little. */
   maxEventsInWrite: 256,
+  /**
+   * After this time, the events that have run are written without the rest. They block the event
+   * loop, and slow ones, as in a parent of many children, could otherwise cost the node its lease.
+   */
+  maxComputeMs: 500,
   /** How long a forgotten (deleted) entity or an expired `once` receipt remains in the store. */
   keepForgottenMs: 3_600_000,
   /** Rows that one `clean` call deletes per table, which keeps the call short. */

@@ -357,6 +357,7 @@ export class Runner {
         return dispatcher.hasFailedAnswer
           ? this.#failOwnWork(invalidation.cause)
           : this.#discardBatch();
+      if (this.#host.clock.now() - now > DURABLE.maxComputeMs) break;
     }
     if (
       !dispatcher.mustGoOn &&

@@ -51,6 +51,8 @@ export interface FailedAttempt {
   readonly error: unknown;
   /** When the next attempt is due, in milliseconds since 1970. Null if none follows. */
   readonly retryAt: number | null;
+  /** Set if the attempt has saved a new checkpoint, so that its retries and backoff start over. */
+  readonly hasAdvanced?: true;
 }
 
 /**

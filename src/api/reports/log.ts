@@ -148,16 +148,24 @@ function describePause({ limit, until, isLong }: Extract<ClusterEvent, { type: '
   return `${text}. Check that the step passes a duration in milliseconds, and not a date. To end the pause, run \`chartmesh resume ${limit}\`.`;
 }
 
-function describeAttempt(
-  { entity, step, attempt, error, retryAt }: Extract<ClusterEvent, { type: 'step.failed' }>,
-  redact: Redact,
-): string {
+type AttemptEvent = Extract<ClusterEvent, { type: 'step.failed' }>;
+
+function describeAttempt(event: AttemptEvent, redact: Redact): string {
+  const { entity, step, attempt, error } = event;
+  const cause = explained(error, redact, attemptRemedy(event));
+  return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;
+}
+
+function attemptRemedy({ error, retryAt, hasAdvanced }: AttemptEvent): string {
+  // A timeout after a checkpoint is how a long step works, so the error's hint does not apply.
+  if (hasAdvanced && retryAt !== null) {
+    return `It has saved a new checkpoint, so its retries start over. The next attempt continues from there at ${dateText(retryAt)}.`;
+  }
   const next =
     retryAt === null
       ? 'It is not retried: `onError` gets the error, or the entity halts.'
       : `The next attempt is at ${dateText(retryAt)}; if it keeps failing, fix the cause.`;
-  const cause = explained(error, redact, [hintOf(error), next].join(' ').trim());
-  return `entity ${entity}: attempt ${attempt} of the step ${step} failed: ${cause}`;
+  return [hintOf(error), next].join(' ').trim();
 }
 
 /** Formats a time. `toISOString` would throw if a very long backoff has put it out of range. */

@@ -19,6 +19,9 @@ const order: AnyStateMachine = setup({
     charge: fromPromise(reject),
     call: step(reject, { retries: 1, minDelayMs: 1_000, maxDelayMs: 1_000 }),
     work: step(async () => {}),
+    load: step(({ progress = 'page 1', report }) => new Promise(() => report(progress)), {
+      timeoutMs: 1_000,
+    }),
   },
   actions: { mail: async () => {}, text: async () => {} },
 }).createMachine({
@@ -29,6 +32,7 @@ const order: AnyStateMachine = setup({
         pay: 'charging',
         call: 'calling',
         work: 'working',
+        load: 'loading',
         mail: { actions: 'mail' },
         text: { actions: 'text' },
         bad: { actions: assign(() => JSON.parse('')) },
@@ -38,6 +42,7 @@ const order: AnyStateMachine = setup({
     charging: { invoke: { src: 'charge', input: error } },
     calling: { invoke: { src: 'call', input: error, onError: 'open' } },
     working: { invoke: { src: 'work', onDone: 'open' } },
+    loading: { invoke: { src: 'load' } },
   },
 });
 
@@ -119,6 +124,17 @@ describe('one line has the entity, the cause and the remedy', () => {
       { ...failed, attempt: 1, error: new Error('bank down'), retryAt: expect.any(Number) },
       { ...failed, attempt: 2, error: new Error('bank down'), retryAt: null },
     ]);
+  });
+
+  test('of a timeout, which needs no fix after a new checkpoint', async () => {
+    const { sim, lines, events, send } = await shop();
+    await send(['orders/o-1'], { type: 'load' });
+    await sim.advance(3_500);
+    expect(lines[0]).toMatch(
+      /attempt 1 of the step load .* timed out\. It has saved a new checkpoint, so its retries start over\. The next attempt continues from there at \S+Z\.$/,
+    );
+    const failed = events.filter((event) => event.type === 'step.failed');
+    expect(failed.map(({ hasAdvanced }) => hasAdvanced)).toEqual([true, undefined]);
   });
 
   test('of a node that is lost, if the nodes have a store', async () => {

@@ -187,7 +187,9 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
     if (isLastError(rules, counted, error)) return giveUp(state, scope, attempt, error);
     const delayMs = retryDelayMs(rules, counted, error, host.chance());
     const retryAt = host.clock.wallNow() + Math.round(delayMs);
-    host.attemptFailed({ step: stepName(scope.self), key: state.key, attempt, error, retryAt });
+    const advance = step.hasAdvanced && rules.hasDefaultRetries && { hasAdvanced: true as const };
+    const name = stepName(scope.self);
+    host.attemptFailed({ step: name, key: state.key, attempt, error, retryAt, ...advance });
     host.goOnAt(scope.self, retryAt);
     const lastError = explainedText(error, isError(error) ? textOf(error) : '');
     const harmless = rules.atMostOnce && hadNoEffect(error) && { repeatableAfter: attempt };

@@ -12,6 +12,7 @@ import type { HaltingStep } from '../executor/logic/halt-watch.ts';
 import { wholeError } from '../record/halt-error.ts';
 import { callsAfterHalt, repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
+import { outcomeOfRepeat } from './halted-repeat.ts';
 import { type Result, unreachable } from './lifecycle.ts';
 import { commandNotes, haltNote } from './note-taking.ts';
 import { failed } from './outcome.ts';
@@ -136,8 +137,11 @@ export class Halting {
         this.cause = null;
         return 'retry';
       }
-      rememberRefusals(parts, queue.take(1), { reason, cause });
-      first.settle(outcome);
+      const repeat = isWanted ? outcomeOfRepeat(first, parts, outcome) : null;
+      if (repeat === 'mustRead') return repeat;
+      const taken = queue.take(1);
+      if (repeat === null) rememberRefusals(parts, taken, { reason, cause });
+      first.settle(repeat ?? outcome);
     }
     return 'idle';
   }

@@ -1,0 +1,33 @@
+/**
+ * Answers a repeated `once` in a halted entity. The event may have run before the halt, so a plain
+ * refusal with `delivered: 'no'` would tell the caller that, say, a payment never began.
+ */
+import { isOnce } from '../record/request-id.ts';
+import type { EntityParts } from './entity-parts.ts';
+import { answered, failed, type Outcome } from './outcome.ts';
+import type { Entry } from './queue.ts';
+import { needsRead } from './receipt-lookup.ts';
+
+/** Null if the entry is no repeat of a stored event. `refusal` is what other requests get. */
+export function outcomeOfRepeat(
+  entry: Entry,
+  parts: EntityParts,
+  refusal: ReturnType<typeof failed>,
+): Outcome | 'mustRead' | null {
+  const { request } = entry;
+  const { record, host } = parts;
+  if (request.type !== 'event' || !isOnce(request.id)) return null;
+  if (needsRead(entry, parts, null)) return 'mustRead';
+  const { id, hash } = request;
+  const receipt = record.answerTo(id);
+  if (receipt && receipt.print !== hash) return null;
+  try {
+    if (receipt) return answered(host.form.readReply(receipt.answer).answer);
+    const asks = record.envelope ? host.form.read(record.envelope.record).asks : [];
+    const isOpen = asks.some((ask) => ask.id === id && ask.print === hash);
+    return isOpen ? failed(refusal.reason, 'yes', refusal.error) : null;
+  } catch {
+    // This node cannot decode the reply or the record.
+    return receipt ? failed(refusal.reason, 'yes', refusal.error) : null;
+  }
+}

@@ -3,6 +3,7 @@
  * write of its own, together with the command's receipt, so that it applies once.
  */
 import type { Execution } from '../executor/execution.ts';
+import { openWorkOf } from '../executor/shown-work.ts';
 import { repeatedByRetry } from '../record/halted-calls.ts';
 import type { EntityParts } from './entity-parts.ts';
 import { intervene } from './intervention.ts';
@@ -32,7 +33,9 @@ export function runIntervention(
   if (execution === null) return { outcome: failed('not_found', 'no', undefined) };
   const isResolving = halted !== null && 'step' in intervention;
   const open = isResolving ? execution.openCalls(record.envelope?.haltedCalls) : null;
-  const refusal = earlier ?? intervene(execution, intervention, by, assignment.kind);
+  const stored = isResolving && { storedKey: storedKeyOf(intervention.step, record, host) };
+  const refusal =
+    earlier ?? intervene(execution, { ...intervention, ...stored }, by, assignment.kind);
   if (refusal) return { outcome: failed(refusal.reason, 'no', refusal.cause) };
   const { clock, form } = host;
   const remainingMs = Math.max(0, (caller?.givenUpAt ?? 0) - clock.now());
@@ -48,4 +51,18 @@ export function runIntervention(
   execution.holdAttempts();
   const text = stillHaltedText(unknown, repeatedByRetry(calls), halted);
   return { halt: { halted: text, haltedCalls: calls } };
+}
+
+/**
+ * A halted record is not rewritten after a deploy, so operators see the stored path of a step that
+ * has been renamed since. Its key still identifies it, unless another step has the same one.
+ */
+function storedKeyOf(
+  path: string,
+  { envelope }: EntityParts['record'],
+  { form }: EntityParts['host'],
+): string | undefined {
+  const { steps = [] } = envelope ? openWorkOf(form.read(envelope.record).root, true) : {};
+  const key = steps.find(({ id }) => id === path)?.key;
+  return steps.filter((step) => step.key === key).length === 1 ? key : undefined;
 }

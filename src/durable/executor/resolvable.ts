@@ -14,6 +14,8 @@ export interface StepChoice {
   readonly step: string;
   /** The key that the invocation must have, so that a later call of the same step is left alone. */
   readonly idempotencyKey?: string | undefined;
+  /** The key that the record has at the path `step`, which a deploy may have renamed. */
+  readonly storedKey?: string | undefined;
 }
 
 /**
@@ -21,12 +23,13 @@ export interface StepChoice {
  * error if there is none, or if its code is running and so may still produce another result.
  */
 export function resolvableIn(tree: ActorTree, choice: StepChoice): AnyActorRef | Error {
-  const { step: name, idempotencyKey } = choice;
+  const { step: name, idempotencyKey, storedKey } = choice;
   const all = tree.running(
     (actor) => isAsking(actor) || 'step' in actor.getSnapshot() || isInvokedPromise(actor),
   );
   const steps = all.map((actor) => ({ id: tree.pathOf(actor)?.join('/'), name: actor.src, actor }));
-  const found = stepNamed(name, steps);
+  const stored = steps.filter(({ actor }) => storedKey && actor.getSnapshot().key === storedKey);
+  const found = (stored.length === 1 && stored[0]) || stepNamed(name, steps);
   if (found instanceof Error) return found;
   const only = found.actor;
   const { key } = only.getSnapshot();

@@ -129,3 +129,24 @@ test.each(['', null, 7])('the idempotency key %j is refused', async (idempotency
   const { resolve } = await paying();
   expect(String(await resolve('ann', { idempotencyKey }))).toContain('must be the key of a step');
 });
+
+test('resolve takes the stored id of a halted step that a deploy has renamed', async () => {
+  let calls = 0;
+  const pay = step(() => Promise.reject(new Error(`call ${++calls}`)), { atMostOnce: true });
+  const kindWith = (id: string) => {
+    const states = { paying: { invoke: { id, src: 'pay', onDone: 'paid' } }, paid: {} };
+    const machine = machineWith({ pay }, { initial: 'paying', states });
+    return defineKind({ name: 'orders', machine });
+  };
+  const [old, next] = [kindWith('seller'), kindWith('merchant')];
+  const site = await KindSite.start([old]);
+  await site.create(old, 'o');
+  site.kinds = [next];
+  await site.crash();
+  const [{ id, key }] = (await site.snapshot(next, 'o')).steps;
+  const resolve = (idempotencyKey: string) =>
+    site.run(site.of(next).resolve('o', id, { output: null }, { idempotencyKey }));
+  expect(await resolve('another')).toMatchObject({ reason: 'unexpected' });
+  await resolve(key);
+  expect([id, calls, (await site.snapshot(next, 'o')).value]).toEqual(['seller', 1, 'paid']);
+});

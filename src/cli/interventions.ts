@@ -6,6 +6,7 @@ import {
   callsToConfirm,
   interventionText,
   latestIntervention,
+  parallelStepLines,
 } from '../operations/interventions.ts';
 import { InventoryReader } from '../operations/inventory/reader.ts';
 import type { Call } from './call.ts';
@@ -41,6 +42,7 @@ export async function confirmRepetition(call: Call): Promise<readonly SeenCall[]
   await confirm({ ...call, flags: { ...call.flags, yes: false } }, [
     `${call.target} is halted: ${view?.halted}`,
     warning,
+    ...(view ? parallelStepLines(view) : []),
     ...calls.map(({ id, key, attempt }) => {
       const keyed = key === null ? '' : `; idempotency key: ${key}`;
       return `the step ${id} will be called again, after attempt ${attempt}${keyed}`;

@@ -1,5 +1,6 @@
 /** What the commands and the console tell an operator who retries or resolves one entity. */
 import { callsAt, type SeenCall } from '../durable/record/halted-calls.ts';
+import { namedSteps } from '../errors/steps.ts';
 import type { InstanceView, NoteView } from '../inventory/view.ts';
 import type { Handle } from './handles.ts';
 
@@ -15,6 +16,23 @@ export function callsToConfirm({
     atMostOnceSteps,
     invocations.flatMap(({ work = [] }) => work),
   );
+}
+
+/** The latest attempt of each unfinished step that has had one. */
+export function attemptedCalls({ invocations }: InstanceView): readonly SeenCall[] {
+  return invocations
+    .flatMap(({ work = [] }) => work)
+    .filter(({ attempt }) => attempt > 0)
+    .map(({ name, id = name, key = null, attempt }) => ({ id, key, attempt }));
+}
+
+/** A line about the steps that ran beside the `atMostOnce` calls that have halted the entity. */
+export function parallelStepLines(view: InstanceView): readonly string[] {
+  const others = attemptedCalls(view)
+    .map(({ id }) => id)
+    .filter((id) => !view.atMostOnceSteps?.includes(id));
+  if (others.length === 0) return [];
+  return [`Also ask about ${namedSteps(others)}, for which no result is stored either.`];
 }
 
 /**

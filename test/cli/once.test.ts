@@ -57,6 +57,9 @@ test('`resolve` compares the key, and names the step that keeps the entity halte
 
 test('only an answer in a terminal repeats an atMostOnce step', async () => {
   const { calls, answering, cli, resolve } = await haltedOrder();
+  expect((await answering('n\n', 'retry', 'orders/o')).stderr).toContain(
+    'Also ask about the step "bob", for which no result is stored either.',
+  );
   await resolve('bob');
   expect(await cli('retry', 'orders', '--halted', '--yes')).toMatchObject({ code: 1 });
   expect(await cli('retry', 'orders/o')).toMatchObject({ code: 2 });

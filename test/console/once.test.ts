@@ -2,6 +2,7 @@
 // @module-tag slow
 import { expect, test } from 'vitest';
 import { setup } from 'xstate';
+import { haltedAgain } from '../../src/console/actions/halted-again.ts';
 import type { InstanceView } from '../../src/console/protocol/views.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
@@ -45,9 +46,13 @@ test('resolve names the step that remains, and only a confirmed retry repeats it
   expect([calls, await halted()]).toEqual([['ann', 'bob'], expect.stringMatching(/not repeated/)]);
   const { callsToConfirm } = await consoleOf(cluster).view<InstanceView>('instance', place);
   expect(callsToConfirm).toEqual([{ id: 'ann', key: 'pay-ann', attempt: 1 }]);
-  for (const body of [{}, { confirmed: [{ id: 'ann', key: 'pay-ann', attempt: 0 }] }]) {
-    expect(await act('retry', body)).toEqual({
-      noEffect: expect.stringContaining('may have taken effect'),
+  expect(await act('retry', {})).toEqual({
+    noEffect: expect.stringContaining('may have taken effect'),
+  });
+  const resolved = { id: 'bob', key: 'pay-bob', attempt: 1 };
+  for (const confirmed of [[{ ...callsToConfirm[0], attempt: 0 }], [...callsToConfirm, resolved]]) {
+    expect(await act('retry', { confirmed })).toEqual({
+      noEffect: expect.stringMatching(/^No step was called, .* Earlier, the entity was retried/),
     });
   }
   expect(calls).toEqual(['ann', 'bob']);
@@ -56,4 +61,17 @@ test('resolve names the step that remains, and only a confirmed retry repeats it
   expect(await act('retry', {})).toEqual({
     noEffect: expect.stringMatching(/not halted now. Earlier, the entity was retried by \S+ at /),
   });
+});
+
+test('a retry that ends in another halt says whether it has called a step', () => {
+  const viewOf = (attempts: Record<string, number>) => {
+    const work = Object.entries(attempts).map(([id, attempt]) => ({ id, key: id, attempt }));
+    return { atMostOnceSteps: ['ann'], invocations: [{ work }] } as never;
+  };
+  const before = viewOf({ ann: 1, bob: 1 });
+  expect(haltedAgain(before, before)?.noEffect).toMatch(/^No step was called/);
+  expect(haltedAgain(before, viewOf({ ann: 2, bob: 1 }))?.remark).toMatch(
+    /^The entity has called the step "ann", and halted again/,
+  );
+  expect(haltedAgain(before, viewOf({ ann: 1 }))).toBeUndefined();
 });

@@ -4,7 +4,10 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { setup } from 'xstate';
 import { type ConsoleUser, consoleHandler } from '../../src/console/index.ts';
+import { defineKind, entities } from '../../src/durable/index.ts';
+import { step } from '../../src/machine.ts';
 import { toNode } from '../../src/web/index.ts';
 import { ADMIN } from '../console/client.ts';
 import { openMailRoom } from '../console/mail-room.ts';
@@ -213,6 +216,56 @@ describeBrowser('the console in a browser', () => {
     await confirm(page, 'Repair');
     await page.getByText('Finished').waitFor();
     expect((await shop.charges.get('typo').snapshot())?.context.cents).toBe(1_990);
+  });
+
+  test('on call tells parallel atMostOnce calls apart, and confirms each attempt', async () => {
+    const calls: string[] = [];
+    const pay = step<void, string>(
+      async ({ input, attempt }) => {
+        calls.push(input);
+        if (input === 'bob') await new Promise(() => {});
+        if (attempt < 3) throw new Error('no response');
+      },
+      { atMostOnce: true, key: ({ input }) => `pay-${input}` },
+    );
+    const invoke = (id: string) => ({ id, src: 'pay', input: id, onDone: {} }) as const;
+    const machine = setup({ actors: { pay } }).createMachine({
+      invoke: [invoke('ann'), invoke('bob')],
+    });
+    const payouts = entities(shop.cluster, defineKind({ name: 'payouts', machine }));
+    await payouts.create('p');
+    const page = await open('/entities/payouts/p');
+    const shows = (selector: string) => expect.poll(() => textsOf(page, selector));
+    await page.getByText('The call of ann may have taken effect').waitFor();
+    expect(await textsOf(page, '.waits b')).toEqual(['pay (ann)', 'pay (bob)']);
+
+    await click(page, 'Retry');
+    await page.getByText('No result is stored for pay (bob) either').waitFor();
+    await confirm(page, 'Call again');
+    expect(await page.locator('dialog input:invalid').count()).toBe(1);
+    await page.getByLabel('Attempt 1 of ann has had no effect').check();
+    await confirm(page, 'Call again');
+    await shows('dialog [role=alert]').toEqual([expect.stringMatching(/^No step was .*"bob"/)]);
+    expect(await textsOf(page, 'dialog button')).toEqual(['Close']);
+    await confirm(page, 'Close');
+
+    await page.getByRole('button', { name: 'Resolve' }).last().click();
+    await page.getByRole('heading', { name: 'Resolve pay (bob) of payouts/p' }).waitFor();
+    await page.getByLabel('It succeeded').check();
+    await confirm(page, 'Resolve');
+    for (const attempt of [1, 2]) {
+      await shows('.waits li > div:first-of-type').toEqual([
+        `pay (ann) stopped after attempt ${attempt}`,
+      ]);
+      await page.getByText('The call of ann may have taken effect').waitFor();
+      await page.reload();
+      await click(page, 'Retry');
+      await page.getByLabel(`Attempt ${attempt} of ann has had no effect`).check();
+      await confirm(page, 'Call again');
+    }
+    await page.getByText('payouts/p is running again.').waitFor();
+    expect(calls).toEqual(['ann', 'bob', 'ann', 'ann']);
+    await payouts.forget('p');
   });
 
   test('on call pauses a limit, finds it among the problems, and resumes it', async () => {

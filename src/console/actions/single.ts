@@ -6,6 +6,7 @@ import { isStillHalted } from '../../durable/entity/still-halted.ts';
 import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { RepairError } from '../../durable/repair-error.ts';
+import { EntityError } from '../../errors/durable.ts';
 import {
   callsToConfirm,
   interventionText,
@@ -15,12 +16,15 @@ import { requireRight } from '../access/user.ts';
 import type { Outcome, Plan } from '../protocol/actions.ts';
 import { type Call, entityIn, senderIn } from '../views/call.ts';
 import { Fields, ForgetBody, RetryBody, SendBody, SentEvent } from './bodies.ts';
+import { haltedAgain } from './halted-again.ts';
 
 const GONE = { noEffect: 'The entity no longer exists.' };
 const UNCONFIRMED = {
   noEffect:
     'An atMostOnce call has halted the entity, and may have taken effect. Look at its latest error on its own page, and resolve or retry it there.',
 };
+
+const STALE = 'No step was called, since the entity has changed after you opened this dialog.';
 
 const SingleRetryBody = v.object({
   ...RetryBody.entries,
@@ -37,10 +41,23 @@ export async function retry(call: Call, body: unknown): Promise<Outcome> {
   const { handle, key } = await entityIn(call);
   // The entity compares the calls too, since it may halt again after this read.
   const view = event ? undefined : await viewOf(call);
-  if (view && !areConfirmed(callsToConfirm(view), confirmed)) return UNCONFIRMED;
+  if (view && view.halted !== null) {
+    const calls = callsToConfirm(view);
+    const isCurrent = areConfirmed(calls, confirmed) && areConfirmed(confirmed, calls);
+    if (!isCurrent) return confirmed.length > 0 ? overtaken(call, STALE) : UNCONFIRMED;
+  }
   const plain = { resetAttempts, [CONFIRMED]: confirmed };
   const options = { by: call.user.id, ...(event ? { event } : plain) };
-  return (await handle.retry(key, options)) ? {} : overtaken(call, 'The entity is not halted now.');
+  try {
+    if (await handle.retry(key, options)) return {};
+  } catch (error) {
+    const after =
+      view && EntityError.is(error) && error.reason === 'halted' && (await viewOf(call));
+    const outcome = after && haltedAgain(view, after);
+    if (outcome) return outcome;
+    throw error;
+  }
+  return overtaken(call, 'The entity is not halted now.');
 }
 
 /** Undefined if the entity is missing or cannot be read now. The action reports that itself. */

@@ -56,7 +56,8 @@ export function RetryAllDialog({ place }: { place: Place }) {
       <Selection place={halted} />
       <p>
         Each continues where it halted, with the same idempotency keys. If the cause remains, it
-        halts again.
+        halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated:
+        resolve or retry it on the page of its entity.
       </p>
       <RetryFields />
     </BulkDialog>

@@ -11,6 +11,8 @@ interface Props {
   action?: string | undefined;
   isDisabled?: boolean;
   isDestructive?: boolean;
+  /** After a failure the dialog can only close, because what it shows may be out of date. */
+  isSingleUse?: boolean;
   closeLabel?: string;
   /** Resolves to the report of a success, which closes the dialog, or to null to keep it open. */
   submit(fields: (name: string) => string): Promise<string | null>;
@@ -23,6 +25,7 @@ export function Dialog(props: Props) {
   const dialog = useRef<HTMLDialogElement>(null);
   const [isBusy, setBusy] = useState(false);
   const [failure, setFailure] = useState('');
+  const isSpent = props.isSingleUse === true && failure !== '';
   useLayoutEffect(() => dialog.current?.showModal(), []);
 
   async function submit(form: HTMLFormElement) {
@@ -47,7 +50,7 @@ export function Dialog(props: Props) {
       <form
         onSubmit={(event) => {
           event.preventDefault();
-          if (!isBusy) void submit(event.currentTarget);
+          if (!isBusy && !isSpent) void submit(event.currentTarget);
         }}
       >
         <h2 id="dialog-title">{title}</h2>
@@ -59,9 +62,9 @@ export function Dialog(props: Props) {
         )}
         <div class="buttons">
           <button type="button" class="button" onClick={() => dialog.current?.close()}>
-            {closeLabel}
+            {isSpent ? 'Close' : closeLabel}
           </button>
-          {action && (
+          {action && !isSpent && (
             <button
               type="submit"
               class={`button ${isDestructive ? 'destructive' : 'primary'}`}

@@ -1,5 +1,6 @@
 /** The dialogs of the actions on one entity. */
 import { useState } from 'preact/hooks';
+import type { Outcome } from '../../protocol/actions.ts';
 import type { InstanceView, Work } from '../../protocol/views.ts';
 import { entityAt } from '../parts/navigation.ts';
 import { newIdempotencyKey } from '../parts/platform.ts';
@@ -26,18 +27,28 @@ async function act(route: string, { kind, key }: Entity, body: object, report: s
   return reported(await post(route, entityAt(kind, key), body), report);
 }
 
+/** Parallel steps may share their name, so the path follows it, as in `chartmesh show`. */
+export const labelOf = ({ name, id }: Work): string => (id === name ? name : `${name} (${id})`);
+
+async function retry(entity: Entity, body: object) {
+  const outcome = await post<Outcome>('retry', entityAt(entity.kind, entity.key), body);
+  // A remark says that the entity has halted again, which must stay in view.
+  if (outcome.remark !== undefined) throw new Error(outcome.remark);
+  return reported(outcome, `${idOf(entity)} is running again.`);
+}
+
 export function RetryDialog({ entity, error }: { entity: Entity; error: string }) {
-  const report = `${idOf(entity)} is running again.`;
   return (
     <Dialog
       title={`Retry ${idOf(entity)}`}
       action="Retry"
-      submit={(fields) => act('retry', entity, retryOptions(fields), report)}
+      isSingleUse
+      submit={(fields) => retry(entity, retryOptions(fields))}
     >
       <p class="callout alarm">{error}</p>
       <p>
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
-        it halts again.
+        it halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated.
       </p>
       <RetryFields />
     </Dialog>
@@ -48,28 +59,40 @@ interface RepeatProps {
   entity: Entity;
   error: string;
   calls: InstanceView['callsToConfirm'];
+  work: readonly Work[];
 }
 
 /** The retry of an entity that an `atMostOnce` step has halted. */
-export function RepeatDialog({ entity, error, calls }: RepeatProps) {
-  const report = `${idOf(entity)} is running again.`;
+export function RepeatDialog({ entity, error, calls, work }: RepeatProps) {
+  const others = work.filter(
+    ({ id, attempt }) => attempt > 0 && !calls.some((call) => call.id === id),
+  );
   return (
     <Dialog
       title={`Retry ${idOf(entity)}`}
       action="Call again"
       isDestructive
-      submit={() => act('retry', entity, { confirmed: calls }, report)}
+      isSingleUse
+      submit={() => retry(entity, { confirmed: calls })}
     >
       <p class="callout alarm">{error}</p>
       <p>
         A retry repeats an <code>atMostOnce</code> call that may have taken effect. Ask the provider
         first. If it has acted, resolve the step instead.
       </p>
+      {others.length > 0 && (
+        <p class="callout">
+          No result is stored for {others.map(labelOf).join(', ')} either. Look that up too, and
+          resolve it first if the provider has acted. This retry repeats no <code>atMostOnce</code>{' '}
+          call but those below.
+        </p>
+      )}
       {calls.map(({ id, key, attempt }) => (
         <label key={id} class="choice">
           <input type="checkbox" required />
           <span>
-            Attempt {attempt} of {id} has had no effect {key !== null && <code>{key}</code>}
+            {attempt > 0 ? `Attempt ${attempt}` : 'The last attempt'} of {id} has had no effect{' '}
+            {key !== null && <code>{key}</code>}
           </span>
         </label>
       ))}
@@ -86,11 +109,11 @@ export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) 
       ? { error: fields('error') }
       : { output: text === '' ? undefined : parseJson(text, 'The output') };
     const body = { step: work.id, idempotencyKey: work.idempotencyKey, ...outcome };
-    return act('resolve', entity, body, `${work.name} of ${idOf(entity)} is resolved.`);
+    return act('resolve', entity, body, `${labelOf(work)} of ${idOf(entity)} is resolved.`);
   };
   return (
     <Dialog
-      title={`Resolve ${work.name} of ${idOf(entity)}`}
+      title={`Resolve ${labelOf(work)} of ${idOf(entity)}`}
       action="Resolve"
       isDisabled={isFailure === undefined}
       submit={submit}
@@ -104,7 +127,7 @@ export function ResolveDialog({ entity, work }: { entity: Entity; work: Work }) 
         <>
           <p>
             The step does not run again. The entity continues with the outcome that you enter, so
-            first look the call up at its provider, by this idempotency key:
+            first look the call up at its provider. This is its idempotency key:
           </p>
           <code class="copyable">{work.idempotencyKey}</code>
         </>

@@ -141,6 +141,13 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
           'Halted after an error: '
         )}
         <bdi class="error">{cause.error}</bdi>
+        {view.callsToConfirm.length > 0 && (
+          <>
+            <br />
+            The call of {view.callsToConfirm.map(({ id }) => id).join(', ')} may have taken effect.
+            Ask the provider, and resolve the step if it has.
+          </>
+        )}
       </p>
       {status !== 'unreadable' && (
         <ActionButton
@@ -148,7 +155,12 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
           look="primary"
           dialog={
             view.callsToConfirm.length > 0 ? (
-              <RepeatDialog entity={cause} error={cause.error} calls={view.callsToConfirm} />
+              <RepeatDialog
+                entity={cause}
+                error={cause.error}
+                calls={view.callsToConfirm}
+                work={view.work}
+              />
             ) : (
               <RetryDialog entity={cause} error={cause.error} />
             )

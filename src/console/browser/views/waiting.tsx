@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import type { InstanceView, Work } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
-import { type Entity, ResolveDialog } from '../actions/entity-dialogs.tsx';
+import { type Entity, labelOf, ResolveDialog } from '../actions/entity-dialogs.tsx';
 import { deferredByType } from '../parts/deferred.ts';
 import { Age, Badge, Card, EntityLink, Icon, type IconName } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
@@ -89,7 +89,7 @@ interface WorkProps {
 }
 
 function WorkItem({ work, entity, isHalted }: WorkProps) {
-  const { name, awaited, lastError, progress, idempotencyKey, status } = work;
+  const { awaited, lastError, progress, idempotencyKey, status } = work;
   // A running attempt cannot be resolved. For a child that is halted, resolve the child's own step.
   const isResolvable = awaited ? isHalted : idempotencyKey && (isHalted || status !== 'running');
   const resolve = entity && isResolvable && (
@@ -119,7 +119,7 @@ function WorkItem({ work, entity, isHalted }: WorkProps) {
   }
   return (
     <Item icon="step" aside={resolve}>
-      <b>{name}</b> <span class="soft">{attemptOf(work, isHalted)}</span>
+      <b>{labelOf(work)}</b> <span class="soft">{attemptOf(work, isHalted)}</span>
       {lastError !== null && !isHalted && <small class="cause">Last error: {lastError}</small>}
       {progress !== undefined && <Tree value={{ progress }} />}
     </Item>

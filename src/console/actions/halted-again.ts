@@ -1,0 +1,20 @@
+/** Tells an operator whether a retry that ended in another halt has called a step again. */
+import { areConfirmed } from '../../durable/record/halted-calls.ts';
+import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
+import type { InstanceView } from '../../inventory/view.ts';
+import { attemptedCalls, callsToConfirm } from '../../operations/interventions.ts';
+import type { Outcome } from '../protocol/actions.ts';
+
+/** Compares the entity before and after the retry. Undefined if no `atMostOnce` step halts it. */
+export function haltedAgain(before: InstanceView, after: InstanceView): Outcome | undefined {
+  const open = callsToConfirm(after).map(({ id }) => id);
+  if (open.length === 0) return undefined;
+  const [earlier, now] = [attemptedCalls(before), attemptedCalls(after)];
+  const called = now.filter((call) => !areConfirmed([call], earlier)).map(({ id }) => id);
+  const advice = `${repetitionWarning(open)} If the provider has not acted, start a new retry.`;
+  if (called.length > 0) {
+    return { remark: `The entity has called ${namedSteps(called)}, and halted again. ${advice}` };
+  }
+  // A step that is missing now may have been called, and have succeeded.
+  return now.length === earlier.length ? { noEffect: `No step was called. ${advice}` } : undefined;
+}

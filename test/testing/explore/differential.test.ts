@@ -52,17 +52,8 @@ describe('both engines agree on steps that wait for', () => {
   async function expectSame({ scenario, watched }: ReturnType<typeof limited>, faults: number) {
     const full = await outcomeOn('full', scenario, watched, { faults });
     const quick = await outcomeOn('quick', scenario, watched, { faults });
-    const endings = 'endings' in full.verdict ? full.verdict.endings : [];
-    expect(endings).not.toEqual([]);
-    // A permit can arrive one write later in the quick engine, so a crash may lead to more endings.
-    // That is safe, since the full simulation confirms each failure.
-    expect(quick).toEqual({
-      fallback: null,
-      verdict: {
-        ...full.verdict,
-        endings: faults === 0 ? endings : expect.arrayContaining(endings),
-      },
-    });
+    expect(full.verdict).toMatchObject({ endings: expect.arrayContaining([expect.any(String)]) });
+    expect(quick).toEqual({ fallback: null, verdict: full.verdict });
   }
 
   const names = Object.keys(LIMITED) as (keyof typeof LIMITED)[];

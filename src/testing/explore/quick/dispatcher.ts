@@ -7,7 +7,7 @@ import type { Hold } from '../core/restart-order.ts';
 import { Cell, type OpenAttempt } from './cell.ts';
 import type { EntityGraph } from './entity-graph.ts';
 import { drain, type Environment } from './environment.ts';
-import { type Place, RunPermits } from './run-permits.ts';
+import { isLocal, type Place, RunPermits } from './run-permits.ts';
 import {
   type AttemptStart,
   type Call,
@@ -109,7 +109,9 @@ export class Dispatcher {
       const inputs = this.#take(task);
       if (task.type === 'commit') await this.#write(task.cell);
       if (this.#time.isDown || inputs.length === 0) continue;
-      const found = this.#follow(task.cell, inputs);
+      // An attempt frees its permit before it passes on its result, so the next one writes first.
+      const writesFirst = task.type === 'grant' && isLocal(task.place.request.semaphore);
+      const found = this.#follow(task.cell, inputs, writesFirst);
       const outputs = found instanceof Promise ? await found : found;
       for (const output of outputs) this.#emit(task.cell, output);
       if (outputs.length > 0) await drain();
@@ -126,12 +128,15 @@ export class Dispatcher {
     }
   }
 
-  /** A ledger needs longer than a write or a load, so permits are granted after those. */
+  /**
+   * A ledger needs about as long as a write or a load, so its permits are granted after those, and
+   * before any further input. A permit of `concurrency` needs no time.
+   */
   #grantPermits(): void {
-    if (this.#tasks.some(({ type }) => type === 'commit' || type === 'tick')) return;
-    for (const place of this.permits.grant(this.#time.nowMs)) {
-      this.#tasks.push({ type: 'grant', cell: place.cell, place });
-    }
+    const isStoreBusy = this.#tasks.some(({ type }) => type === 'commit' || type === 'tick');
+    const places = this.permits.grant(this.#time.nowMs, isStoreBusy);
+    const grants = places.map((place): Task => ({ type: 'grant', cell: place.cell, place }));
+    this.#tasks.unshift(...grants);
   }
 
   /**
@@ -159,7 +164,11 @@ export class Dispatcher {
     return inputs;
   }
 
-  #follow(cell: Cell, inputs: readonly Input[]): readonly Output[] | Promise<readonly Output[]> {
+  #follow(
+    cell: Cell,
+    inputs: readonly Input[],
+    writesFirst = false,
+  ): readonly Output[] | Promise<readonly Output[]> {
     const { nowMs, driftMs } = this.#time;
     this.#inputs += 1;
     if (this.#inputs > EXPLORE.maxQuickInputs) {
@@ -168,7 +177,7 @@ export class Dispatcher {
     const arrive = ({ to, outputs, readsDate }: Awaited<typeof edge>) => {
       this.#isDateRead ||= readsDate;
       cell.moveTo(to, nowMs, driftMs);
-      if (to.pending) this.#tasks.push({ type: 'commit', cell });
+      if (to.pending) this.#tasks[writesFirst ? 'unshift' : 'push']({ type: 'commit', cell });
       return outputs;
     };
     const counts = this.permits.takenBeside(cell);

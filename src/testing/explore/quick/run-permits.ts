@@ -23,6 +23,9 @@ export interface Place extends Queued {
 
 const idOf = (cell: Cell, path: string) => `${cell.id} ${path}`;
 
+/** Whether the semaphore is that of a step's `concurrency`, which has no ledger. */
+export const isLocal = (semaphore: string | number) => typeof semaphore === 'number';
+
 export class RunPermits {
   readonly #semaphores = new Map<string | number, Semaphore>();
   readonly #places = new Set<Place>();
@@ -50,7 +53,7 @@ export class RunPermits {
     const counts = new Map<number, number>();
     for (const { cell: holder, request } of this.#places) {
       const id = request.semaphore;
-      if (holder !== cell && typeof id === 'number') counts.set(id, (counts.get(id) ?? 0) + 1);
+      if (holder !== cell && isLocal(id)) counts.set(id, (counts.get(id) ?? 0) + 1);
     }
     return [...counts];
   }
@@ -67,10 +70,11 @@ export class RunPermits {
     } else if (use) use.startsAtMs = nowMs;
   }
 
-  /** Grants all free permits, and returns their places. */
-  grant(nowMs: number): readonly Place[] {
+  /** Grants the free permits, and returns their places. */
+  grant(nowMs: number, onlyLocal: boolean): readonly Place[] {
     const granted: Place[] = [];
-    for (const { queue, quota } of this.#semaphores.values()) {
+    for (const [id, { queue, quota }] of this.#semaphores) {
+      if (onlyLocal && !isLocal(id)) continue;
       while (queue.size > 0) {
         const lane = [...queue.lanes()].find(([group]) => quota.roomAtMs(group) <= nowMs);
         const place = lane && queue.take(lane[0]);
@@ -89,7 +93,7 @@ export class RunPermits {
     for (const [id, place] of this.#latest) if (isStored(place)) this.#kept.set(id, place);
     for (const [id, semaphore] of this.#semaphores) {
       semaphore.queue = new TicketQueue();
-      if (typeof id === 'number') this.#semaphores.delete(id);
+      if (isLocal(id)) this.#semaphores.delete(id);
       else semaphore.quota.crashed();
     }
   }

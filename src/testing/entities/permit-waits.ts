@@ -16,17 +16,16 @@ export class PermitWaits {
   }
 
   /**
-   * The time for which a pause or a full rate holds back all steps that wait for a limit. It is 0
-   * if some step waits for another reason, and null if no ledger has a waiting step.
+   * For each limit with waiting steps, the time for which a pause or a full rate holds them back.
+   * It is 0 if they wait for another reason.
    */
-  idleMs(now: number): number | null {
-    const waitsMs = [...this.#bodies.values()].flatMap((body) => {
+  waitsMs(now: number): readonly number[] {
+    return [...this.#bodies.values()].flatMap((body) => {
       const { members, starts, pausedUntil = 0 } = decodeLedger(body);
       if (members.every(({ wants }) => wants.length === 0)) return [];
       const rates = members.flatMap(({ rules }) => rules.flatMap(({ rate }) => rate ?? []));
       const { room, waitMs } = rateRoom(starts, rates, now);
       return Math.max(pausedUntil - now, room > 0 ? 0 : waitMs);
     });
-    return waitsMs.length === 0 ? null : waitsMs.reduce((a, b) => Math.min(a, b));
   }
 }

@@ -7,6 +7,7 @@ import { isQueuedDue } from '../../durable/record/due-times.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
 import { EXPLORE, TEST_ENTITIES } from '../../limits/explore.ts';
+import { PERMITS } from '../../limits/steps.ts';
 import { systemClock } from '../../system/clock.ts';
 import { SimulationError } from '../clock/simulation-error.ts';
 import { ExploreError } from '../explore/core/explore-error.ts';
@@ -26,6 +27,7 @@ const NODE = 'n1';
 const { awakeMs, wakeMs } = TEST_ENTITIES;
 
 interface Attempt {
+  readonly name: string;
   /** The real time until which virtual time waits for the fake. */
   readonly patientUntil: number;
 }
@@ -44,6 +46,8 @@ export class TestNode {
   readonly #sim: Simulation;
   readonly #served = new Map<string, EntitiesOf<AnyKind>>();
   readonly #attempts = new Set<Attempt>();
+  /** The attempts that were aborted, and whose fakes have not settled. They keep their permits. */
+  readonly #abandoned = new Set<Attempt>();
   readonly #latestWrites = new Map<string, WriteRequest>();
   readonly #receivers = new Set<string>();
   /** Counts writes, and fakes that have settled. */
@@ -76,6 +80,21 @@ export class TestNode {
   /** Whether no entity has work, now or later. */
   get isAtRest(): boolean {
     return !Number.isFinite(this.#idleMs);
+  }
+
+  /** The name of a fake that ignores its abort, if entities can only wait for a permit. */
+  get blockingFake(): string | undefined {
+    const [abandoned] = this.#abandoned;
+    const onlyWaits = this.#attempts.size === 0 && this.#queued.size > 0;
+    if (abandoned === undefined || !onlyWaits) return undefined;
+    const { clock, store } = this.#sim;
+    const now = clock.wallNow();
+    // `waitsMs` does not cover the short windows of `groupRate`.
+    const isQuiet = this.nowMs - store.lastWriteAtMs > PERMITS.maxGroupWindowMs + awakeMs;
+    const hasDeadline =
+      Number.isFinite(store.idleMs([now], awakeMs)) ||
+      this.#permitWaits.waitsMs(now).some((ms) => ms > 0);
+    return isQuiet && !hasDeadline ? abandoned.name : undefined;
   }
 
   /** The active entities that have work, now or later. */
@@ -160,9 +179,9 @@ export class TestNode {
   get #idleMs(): number {
     if (this.#attempts.size > 0) return 0;
     const now = this.#sim.clock.wallNow();
-    const unknownMs = this.#queued.size > 0 ? 0 : Number.POSITIVE_INFINITY;
-    const permitMs = this.#permitWaits.idleMs(now) ?? unknownMs;
-    return Math.min(permitMs, this.#sim.store.idleMs([now], awakeMs));
+    const waitsMs = this.#permitWaits.waitsMs(now);
+    if (waitsMs.length === 0 && this.#queued.size > 0) return 0;
+    return waitsMs.reduce((a, b) => Math.min(a, b), this.#sim.store.idleMs([now], awakeMs));
   }
 
   get #hasPendingFake(): boolean {
@@ -170,9 +189,11 @@ export class TestNode {
   }
 
   async #attempt({ name, fake }: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
-    const attempt = { patientUntil: systemClock.now() + TEST_ENTITIES.fakeMs };
+    const attempt = { name, patientUntil: systemClock.now() + TEST_ENTITIES.fakeMs };
     this.#attempts.add(attempt);
-    args.signal.addEventListener('abort', () => this.#attempts.delete(attempt));
+    args.signal.addEventListener('abort', () => {
+      if (this.#attempts.delete(attempt)) this.#abandoned.add(attempt);
+    });
     try {
       return await Reflect.apply(fake, undefined, [args]);
     } catch (cause) {
@@ -183,6 +204,7 @@ export class TestNode {
       throw cause;
     } finally {
       this.#attempts.delete(attempt);
+      this.#abandoned.delete(attempt);
       this.#activity += 1;
     }
   }

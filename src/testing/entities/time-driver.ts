@@ -46,8 +46,17 @@ export class TimeDriver {
     const untilMs = node.nowMs + (timeoutMs >= 0 ? timeoutMs : Number.POSITIVE_INFINITY);
     const endless = new EndlessWait(node);
     let restingSinceMs = node.nowMs;
+    const cannotFinish = (why: string, remedy: string) => {
+      const message = `result() cannot finish: ${entity} is in the state ${node.stateOf(entity)}, and ${why}. ${remedy}`;
+      return new SimulationError('not_in_time', message);
+    };
     const problem = () => {
       if (!node.isAtRest || Number.isFinite(untilMs)) restingSinceMs = node.nowMs;
+      const fake = Number.isFinite(untilMs) ? undefined : node.blockingFake;
+      if (fake !== undefined) {
+        const why = `the fake '${fake}' keeps a permit although it was aborted`;
+        return cannotFinish(why, 'Let the fake settle when its signal aborts');
+      }
       const isStuck = node.nowMs - restingSinceMs > TEST_ENTITIES.awakeMs;
       const why = isStuck ? 'no step runs and no deadline is ahead' : endless.next();
       if (why === null) return null;
@@ -56,8 +65,7 @@ export class TimeDriver {
       const remedy = halt
         ? `${halt}. If it waits for that entity, call retry() or resolve() there`
         : 'Send it an event, or use skip() and snapshot()';
-      const message = `result() cannot finish: ${entity} is in the state ${node.stateOf(entity)}, and ${why}. ${remedy}`;
-      return new SimulationError('not_in_time', message);
+      return cannotFinish(why, remedy);
     };
     await this.#wait({ type: 'result', untilMs, isOver: settledCheck(promise), problem });
     return promise;

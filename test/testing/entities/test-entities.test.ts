@@ -174,6 +174,29 @@ test('result() jumps to the permits of a daily rate, in their order', SLOW, asyn
   expect(days.map((day) => Math.floor(day * 10) / 10)).toEqual([1, 2, 0]);
 });
 
+test.for([{ concurrency: 1 }, { limit: limit('bank', { concurrency: 1 }) }])(
+  'result() names a fake that keeps its permit after its timeout (%#)',
+  SLOW,
+  async (options) => {
+    const kind = ordersWith({ ...options, timeoutMs: 1_000 });
+    const steps = { charge: () => new Promise<string>(() => {}) };
+    const order = await (await started({ kinds: [kind], steps })).of(kind).create('o');
+    await order.ask({ type: 'pay' });
+    await expect(order.result()).rejects.toThrow(
+      "orders/o is in the state charging, and the fake 'charge' keeps a permit although it was aborted",
+    );
+  },
+);
+
+test('such a fake does not end the wait for a daily rate', SLOW, async () => {
+  const kind = ordersWith({ limit: limit('bank', { rate: { count: 1, perMs: DAY_MS } }) });
+  const charge = ({ attempt }: { attempt: number }) =>
+    attempt === 1 ? new Promise<string>(() => {}) : 'paid';
+  const order = await (await started({ kinds: [kind], steps: { charge } })).of(kind).create('o');
+  await order.ask({ type: 'pay' });
+  expect(await order.result()).toBe('paid');
+});
+
 test('a delay fires on time while its step waits for a daily rate', SLOW, async () => {
   const daily = limit('bank', { rate: { count: 1, perMs: DAY_MS } });
   const machine = setup({ actors: { call: step(async () => {}, { limit: daily }) } }).createMachine(
@@ -192,18 +215,24 @@ test('a delay fires on time while its step waits for a daily rate', SLOW, async 
   expect(await (await of(kind).create('b')).result()).toBe(3_600);
 });
 
-test('a poller ends the wait for an event, but not that for a delay', {
-  tags: 'full',
-}, async () => {
-  const states = { on: { after: { 1200000: { target: 'on', reenter: true } } } };
-  const pollers = defineKind({
-    name: 'pollers',
-    machine: createMachine({ initial: 'on', states }),
-  });
-  const idle = defineKind({ name: 'idle', machine: createMachine({}) });
-  const { of } = await started({ ...paying, kinds: [orders, pollers, idle] });
+const pollers = defineKind({
+  name: 'pollers',
+  machine: createMachine({
+    initial: 'on',
+    states: { on: { after: { 1200000: { target: 'on', reenter: true } } } },
+  }),
+});
+
+test('a poller does not end the wait for a long delay', { tags: 'full' }, async () => {
+  const { of } = await started({ ...paying, kinds: [orders, pollers] });
   await of(pollers).create('p');
   expect(await (await of(orders).create('o')).result()).toBe('expired');
+});
+
+test('a poller ends the wait for an event', { tags: 'full' }, async () => {
+  const idle = defineKind({ name: 'idle', machine: createMachine({}) });
+  const { of } = await started({ kinds: [pollers, idle] });
+  await of(pollers).create('p');
   await expect((await of(idle).create('a')).result()).rejects.toThrow(
     /the deadlines do not end \(pollers\/p has had 20\d\d\)/,
   );

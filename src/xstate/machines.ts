@@ -122,6 +122,15 @@ export function nameInSetup(machine: AnyStateMachine, logic: unknown): string | 
   return Object.keys(actors).find((name) => actors[name] === logic);
 }
 
+/** The logic of a child with this `src`, which is a name in `setup` or an inline invocation. */
+export function logicAt(machine: AnyStateMachine, src: string): AnyActorLogic | null {
+  const core = coreOf(machine);
+  const slot = slotInSrc(src);
+  const state = slot && statesOf(core.root).find(([, { id }]) => String(id) === slot.stateId);
+  const entry = state ? invokedBy(state[1])[slot.index] : core.implementations.actors[src];
+  return typeof entry === 'object' ? logicIn(entry) : null;
+}
+
 /** The machine of a child, by the result of `sourcesOf`. Null when there is no such machine. */
 export function machineAt(
   root: AnyStateMachine | undefined,
@@ -130,11 +139,7 @@ export function machineAt(
   if (root === undefined || sources.length === 0) return null;
   let machine = root;
   for (const src of sources) {
-    const core = coreOf(machine);
-    const slot = slotInSrc(src);
-    const state = slot && statesOf(core.root).find(([, { id }]) => String(id) === slot.stateId);
-    const entry = state ? invokedBy(state[1])[slot.index] : core.implementations.actors[src];
-    const logic = typeof entry === 'object' ? logicIn(entry) : null;
+    const logic = logicAt(machine, src);
     if (logic === null || !isMachine(logic)) return null;
     machine = logic;
   }

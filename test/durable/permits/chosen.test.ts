@@ -1,10 +1,10 @@
 /** Steps whose option `limit` is a function of their input. */
 // @module-tag slow
 import { expect, test } from 'vitest';
-import { setup } from 'xstate';
-import { check, defineKind, limits } from '../../../src/durable/index.ts';
+import { createMachine, setup } from 'xstate';
+import { check, defineKind, entities, limits } from '../../../src/durable/index.ts';
 import { isDefiniteFailure, limit, type StepOptions, step } from '../../../src/machine.ts';
-import { testEntities } from '../../../src/testing/index.ts';
+import { createSimulation, testEntities } from '../../../src/testing/index.ts';
 import { keysOf, startProvider, tenantOf } from './provider.ts';
 
 type Args = { readonly input: string };
@@ -107,28 +107,33 @@ test('an unused limit leaves the list after a month, unless it is paused', async
   expect(await listed()).toEqual(['b 0', 'c 0']);
 });
 
-function broken(): undefined {
+function broken(): never {
   throw new Error('no such provider');
 }
 
-test.for([
+const WRONG: readonly [() => unknown, string][] = [
   [broken, 'the function limit of a step has thrown: no such provider'],
   [() => undefined, 'must return a limit(), got undefined'],
   [() => ({ name: 'a', concurrency: 1 }), 'must return a limit(), got'],
   [() => limit('a', { perGroup: 1 }), "the limit 'a' has perGroup, so the step needs a group"],
-] as const)('a wrong choice halts without a call, until a deploy (%#)', async ([wrong, text]) => {
-  let choose: typeof byTenant = wrong as never;
-  const { sim, site, keys } = await started(() => ({ limit: choose }));
-  await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
-  await sim.advance(1_000);
-  expect([keys(), site.told[0]]).toEqual([[], expect.stringContaining(text)]);
-  choose = byTenant;
-  await site.crash('n1', 10_000);
-  await site.outcome(site.of('jobs').retry('a-0'));
-  await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
-  await sim.advance(1_000);
-  expect(keys()).toEqual(['a-0']);
-});
+];
+
+test.for(WRONG)(
+  'a wrong choice halts without a call, until a deploy (%#)',
+  async ([wrong, text]) => {
+    let choose: typeof byTenant = wrong as never;
+    const { sim, site, keys } = await started(() => ({ limit: choose }));
+    await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
+    await sim.advance(1_000);
+    expect([keys(), site.told[0]]).toEqual([[], expect.stringContaining(text)]);
+    choose = byTenant;
+    await site.crash('n1', 10_000);
+    await site.outcome(site.of('jobs').retry('a-0'));
+    await site.outcome(site.get('jobs', 'a-0').ask({ type: 'go' }));
+    await sim.advance(1_000);
+    expect(keys()).toEqual(['a-0']);
+  },
+);
 
 function paymentsWith(choose: typeof byTenant, name = 'payments') {
   const call = step<void, string>(async () => {}, { limit: choose });
@@ -163,6 +168,20 @@ test('check finds the stored steps for which the new function has no limit', asy
   expect(findings).toContainEqual(
     expect.objectContaining({ reason: 'threw', name: 'call', count: 3 }),
   );
+});
+
+test('check finds such a step also if it is written inline', async () => {
+  const kindWith = (choose: typeof byTenant) => {
+    const src = step<void, string>(() => new Promise(() => {}), { limit: choose });
+    const inner = createMachine({ invoke: { id: 'call', src, input: 'a' } });
+    const machine = createMachine({ invoke: { id: 'inner', src: inner } });
+    return defineKind({ name: 'jobs', machine });
+  };
+  const sim = createSimulation({ nodes: 1 });
+  sim.start();
+  await sim.settle(entities(sim.node('n1').cluster, kindWith(byTenant)).create('a'));
+  const { findings } = await sim.settle(check(kindWith(broken), { store: sim.store }));
+  expect(findings).toMatchObject([{ reason: 'threw', name: 'call', count: 1 }]);
 });
 
 test('a node does not ask for groups that its own permits saturate', async () => {

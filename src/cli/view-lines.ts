@@ -8,6 +8,7 @@ import { holderText } from '../inventory/holder.ts';
 import { formerEventLabel } from '../inventory/labels.ts';
 import { withPath } from '../inventory/path-words.ts';
 import type { InstanceView, NoteView } from '../inventory/view.ts';
+import { parallelStepLines } from '../operations/interventions.ts';
 import { dueText, durationText } from './durations.ts';
 import { quoted } from './failures.ts';
 
@@ -53,7 +54,8 @@ export function viewLines(shown: Shown): readonly string[] {
   const names = [...countsByName(invocations)]
     .map(([name, count]) => (count === 1 ? name : `${name} (${count} times)`))
     .join(', ');
-  if (names) lines.push(`${halted === null ? 'runs' : 'runs after a retry'}: ${names}`);
+  const afterHalt = view.atMostOnceSteps ? 'stopped' : 'runs after a retry';
+  if (names) lines.push(`${halted === null ? 'runs' : afterHalt}: ${names}`);
   lines.push(...allWorkLines(work, shown));
   // A halted or finished entity refuses all events.
   const isListening = halted === null && view.status === 'active';
@@ -168,6 +170,7 @@ function remedyLines({ id, view, work }: Shown): readonly string[] {
   if (!view.atMostOnceSteps) return [`to try again: ${retry}`, resolve, cancel];
   return [
     repetitionWarning(view.atMostOnceSteps),
+    ...parallelStepLines(view),
     resolve,
     `only if the provider has not acted: ${retry}`,
     cancel,

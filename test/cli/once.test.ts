@@ -81,7 +81,8 @@ test('the log, `show` and `resolve` warn that an atMostOnce call may have taken 
   const { cli, resolve, logged } = await haltedOrder();
   expect(logged).toEqual([`entity orders/o is halted: Error: no response. ${warning}`]);
   const { stdout } = await cli('show', 'orders/o');
-  expect(stdout).toContain(`\n${warning}\n`);
+  expect(stdout).toContain(`\n${warning}\nAlso ask about the step "bob",`);
+  expect(stdout).toContain('\nstopped: pay (2 times)\n');
   expect(stdout).toContain('only if the provider has not acted: chartmesh retry orders/o\n');
   expect((await resolve('bob')).stdout).toContain(`"ann" is unknown. ${warning} It had halted`);
   expect(logged.join()).not.toContain('call retry(key)');

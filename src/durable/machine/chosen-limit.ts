@@ -8,18 +8,19 @@ import { type AnyLimit, isLimit } from './limit.ts';
 
 /**
  * The rules of an attempt with this input. The choice is not stored, so the current code makes it
- * again for each attempt, and for each queued step after a restart.
+ * again for each attempt, and for each queued step after a restart. `name` is that of the step.
  *
- * @throws InvalidArgumentError
+ * @throws InvalidArgumentError with the path `limit`
  */
-export function rulesFor(rules: StepRules, input: unknown): AttemptRules {
+export function rulesFor(rules: StepRules, input: unknown, name?: string): AttemptRules {
   if (hasFixedLimit(rules)) return rules;
-  const limit = choose(rules, input);
+  const subject = `the function limit of ${name === undefined ? 'a step' : `the step ${name}`}`;
+  const limit = choose(rules, input, subject);
   if (!isLimit(limit)) {
-    const reason = `the function limit of a step must return a limit(), got ${preview(limit)}`;
+    const reason = `${subject} must return a limit(), got ${preview(limit)}`;
     throw new InvalidArgumentError(reason, 'limit');
   }
-  checkGroup(limit, rules.group);
+  checkGroup(limit, rules.group, 'limit');
   return { ...rules, limit, isChosen: true };
 }
 
@@ -27,21 +28,21 @@ function hasFixedLimit(rules: StepRules): rules is AttemptRules {
   return typeof rules.limit !== 'function';
 }
 
-function choose({ limit }: StepRules, input: unknown): unknown {
+function choose({ limit }: StepRules, input: unknown, subject: string): unknown {
   try {
     return typeof limit === 'function' ? limit({ input }) : limit;
   } catch (cause) {
-    const reason = `the function limit of a step has thrown: ${thrownText(cause)}`;
+    const reason = `${subject} has thrown: ${thrownText(cause)}`;
     throw Object.assign(new InvalidArgumentError(reason, 'limit'), { cause });
   }
 }
 
 /** @throws InvalidArgumentError if the limit counts groups, and the step has no option `group` */
-export function checkGroup(limit: AnyLimit, group: unknown): void {
+export function checkGroup(limit: AnyLimit, group: unknown, path = 'group'): void {
   for (const name of ['perGroup', 'groupRate'] as const) {
     if (limit[name] === undefined || group !== undefined) continue;
     const reason = `the limit '${limit.name}' has ${name}, so the step needs a group`;
-    throw new InvalidArgumentError(reason, 'group');
+    throw new InvalidArgumentError(reason, path);
   }
 }
 

@@ -12,7 +12,7 @@ const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
  * A guard for `onError` that passes only for a refusal: a step has thrown an error of your own with
  * `retryable: false`, or the receiver of an `askEntity` has refused the event. It does not pass
  * after a timeout, a crash, or a step that has run out of retries, because the call may then have
- * had its effect.
+ * had its effect. Nor does it pass if a step's function `limit` fails, which is a bug to fix.
  *
  * A refusal must hold for the idempotency key, and not only for the attempt. A 402 does, but a 401
  * says nothing about an earlier attempt whose response was lost.
@@ -23,8 +23,9 @@ const REFUSALS: readonly unknown[] = ['no_transition', 'too_many_deferred'];
  */
 export function isDefiniteFailure({ event }: { readonly event: object }): boolean {
   const { error } = fieldsOf(event);
-  const { retryable, delivered, reason } = fieldsOf(error);
+  const { retryable, delivered, reason, code, path } = fieldsOf(error);
   if (!ClusterError.is(error)) return retryable === false;
+  if (code === 'INVALID_ARGUMENT' && path === 'limit') return false;
   // For chartmesh's own errors, neither field alone proves that the call had no effect:
   // - An error can have `retryable: false` although the call took effect.
   // - `delivered: 'no'` covers only the last attempt. If the receiver was unreachable then, an

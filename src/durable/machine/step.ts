@@ -107,7 +107,8 @@ export interface StepOptions<TInput = unknown> {
    * - It may call `limit()` itself, since the name identifies a limit. If it gives one name
    *   different options, the strictest apply while they are in use, and the node warns.
    * - If it throws or returns no limit, the step fails with an `InvalidArgumentError`, without a
-   *   further attempt. The node logs that, and `check` finds the stored steps that would fail.
+   *   further attempt. `isDefiniteFailure` does not pass for it. The node logs the error, and
+   *   `check` finds the stored steps that would fail.
    * - A limit is listed, and can be paused, once a step has chosen it. It stays listed for at least
    *   30 days after the last choice, and while it is paused. Up to 200 limits are listed for a
    *   kind. Further ones apply too, and the node warns.

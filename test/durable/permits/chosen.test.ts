@@ -112,7 +112,7 @@ function broken(): never {
 }
 
 const WRONG: readonly [() => unknown, string][] = [
-  [broken, 'the function limit of a step has thrown: no such provider'],
+  [broken, 'the function limit of the step call has thrown: no such provider'],
   [() => undefined, 'must return a limit(), got undefined'],
   [() => ({ name: 'a', concurrency: 1 }), 'must return a limit(), got'],
   [() => limit('a', { perGroup: 1 }), "the limit 'a' has perGroup, so the step needs a group"],
@@ -135,8 +135,8 @@ test.for(WRONG)(
   },
 );
 
-function paymentsWith(choose: typeof byTenant, name = 'payments') {
-  const call = step<void, string>(async () => {}, { limit: choose });
+function paymentsWith(options: StepOptions<string>, name = 'payments') {
+  const call = step<void, string>(async () => {}, options);
   const onError = [{ guard: isDefiniteFailure, target: 'refused' }, { target: 'unknown' }];
   const machine = setup({ actors: { call } }).createMachine({
     initial: 'calling',
@@ -145,9 +145,26 @@ function paymentsWith(choose: typeof byTenant, name = 'payments') {
   return defineKind({ name, machine });
 }
 
-test('a choice that fails after an attempt is no definite failure', async () => {
+/** Each option is valid until some attempt has been made. */
+test.for<[string, (isValid: () => boolean) => StepOptions<string>, string]>([
+  [
+    'throws',
+    (isValid) => ({ limit: (args) => (isValid() ? byTenant(args) : broken()) }),
+    'unknown',
+  ],
+  [
+    'needs a group',
+    (isValid) => ({ limit: () => limit('a', isValid() ? { concurrency: 1 } : { perGroup: 1 }) }),
+    'unknown',
+  ],
+  [
+    'gets an invalid priority',
+    (isValid) => ({ limit: byTenant, priority: () => (isValid() ? 0 : -1) }),
+    'refused',
+  ],
+])('a choice that %s is no definite failure after an attempt', async ([, optionsOf, ifFresh]) => {
   let attempts = 0;
-  const kind = paymentsWith((args) => (attempts === 0 ? byTenant(args) : broken()));
+  const kind = paymentsWith(optionsOf(() => attempts === 0));
   const call = () => Promise.reject(new Error(`attempt ${++attempts} has no response`));
   const { of, skip, dispose } = await testEntities({ kinds: [kind], steps: { call } });
   const attempted = await of(kind).create('attempted');
@@ -155,7 +172,7 @@ test('a choice that fails after an attempt is no definite failure', async () => 
   await skip(5_000);
   expect([(await attempted.snapshot())?.value, (await fresh.snapshot())?.value]).toEqual([
     'unknown',
-    'refused',
+    ifFresh,
   ]);
   await dispose();
 });
@@ -163,7 +180,8 @@ test('a choice that fails after an attempt is no definite failure', async () => 
 test('check finds the stored steps for which the new function has no limit', async () => {
   const { sim, send } = await started(() => ({ limit: byTenant }), 1, 60_000);
   await send('go', [...keysOf('a', 3), 'b-0']);
-  const kind = paymentsWith((args) => (tenantOf(args) === 'a' ? broken() : byTenant(args)), 'jobs');
+  const choose = (args: Args) => (tenantOf(args) === 'a' ? broken() : byTenant(args));
+  const kind = paymentsWith({ limit: choose }, 'jobs');
   const { findings } = await sim.settle(check(kind, { store: sim.store }));
   expect(findings).toContainEqual(
     expect.objectContaining({ reason: 'threw', name: 'call', count: 3 }),

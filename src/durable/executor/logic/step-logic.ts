@@ -54,7 +54,8 @@ export function wrapStep(rules: StepRules): AnyActorLogic {
    */
   const newAttempt = ({ input }: CodeState, queuedAt: number, scope: AnyActorScope) => {
     const position = positionOf(rules, input, queuedAt);
-    const attempt = new StepAttempt(rulesFor(rules, input), scope, hostOf(scope), position);
+    const chosen = rulesFor(rules, input, stepName(scope.self));
+    const attempt = new StepAttempt(chosen, scope, hostOf(scope), position);
     attempts.set(scope.self, attempt);
     return attempt;
   };

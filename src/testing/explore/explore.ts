@@ -53,7 +53,8 @@ import { quickSearch } from './quick/quick-search.ts';
  * - A guard or an `assign` that reads a variable outside the machine. Only a sample of the runs
  *   computes it again. With `prune: false`, all runs do.
  * - The exact moment of a permit, which may be off by a second and by 0.2 % of a rate's window.
- *   After a crash, a limit's permits are taken to stay reserved for its whole `graceMs`.
+ *   After a crash, a limit's permits are taken to stay reserved for its whole `graceMs`, and its
+ *   groups may take their turns in another order than on a real node.
  * - Differences of less than a second between two runs, which pruning treats as equal.
  *
  * @example

@@ -81,7 +81,8 @@ export function limits(cluster: EntityCluster): Limits {
     );
     if ((await Promise.all(found)).includes(true) || listed.length > 0) return;
     const names = [...new Set(all.map((each) => preview(each.name)))].join(', ') || 'none';
-    const problem = `no served kind uses the limit ${preview(name)}; there are ${names}`;
+    const verb = gaps.length > 0 ? 'lists' : 'uses';
+    const problem = `no served kind ${verb} the limit ${preview(name)}; there are ${names}`;
     throw new InvalidEntityOptionError([problem, ...gaps.map(({ text }) => text)].join('; '));
   }
 

@@ -33,7 +33,7 @@ test('each provider of one kind has its own limit on all nodes', async () => {
 test('a pause holds on nodes that have never seen the limit, and stays listed', async () => {
   const { sim, site, all, listed, send, keys } = await started(() => ({ limit: byTenant }), 2);
   await expect(sim.settle(all().pause('a'))).rejects.toThrow(
-    'no served kind uses the limit "a"; there are none; the steps of jobs choose their limits',
+    'no served kind lists the limit "a"; there are none; the steps of jobs choose their limits',
   );
   await send('go', ['a-first']);
   await sim.advance(1_000);

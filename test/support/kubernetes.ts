@@ -4,7 +4,7 @@
  */
 import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
@@ -140,7 +140,7 @@ function writeBaseImage(folder: string, node: string): void {
   const libraries = linked.match(/(?<=\s)\/(?:usr\/)?lib\S+/g) ?? [];
   for (const file of new Set([...programs, ...libraries, CERTIFICATES])) {
     mkdirSync(dirname(root + file), { recursive: true });
-    cpSync(file, root + file, { dereference: true });
+    copyFileSync(file, root + file);
   }
   writeFileSync(`${root}/etc/passwd`, 'root:x:0:0::/root:/bin/sh\nnode:x:1000:1000::/:/bin/sh\n');
   const env = `PATH=/usr/local/bin:/bin NODE_EXTRA_CA_CERTS=${CERTIFICATES}`;

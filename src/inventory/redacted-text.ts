@@ -47,7 +47,8 @@ function withoutCardsAndNames(text: string, isSecret: (name: string) => boolean)
 
 /** Hides the password in `scheme://user:password@host`, which is a secret in any string. */
 export function withoutUrlPasswords(text: string): string {
-  return text.replace(URL_PASSWORD, `$1${HIDDEN}`);
+  // Each string of each history entry comes here, and a search costs far less than `replace`.
+  return text.includes('://') ? text.replace(URL_PASSWORD, `$1${HIDDEN}`) : text;
 }
 
 function withoutNamedValues(text: string, isSecret: (name: string) => boolean): string {

@@ -41,6 +41,8 @@ describe('membership', () => {
     const [a, b, c] = await startNodes(member, 'a', 'b', 'c');
     if (!a || !b || !c) throw new Error('three nodes are expected');
     for (const program of [a, b, c]) await program.until(/^connected nodes: 2$/m);
+    // A node is connected before its start ends, and a signal would make that start fail.
+    for (const program of [a, b, c]) await program.until(/^started /m);
     await a.until(/^up: c@127\.0\.0\.1:/m);
     await b.until(/^up: c@127\.0\.0\.1:/m);
 

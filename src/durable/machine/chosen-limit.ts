@@ -1,10 +1,13 @@
 /** Applies a step's option `limit` to an input, if that option is a function. */
 import { InvalidArgumentError } from '../../errors/actors.ts';
-import { thrownText } from '../../errors/short-text.ts';
-import { preview } from '../../errors.ts';
+import { cut, preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
 import { PERMITS } from '../../limits/steps.ts';
 import type { AttemptRules, StepRules } from './attempts.ts';
 import { type AnyLimit, isLimit } from './limit.ts';
+
+/** The error of a step is stored, so it quotes only the beginning of a long message. */
+const MAX_MESSAGE_LENGTH = 1_000;
 
 /**
  * The rules of an attempt with this input. The choice is not stored, so the current code makes it
@@ -32,7 +35,10 @@ function choose({ limit }: StepRules, input: unknown, subject: string): unknown 
   try {
     return typeof limit === 'function' ? limit({ input }) : limit;
   } catch (cause) {
-    const reason = `${subject} has thrown: ${thrownText(cause)}`;
+    // `thrownText` needs `node:util`, and this module also runs in browsers.
+    const { message } = fieldsOf(cause);
+    const text = typeof message === 'string' ? cut(message, MAX_MESSAGE_LENGTH) : preview(cause);
+    const reason = `${subject} has thrown: ${text}`;
     throw Object.assign(new InvalidArgumentError(reason, 'limit'), { cause });
   }
 }

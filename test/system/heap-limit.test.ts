@@ -2,6 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
+import { describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
 
 /** Prints the limit of a node's ports, and the limit that V8 reports, in MiB. */
@@ -36,14 +37,23 @@ test.each([
   expect((await limitsOf(flags, options, code)).own).toBe(mib);
 });
 
-test.runIf(process.allowedNodeEnvironmentFlags.has('--max-old-space-size-percentage'))(
-  'a percentage of the memory overrides a size',
-  async () => {
-    const flags = ['--max-old-space-size-percentage=10', '--max-old-space-size=64'];
-    const { own, reported } = await limitsOf([...flags, '--max-semi-space-size=16']);
-    // The young generation is three semi-spaces, and Node.js rounds down to whole MiB.
-    expect(reported - Math.floor(own)).toBe(48);
+const PERCENTAGE = '--max-old-space-size-percentage';
+
+describeUnless(
+  process.allowedNodeEnvironmentFlags.has(PERCENTAGE)
+    ? null
+    : `Node.js ${process.version} has no flag ${PERCENTAGE}`,
+  'a percentage of the memory',
+  () => {
+    test('overrides a size', async () => {
+      const flags = [`${PERCENTAGE}=10`, '--max-old-space-size=64'];
+      const { own, reported } = await limitsOf([...flags, '--max-semi-space-size=16']);
+      // The young generation is three semi-spaces, and Node.js rounds down to whole MiB.
+      expect(reported - Math.floor(own)).toBe(48);
+    });
   },
+  // The gate runs on Node.js 24. Its step `runtimes` also uses releases without the flag.
+  { mustRun: Boolean(process.env.CI) && Number.parseInt(process.versions.node, 10) >= 24 },
 );
 
 test.each([

@@ -31,7 +31,7 @@ export type Input =
       readonly type: 'resolve' | 'report';
       readonly slot: number;
       readonly value: Uint8Array;
-      /** Of a report: whether the fake has read `progress`. */
+      /** True if the fake had read `progress` before this report. */
       readonly isResumable?: boolean | undefined;
     }
   /** An error is passed as it is, since guards may test its class. */

@@ -58,7 +58,7 @@ export class Streams {
   open(
     caller: Caller,
     { entities, poll, client, patches }: Readonly<Record<string, unknown>>,
-    signal: AbortSignal,
+    request: Request,
   ): ReadableStream<Uint8Array> {
     const { id } = caller;
     const wanted = this.#wanted(entities);
@@ -75,7 +75,8 @@ export class Streams {
     if (!hasRoom) throw new Refusal('too_many_streams');
     const end = () => stream.end();
     const stream = new Stream(caller, this.#settings, this.#memoryOf(id, own.states), () => {
-      signal.removeEventListener('abort', end);
+      // This also keeps the request alive: once Node.js has collected it, its signal never aborts.
+      request.signal.removeEventListener('abort', end);
       this.#open.delete(stream);
       own.byClient.delete(clientId);
       if (own.byClient.size === 0) this.#byCaller.delete(id);
@@ -83,8 +84,8 @@ export class Streams {
     this.#open.add(stream);
     own.byClient.set(clientId, stream);
     this.#byCaller.set(id, own);
-    signal.addEventListener('abort', end);
-    if (signal.aborted) end();
+    request.signal.addEventListener('abort', end);
+    if (request.signal.aborted) end();
     else stream.begin(wanted, { isPoll: poll === true, takesPatches: patches === true });
     return stream.body;
   }

@@ -138,7 +138,7 @@ export function web(options: WebOptions<unknown, unknown>): Handler {
     if (remainingMs(caller, live.clock) <= 0) throw new Refusal('unauthenticated');
     if (isClosed) throw new Refusal('unavailable');
     if (action === 'watch') {
-      return new Response(streams.open(caller, body, request.signal), { headers: STREAM_HEADERS });
+      return new Response(streams.open(caller, body, request), { headers: STREAM_HEADERS });
     }
     const write = { caller, body, kinds, report, settings };
     const outcome = await (action === 'ask' ? ask(write) : create(write));

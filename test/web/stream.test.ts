@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { SECRET } from './orders.ts';
 import { framesOf, requestOf, Shop, statesIn } from './shop.ts';
@@ -105,6 +107,19 @@ test('a reader that reads nothing loses its slot, and gets no state afterwards',
   const frames = framesOf(stuck);
   await shop.sim.advance(100);
   expect(frames.map(({ type }) => type)).toEqual(['hello', 'bye']);
+});
+
+test('an abort ends the stream of a request that the server no longer references', async () => {
+  const shop = await Shop.open({ limits: { streamsPerCaller: 1 } });
+  const leaving = new AbortController();
+  await shop.api()(new Request(requestOf('watch', { entities: [] }), { signal: leaving.signal }));
+  setFlagsFromString('--expose-gc');
+  for (let round = 0; round < 3; round += 1) {
+    await new Promise(setImmediate);
+    runInNewContext('gc')();
+  }
+  leaving.abort();
+  expect((await shop.stream(ANN)).status).toBe(200);
 });
 
 test('streams are limited per caller and in total, and one that ends frees its slot', async () => {

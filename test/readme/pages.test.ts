@@ -82,8 +82,9 @@ test('SECURITY.md says how much a node reads before authentication', () => {
   expect(read('SECURITY.md').replace(/\s+/g, ' ')).toContain(`at most ${bytes} bytes each`);
 });
 
-test('CHANGELOG.md has an entry for the version of the package', () => {
-  expect(read('CHANGELOG.md')).toContain(`\n## [${version}]`);
+test('CHANGELOG.md begins with the version of the package, or with unreleased changes', () => {
+  const [heading] = /^## .*/m.exec(read('CHANGELOG.md')) ?? [];
+  expect([`## [${version}]`, '## Unreleased']).toContain(heading);
 });
 
 function packageFile(): { readonly scripts: object; readonly version: string } {

@@ -32,6 +32,7 @@ class FurtherVisit extends Visit {
 /** The instance itself is one of its visits, which saves an object for each simple machine. */
 export class Instance extends Visit implements Recorder {
   forward: Recorder['forward'] = null;
+  history: Recorder['history'];
   readonly actor: AnyActorRef;
   readonly machine: MachineRecord;
   readonly key: string | number;

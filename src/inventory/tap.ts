@@ -7,17 +7,15 @@ import {
   isMachineSnapshot,
 } from 'xstate';
 import { parentOf } from '../xstate/actors.ts';
-import {
-  edgesIn,
-  type Inspection,
-  type Inspector,
-  replaceInspector,
-} from '../xstate/inspection.ts';
+import { type Inspection, type Inspector, replaceInspector } from '../xstate/inspection.ts';
+import { type History, historyOf, takenEdges } from '../xstate/taken-edges.ts';
 
 /** Records the transitions of one actor. */
 export interface Recorder {
   /** XState's own function, which notifies inspectors. Only the recorder of a root actor has it. */
   forward: Inspector | null;
+  /** The actor's history after its latest microstep. */
+  history: History | undefined;
   took(transitions: readonly AnyTransitionDefinition[], event: string): void;
   /** Called when the actor has finished a macrostep, or has started. */
   rested(snapshot: AnyMachineSnapshot): void;
@@ -82,12 +80,18 @@ export function recorderOf(actor: ActorRefLike): Recorder | undefined {
 function pass(inspection: Inspection): void {
   const { type } = inspection;
   if (type === '@xstate.microstep') {
-    const edges = edgesIn(inspection);
-    if (edges.length > 0)
-      recorderOf(inspection.actorRef)?.took(edges, inspection.event?.type ?? '');
+    const recorder = recorderOf(inspection.actorRef);
+    if (!recorder) return;
+    const edges = takenEdges(inspection, recorder.history);
+    recorder.history = historyOf(inspection.snapshot);
+    if (edges.length > 0) recorder.took(edges, inspection.event?.type ?? '');
   } else if (type === '@xstate.snapshot') {
     const { actorRef, snapshot } = inspection;
-    if (isMachineSnapshot(snapshot)) known(actorRef, snapshot)?.rested(snapshot);
+    if (!isMachineSnapshot(snapshot)) return;
+    const recorder = known(actorRef, snapshot);
+    if (!recorder) return;
+    recorder.history = snapshot.historyValue;
+    recorder.rested(snapshot);
   } else if (
     type === '@xstate.event' &&
     inspection.sourceRef &&

@@ -13,7 +13,7 @@ export interface Inspection {
   readonly sourceRef?: ActorRefLike | undefined;
   readonly event?: EventObject;
   readonly snapshot?: unknown;
-  /** Inspectors get them as well. They say which edges of the chart were taken. */
+  /** Inspectors get them as well. They say which edges of the chart were selected. */
   readonly _transitions?: readonly AnyTransitionDefinition[];
 }
 

@@ -47,16 +47,20 @@ interface Step {
   readonly edges: readonly number[];
 }
 
-/** A plain actor, and the transitions that XState's inspector reports for each of its events. */
+/**
+ * A plain actor, and the transitions whose actions XState has run for each of its events. The
+ * inspector cannot say that: it also reports the transitions that another has preempted.
+ */
 function plainActor(seed: number) {
   const machine = generatedChart(seed);
   const transitions = transitionsOf(machine);
   const steps: Step[] = [];
   const taken = new Set<number>();
+  for (const [index, transition] of transitions.entries()) {
+    transition.actions = [...transition.actions, () => void taken.add(index)];
+  }
   const inspect = (seen: InspectionEvent) => {
-    if (seen.type === '@xstate.microstep') {
-      for (const each of seen._transitions) taken.add(transitions.indexOf(each));
-    } else if (seen.type === '@xstate.snapshot' && (taken.size > 0 || steps.length === 0)) {
+    if (seen.type === '@xstate.snapshot' && (taken.size > 0 || steps.length === 0)) {
       const to = Reflect.get(seen.snapshot, 'value');
       steps.push({ event: seen.event, from: steps.at(-1)?.to ?? null, to, edges: [...taken] });
       taken.clear();

@@ -30,6 +30,31 @@ describe.each(versions)('with the %s version of XState', (_, xstate) => {
     },
   });
 
+  test('a transition that another region preempts is not counted as taken', () => {
+    const order = createMachine({
+      ...{ id: 'order', initial: 'open' },
+      states: {
+        open: {
+          type: 'parallel',
+          states: {
+            payment: { on: { cancel: '#order.cancelled' } },
+            shipping: {
+              initial: 'packing',
+              states: { packing: { on: { cancel: 'unpacking' } }, unpacking: {} },
+            },
+          },
+        },
+        cancelled: {},
+      },
+    });
+    const { inventory } = world();
+    const actor = createActor(order);
+    inventory.watch(actor, 'actor:order', 1);
+    actor.start().send({ type: 'cancel' });
+    expect(actor.getSnapshot().value).toBe('cancelled');
+    expect(inventory.counts()[0]?.edges).toEqual({ 0: 1 });
+  });
+
   test('instances are counted by state, with the time of the oldest', () => {
     const { clock, inventory, began } = world();
     const doors = [1, 2, 3].map((key) => {

@@ -198,7 +198,7 @@ export function noteRepair({ transitions, root }: Execution, repair: Repair): vo
     ...(Object.keys(inputs).length > 0 && { inputs }),
     ...(newKeys.length > 0 && { newKeys }),
   };
-  transitions?.begin();
+  transitions?.begin(null);
   transitions?.expect(event, by);
   transitions?.end(event, root.getSnapshot(), root.getSnapshot(), false);
 }

@@ -11,6 +11,8 @@ import { edgeIdOf } from '../../inventory/edge-ids.ts';
 import type { IsSecret } from '../../inventory/redaction.ts';
 import { HISTORY } from '../../limits/transitions.ts';
 import type { Clock } from '../../ports.ts';
+import type { Inspection } from '../../xstate/inspection.ts';
+import { type History, historyOf, takenEdges } from '../../xstate/taken-edges.ts';
 import { writeContext } from '../record/transition-entry.ts';
 import type { RootState, TransitionWatch } from './logic/effects.ts';
 import { hiddenFacts, openFacts } from './transition-facts.ts';
@@ -70,6 +72,8 @@ export class TransitionLog implements TransitionWatch {
   #emitted: unknown[] = [];
   /** A set, because a loop of `always` may take the same edges thousands of times. */
   readonly #edges = new Set<AnyTransitionDefinition>();
+  /** The targets of the machine's history states after its latest microstep. */
+  #historyTargets: History | undefined;
   /** The event from outside the entity that the machine is about to process, and its sender. */
   #sent: { readonly event: EventObject; readonly by: string | null } | null = null;
   /** The author of the next transition, whatever its event is (see `attribute`). */
@@ -110,14 +114,16 @@ export class TransitionLog implements TransitionWatch {
     if (first?.from === null) this.#transitions[0] = { ...first, by };
   }
 
-  begin(): void {
+  begin(before: RootState | null): void {
     this.#close();
+    this.#historyTargets = historyOf(before);
     this.#emitted = [];
     this.#edges.clear();
   }
 
-  tookEdges(edges: readonly AnyTransitionDefinition[]): void {
-    for (const edge of edges) this.#edges.add(edge);
+  tookMicrostep(microstep: Inspection): void {
+    for (const edge of takenEdges(microstep, this.#historyTargets)) this.#edges.add(edge);
+    this.#historyTargets = historyOf(microstep.snapshot);
   }
 
   emit(event: unknown): void {

@@ -1,9 +1,10 @@
-import type { AnyActorRef, AnyTransitionDefinition, EventObject } from 'xstate';
+import type { AnyActorRef, EventObject } from 'xstate';
 import type { EntityRef } from '../../../actors/refs/entity-ref.ts';
 import type { AbortCause } from '../../../errors/steps.ts';
 import type { FailedAttempt } from '../../../inspect/events.ts';
 import type { Clock, Work } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
+import type { Inspection } from '../../../xstate/inspection.ts';
 import type { Policies } from '../../compat/policies.ts';
 import type { AttemptGate } from '../../machine/attempt-gate.ts';
 import type { PermitSource } from '../../machine/node-permits.ts';
@@ -63,12 +64,9 @@ export interface RootState {
 
 /** Observes the transitions of the root machine. */
 export interface TransitionWatch {
-  begin(): void;
-  /**
-   * Called for each microstep with the transitions of the chart that it took, such as one in `on`,
-   * even if the snapshot stays the same.
-   */
-  tookEdges(edges: readonly AnyTransitionDefinition[]): void;
+  begin(before: RootState | null): void;
+  /** Called for each microstep, even if the snapshot stays the same. */
+  tookMicrostep(microstep: Inspection): void;
   emit(event: unknown): void;
   /**
    * Called after a transition that did not throw. Returns false if the machine ignored the event.

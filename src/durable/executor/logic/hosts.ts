@@ -8,7 +8,7 @@ import type { AnyActorRef, AnyActorScope, EventObject } from 'xstate';
 import { EndlessLoopError } from '../../../errors/machines.ts';
 import { DURABLE } from '../../../limits/durable.ts';
 import { clockOf, isUnnamed, parentOf, rename } from '../../../xstate/actors.ts';
-import { edgesIn, type Inspection, replaceInspector } from '../../../xstate/inspection.ts';
+import { type Inspection, replaceInspector } from '../../../xstate/inspection.ts';
 import { isFromChild, STOP_EVENT } from '../../../xstate/logic.ts';
 import type { System } from '../../../xstate/systems.ts';
 import { withClock } from '../../machine/now.ts';
@@ -139,7 +139,7 @@ export class HostedSystem {
       if (inspection.actorRef === this.#self) this.microstep = inspection.snapshot;
       if (logic?.countsMicrosteps && inspection.event) this.countStep(logic, inspection.event);
       const { transitions } = this.host;
-      if (transitions && !parentOf(inspection.actorRef)) transitions.tookEdges(edgesIn(inspection));
+      if (transitions && !parentOf(inspection.actorRef)) transitions.tookMicrostep(inspection);
     } else if (inspection.type === '@xstate.event' && inspection.event) {
       const isFirst = this.#depth === 0 && !isFromChild(inspection.event);
       if (isFirst) this.#transitions = 0;

@@ -94,7 +94,7 @@ export function wrapComputing(logic: AnyActorLogic, name: string, kind: Kind): A
     const hasChanged = host.watchesContext && before ? contextWatch(before.context) : null;
     const transitions = isRoot ? host.transitions : null;
     let snapshot: AnyMachineSnapshot;
-    transitions?.begin();
+    transitions?.begin(before);
     try {
       if (before === null || !computing.countsMicrosteps) hosted.countStep(computing, event);
       const inside = held.begin(mayBeRefused, before === null);

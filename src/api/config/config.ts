@@ -292,7 +292,8 @@ export interface ClusterConfig {
    * second signal ends the process at once.
    *
    * The process exits with code 0, and its HTTP servers close first. Event streams are not awaited,
-   * and the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer.
+   * and the warning `CHARTMESH_REQUESTS_CUT_OFF` counts the requests that take longer. A signal
+   * during `start` rejects it with a `ClusterStartError` whose reason is `stopped`.
    *
    * If the application or a library such as `signal-exit` also listens for the signal, the node
    * still waits for the requests and stops, but closes no server and does not exit. If the process

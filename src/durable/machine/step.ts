@@ -66,7 +66,8 @@ export interface StepOptions<TInput = unknown> {
    *   retry halt with its own error before any call. The next confirmed retry repeats both steps.
    * - A stored promise, or a step that has been attempted, fails with `not_repeated` when a deploy
    *   gives it this option. Raise the kind's `version` in that deploy, so that a node with the
-   *   previous machine cannot take over a call and repeat it.
+   *   previous machine cannot take over a call and repeat it. An empty migration is enough, as in
+   *   `version: 2, migrate: { 1: {} }`.
    * - In plain XState, a step that is restored from a persisted snapshot fails as `interrupted`.
    *
    * The guarantee is for one invocation. A machine that enters the state again makes a new call.

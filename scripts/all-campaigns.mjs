@@ -9,7 +9,15 @@ import { fileURLToPath } from 'node:url';
 import { spawn } from '../campaigns/support/child-process.mjs';
 import { flag, readOptions } from '../campaigns/support/options.mjs';
 import { isClean, provenance } from '../campaigns/support/provenance.mjs';
-import { hasFailed, outdated, PAGE_PATH, recordedFigures, reliabilityPage } from './reliability.ts';
+import { circumstances, save } from '../campaigns/support/report.mjs';
+import {
+  crashed,
+  hasFailed,
+  outdated,
+  PAGE_PATH,
+  recordedFigures,
+  reliabilityPage,
+} from './reliability.ts';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
 const { record, list } = readOptions({ record: flag, list: flag });
@@ -27,7 +35,7 @@ process.on('SIGINT', () => {
 });
 
 const failed = new Set();
-for (const [index, { command }] of due.entries()) {
+for (const [index, { name, command }] of due.entries()) {
   if (record && !isClean(provenance())) {
     console.error('Results of uncommitted code do not count: commit your changes, and run again.');
     process.exit(2);
@@ -37,6 +45,7 @@ for (const [index, { command }] of due.entries()) {
   const status = await run(command);
   if (isInterrupted) process.exit(130);
   if (status !== 0) failed.add(command);
+  if (status !== 0 && record) recordFailure(name, status);
   const seconds = Math.round((performance.now() - startedMs) / 1_000);
   console.log(
     `[${index + 1} of ${due.length}] ${status === 0 ? 'passed' : 'FAILED'}, ${seconds} s`,
@@ -58,9 +67,16 @@ for (const command of missing) console.error(`no result for this code: ${command
 if (failed.size + missing.length > 0) process.exitCode = 1;
 else console.log('\nAll campaigns have passed.');
 
+/** Without this, a resumed run would repeat a campaign that has crashed, or count it as passed. */
+function recordFailure(name, status) {
+  const result = recordedFigures().find((each) => each.name === name);
+  if (hasFailed(result) && outdated([result], provenance()).length === 0) return;
+  save({ ...crashed(result, status), ...circumstances(), ...provenance() });
+}
+
 async function run(command) {
   const words = command.split(' ').filter((word, at) => at > 1 && word !== '--');
   const args = ['scripts/run.mjs', ...words, ...(record ? ['--record'] : [])];
-  const [status] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
-  return status;
+  const [status, signal] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit');
+  return status ?? signal;
 }

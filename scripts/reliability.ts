@@ -66,6 +66,14 @@ export function hasFailed({ rows }: Figures): boolean {
   return rows.some((row) => !row.ok && !isFigure(row));
 }
 
+const EXIT_STATUS = 'exit status of the campaign';
+
+/** The result of a campaign that has crashed. It has none of the earlier run's rows. */
+export function crashed(earlier: Figures, status: number | string): Figures {
+  const row = { what: EXIT_STATUS, goal: '0', measured: `${status}`, ok: false };
+  return { ...earlier, rows: [row], notes: [] };
+}
+
 /** A row without a goal only informs. */
 const hasGoal = ({ goal }: Row) => goal !== 'none set';
 
@@ -120,7 +128,8 @@ function listOf(campaigns: readonly Figures[], field: 'machine' | 'system' | 'no
   return [...new Set(values)].sort().join(' and ');
 }
 
-function campaignLine(figures: Figures, { about, shown }: Summary): string {
+function campaignLine(figures: Figures, summary: Summary): string {
+  const shown = figures.rows[0]?.what === EXIT_STATUS ? [] : summary.shown;
   const labels = new Map(shown?.map(([label, recorded]) => [found(figures, recorded), label]));
   const rows = [...new Set([...labels.keys(), ...figures.rows.filter(({ ok }) => !ok)])];
   const textOf = (row: Row) => {
@@ -131,7 +140,7 @@ function campaignLine(figures: Figures, { about, shown }: Summary): string {
   };
   const checks = figures.rows.filter((row) => !isFigure(row));
   return line(
-    about,
+    summary.about,
     [verdictOn(checks), ...rows.filter((row) => !isFigure(row)).map(textOf)].join('; '),
     rows.filter(isFigure).map(textOf).join('; '),
     isClean(figures) ? figures.version : `${figures.version}, modified`,

@@ -8,6 +8,8 @@ import { provenance } from './provenance.mjs';
 import { isFigure } from './verdict.mjs';
 
 const FIGURES_DIR = fileURLToPath(new URL('../../docs/figures/', import.meta.url));
+/** The campaign measures the build of its start, even if `src/` changes meanwhile. */
+const AT_START = process.argv.includes('--record') ? provenance() : null;
 
 /**
  * @typedef {object} Row
@@ -55,7 +57,7 @@ export function report(figures) {
   if (rows.some((row) => isJudged(row) && !row.ok)) process.exitCode = 1;
 }
 
-function save(record) {
+export function save(record) {
   mkdirSync(FIGURES_DIR, { recursive: true });
   writeFileSync(`${FIGURES_DIR}${record.name}.json`, `${JSON.stringify(record, null, 2)}\n`);
 }
@@ -68,7 +70,7 @@ export function circumstances() {
     system: `${type()} ${release()}`,
     node: process.version,
     date: new Date().toISOString().slice(0, 10),
-    ...provenance(),
+    ...(AT_START ?? provenance()),
   };
 }
 

@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { COMMANDS } from '../../campaigns/support/commands.mjs';
 import { provenance, releaseOf } from '../../campaigns/support/provenance.mjs';
 import {
+  crashed,
   hasFailed,
   notOfRelease,
   outdated,
@@ -29,9 +30,14 @@ test('docs/internals/reliability.md is made of the figures that were recorded', 
   expect(readFileSync(PAGE_PATH, 'utf8'), advice).toBe(reliabilityPage(recorded));
 });
 
-test('a release has only results of its own version', () => {
-  const release = releaseOf();
-  const others = release === null ? [] : notOfRelease(recorded, release);
+test('a release has only passed results of its own version and sources', () => {
+  const results = releaseOf() === null ? [] : recorded;
+  const present = provenance();
+  // Outside a repository, only the version can be compared.
+  const others =
+    present.source === 'unknown'
+      ? notOfRelease(results, present.version)
+      : outdated(results, present);
   const advice =
     'CHANGELOG.md has no section "Unreleased", so this commit is a release: add that section, or ' +
     'run `npm run campaign -- all --record` and commit the results';
@@ -39,6 +45,7 @@ test('a release has only results of its own version', () => {
     others.map(({ name, version, commit }) => `${name}: ${version} (${commit})`),
     advice,
   ).toEqual([]);
+  expect(results.filter(hasFailed).map(({ name }) => name)).toEqual([]);
 });
 
 test.each([
@@ -146,6 +153,14 @@ test('a broken guarantee fails its campaign, and is named', () => {
   const failed = races.map((figures) => ({ ...figures, rows: [...figures.rows, LOST] }));
   expect(reliabilityPage(failed)).toContain(
     '| **failed** 1 of 8; races without exactly one session: 0; events lost: 2 (goal: none) |',
+  );
+  expect(failed.map(hasFailed)).toEqual([true]);
+});
+
+test('a campaign that has crashed is shown as failed, without its earlier figures', () => {
+  const failed = races.map((figures) => crashed(figures, 'SIGKILL'));
+  expect(reliabilityPage(failed)).toContain(
+    '| **failed** 1 of 1; exit status of the campaign: SIGKILL (goal: 0) |  | 1.2.0 |',
   );
   expect(failed.map(hasFailed)).toEqual([true]);
 });

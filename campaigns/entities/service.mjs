@@ -72,6 +72,10 @@ export async function withService(setup, work) {
       const effects = () => readFileSync(options.ledger, 'utf8').trim().split('\n').map(JSON.parse);
       await work({ nodes, serving, start, server, interruptStore, orders, customers, effects });
     });
+  } catch (error) {
+    // The stop fails the load's open calls, and one of those errors would end the process first.
+    console.error(error);
+    throw error;
   } finally {
     await cluster.stop();
     await server?.stop();

@@ -14,8 +14,8 @@ const QUICK = [4, 8, 14, 30];
 const ONE_FAULT = isCampaign
   ? Array.from({ length: 60 }, (_, index) => index + 1)
   : [...QUICK, 3, 5, 7, 15, 16, 47];
-/** The full simulation needs only seconds for two faults in these. */
-const TWO_FAULTS = isCampaign ? [3, 5, 7, 15, 16, 22, 29, 32] : [22, 29];
+/** With two faults the full simulation needs minutes for some of these, so the gate has two. */
+const TWO_FAULTS = isCampaign ? [3, 5, 7, 15, 16, 22, 29, 32] : [7, 15];
 
 async function expectAgreement(seed: number, options: ExploreOptions) {
   const { scenario, watched } = generated(seed);

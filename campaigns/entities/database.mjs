@@ -94,7 +94,7 @@ async function dump(service) {
       const freshMs = await timeOf(() => passMessages(session, 'fresh'));
       factors.push((await timeOf(() => passMessages(session, 'worn'))) / freshMs);
       const query = { kind: 'worn', isParked: false, shards: [0], after: null, limit: BUSY_KEYS };
-      polls.push(await timeOf(() => session.waiting(query)));
+      polls.push(await timeOf(() => session.waiting(query).catch(unlessTimeout)));
     }
     await reader.end();
     return [
@@ -119,11 +119,12 @@ function passMessages(session, kind) {
     const tag = randomInt(1, 2 ** 48);
     await session.write({ ...name, ...parts, was, tag, body, due: null, columns, once: [] });
   };
-  // A statement that runs out of time counts with that time.
-  return Promise.allSettled(Array.from({ length: BUSY_KEYS }, pass)).then((results) => {
-    const failed = results.find(({ reason }) => reason && reason.reason !== 'timeout');
-    if (failed) throw failed.reason;
-  });
+  return Promise.all(Array.from({ length: BUSY_KEYS }, pass).map((it) => it.catch(unlessTimeout)));
+}
+
+/** A statement that runs out of time counts with that time, since times are only figures. */
+function unlessTimeout(error) {
+  if (error.reason !== 'timeout') throw error;
 }
 
 async function timeOf(work) {

@@ -7,6 +7,7 @@ const INBOX = 'src/durable/store/memory/inbox.ts';
 const QUEUE = 'src/durable/entity/queue.ts';
 const DEFERRED = 'src/durable/executor/deferred-events.ts';
 const INBOX_TESTS = 'test/durable/entities/inbox.test.ts';
+const STORE_TESTS = 'test/durable/store/memory/memory-store.test.ts';
 const TRANSACTION_TESTS = 'test/durable/store/postgres/user-transaction.test.ts';
 const MAY_WRITE = 'if (!this.#owns(request) || tag !== request.was) return false;';
 
@@ -54,7 +55,7 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'history: a rejected write still appends its transitions',
-    seed: 66,
+    test: { file: STORE_TESTS, title: 'has the transitions of stored writes only, in pages' },
     edits: [
       untied(
         'for (const row of request.history ?? []) this.#history.add(kind, key, columns.born, row)',
@@ -63,12 +64,15 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'indexes: a rejected write still updates the index',
-    seed: 66,
+    test: {
+      file: STORE_TESTS,
+      title: 'index the fields of stored writes, but not of refused ones',
+    },
     edits: [untied('this.#searches.write(request)')],
   },
   {
     name: 'feeds: a rejected write still publishes its transitions',
-    seed: 66,
+    test: { file: STORE_TESTS, title: 'are not queued by a write that is refused' },
     edits: [
       untied(`for (const row of sent.filter(({ kind }) => kind.includes('/')))
         this.#inbox.add(row.kind, { ...row, event: null }, this.now)`),
@@ -89,7 +93,10 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'feeds: a shard owner writes only to the feeds that its own code version declares',
-    seed: 66,
+    test: {
+      file: 'test/durable/entities/history.test.ts',
+      title: 'begin with later transitions, and continue under a program that lacks the feed',
+    },
     edits: [
       edit('src/durable/entity/transition-rows.ts', 'if (begun === undefined) return', 'return'),
     ],

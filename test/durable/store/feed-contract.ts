@@ -81,6 +81,13 @@ export function feedContract(
       expect(bodies).toEqual(['2', '1', '3']);
     });
 
+    test('are not queued by a write that is refused', async () => {
+      const { session, steps } = await withSteps('a:1');
+      const sent = [{ kind: QUEUE, key: 'b', shard: 1, once: null, body: Buffer.from('2') }];
+      expect(await session.write(newRecord(LIFE, 'b', { sent, was: 5 }))).toBe(false);
+      expect((await steps('a', 'b')).map(({ key }) => key)).toEqual(['a']);
+    });
+
     test('are removed together with the writes of their handler, or not at all', async () => {
       const { begin, steps, written } = await withSteps('a:1');
       const [step = NO_STEP] = await steps('a');

@@ -156,7 +156,10 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'inbox: a rejected write still sends its outgoing messages',
-    seed: 7,
+    test: {
+      file: STORE_TESTS,
+      title: 'a write that is not stored changes no message, beside one that is',
+    },
     edits: [
       untied(`for (const row of sent.filter(({ kind }) => !kind.includes('/')))
         this.#inbox.add(row.kind, { ...row, event: null }, this.now)`),

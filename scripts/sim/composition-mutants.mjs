@@ -59,7 +59,7 @@ const MUTANTS = [
   },
   {
     name: 'a resolution that is retried after a lost reply is not deduplicated',
-    seed: 6,
+    seed: 1,
     edits: [
       edit(
         'src/durable/entity/intervening.ts',

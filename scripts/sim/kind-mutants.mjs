@@ -167,10 +167,15 @@ export const KIND_MUTANTS = [
   },
   {
     name: 'inbox: the receiver processes a possibly stale copy carried by the notification',
-    seed: 7,
+    test: {
+      file: INBOX_TESTS,
+      title: 'a notification that arrives after its message has run repeats nothing',
+    },
     // A global map simulates the notification's payload: a copy of the oldest inbox row. No row is
     // queued twice, so the only fault is a copy that arrives after its row has been processed.
+    // The store refuses a write whose rows are gone, so that check is removed too.
     edits: [
+      edit(TABLES, 'request.consumed?.some(', '[].some('),
       edit(INBOX, '#lastId = 0;', '#lastId = 0; copies = (globalThis.copies = new Map());'),
       edit(
         INBOX,

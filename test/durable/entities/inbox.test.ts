@@ -72,6 +72,19 @@ test('a message whose notification is lost with its node arrives within two seco
   expect(await site.context('lists', 'a', 'n2')).toEqual({ seen: [1] });
 });
 
+test('a notification that arrives after its message has run repeats nothing', async () => {
+  const site = await Site.start(
+    (life) => kinds(life).filter(({ name }) => (name === 'lists') === (life.name === 'n2')),
+    2,
+  );
+  site.sim.degrade({ latencyMs: { min: 3_000, max: 3_000 } }, 'n1', ['n2'], { oneWay: true });
+  await tell(site, adds(1));
+  // The ask loads the receiver, which reads its inbox first.
+  await site.outcome(site.get('lists', 'a', 'n2').ask({ type: 'add', n: 2 }));
+  await site.sim.advance(5_000);
+  expect(await site.context('lists', 'a', 'n2')).toEqual({ seen: [1, 2] });
+});
+
 test.each(['sender', 'receiver'])(
   'a lost reply to the write of the %s duplicates nothing',
   async (who) => {

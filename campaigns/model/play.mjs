@@ -144,7 +144,8 @@ export async function play(chartmesh, plan, seed) {
     }
     await sim.dispose();
   } catch (error) {
-    if (error.name !== 'SimulationError') throw error;
+    // The closing calls meet no faults, so their failure is a finding too.
+    if (error.name !== 'SimulationError' && error.name !== 'EntityError') throw error;
     const isStuck = error.cause instanceof RangeError || STUCK.includes(error.reason);
     diary.breakdown = {
       isStuck,

@@ -4,7 +4,6 @@ import { edit } from './bundle.mjs';
 const EXECUTION = 'src/durable/executor/execution.ts';
 const CHILDREN = 'src/durable/executor/child-entities.ts';
 const DISPATCHER = 'src/durable/entity/dispatcher.ts';
-const RUNNER = 'src/durable/entity/runner.ts';
 const NEXT = 'src/durable/entity/next-action.ts';
 
 /** `seed` is a random seed known to find the bug. */
@@ -76,7 +75,13 @@ const MUTANTS = [
   {
     name: 'a resolution leaves no note in the history',
     seed: 1,
-    edits: [edit(RUNNER, '(applied || command.hasBegun || command.resetIn)', 'command.hasBegun')],
+    edits: [
+      edit(
+        'src/durable/entity/note-taking.ts',
+        "[{ type: 'resolved', at, by, step: given.step, ...error }]",
+        '[]',
+      ),
+    ],
   },
   {
     name: 'replaceFinished replaces a running entity',

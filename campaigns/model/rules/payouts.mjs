@@ -51,6 +51,7 @@ function repetitionsOf(made, notes, calls) {
 /** Whether the entity has halted between two calls, and no `retry` has resumed it. */
 function isResumedWithoutRetry(before, after, notes) {
   const between = notes.filter(({ at }) => at > before.wallAt && at <= after.wallAt + 1);
-  const halt = between.findIndex(({ type }) => type === 'halted');
+  // After a crash, a plain step may begin again just before a parallel one halts the entity.
+  const halt = between.findIndex(({ type, at }) => type === 'halted' && at <= after.wallAt);
   return halt !== -1 && !between.slice(halt).some(({ type }) => type === 'retried');
 }

@@ -148,7 +148,12 @@ describePostgres('beside 40,000 finished orders', () => {
     // Version 1 is still listed, but has no record. Only the first node has to find that out.
     await lab.sql(database, 'update chartmesh_entity set version = 2');
     await lab.sql(database, 'vacuum analyze');
-    await served(store, second, expectNoneOld);
+    await served(store, second, async (cluster) => {
+      await expectNoneOld(cluster);
+      // The node reports the count before it has removed the version from the list.
+      const listed = `select value from chartmesh_field where field = '' and value like '1:%'`;
+      await expect.poll(() => lab.sql(database, listed), { timeout: 60_000 }).toEqual([]);
+    });
     expect(await rowsReadBy(() => served(store, second, expectNoneOld))).toBeLessThan(FINISHED);
   });
 });

@@ -52,8 +52,9 @@ export class Audit {
     const now = this.#scene.now();
     if (status === 'stopped') {
       const { pending } = watch.clock;
-      // A statement that the store does not answer ends at its timeout.
-      const storeMs = this.#scene.plan.entities ? DURABLE.statementTimeoutMs : 0;
+      // A node removes its entry from the store within the leave timeout. A last statement that the
+      // store does not answer ends at its own timeout.
+      const storeMs = this.#scene.plan.entities ? LEAVE_TIMEOUT_MS + DURABLE.statementTimeoutMs : 0;
       const isOver = now > statusAtMs + STOPPED_SLACK_MS + storeMs;
       if (isOver && pending > 0) this.#note(watch, 'I10', `${pending} timers after it has stopped`);
       return;

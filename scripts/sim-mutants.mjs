@@ -1,6 +1,7 @@
 // Checks that the simulation finds faults. This plants known mistakes into copies of the program,
 // one at a time, and runs the campaign's seeds until a seed fails. The seed that is recorded for a
-// mistake runs first, as it mostly fails again.
+// mistake runs first, as it mostly fails again. A mistake that is out of reach for the seeds names a
+// test, which has to fail instead.
 //
 //   npm run sim -- mutants               all mistakes, up to 2,000 seeds each
 //   npm run sim -- mutants --only gossip mistakes with this text in their name
@@ -16,6 +17,7 @@ import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { MUTANTS } from './sim/mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
+import { failureOf } from './sim/planted-test.mjs';
 import { runSeeds } from './sim/workers.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
@@ -41,8 +43,13 @@ if (options.check) process.exit();
 mkdirSync('.tmp/mutants', { recursive: true });
 const recorded = recordedSeeds();
 const found = new Map();
-const queue = wanted.map((mutant, number) => ({ ...mutant, number }));
+const queue = wanted.filter(({ test }) => !test).map((mutant, number) => ({ ...mutant, number }));
 await Promise.all(Array.from({ length: availableParallelism() }, work));
+const failures = new Map();
+for (const { name, test, edits } of wanted.filter(({ test }) => test)) {
+  failures.set(name, await failureOf(test, edits));
+  console.log(`${name}: ${failures.get(name) ?? 'NOT FOUND'}`);
+}
 tell();
 
 async function work() {
@@ -87,18 +94,26 @@ function said(how) {
   return isMisplanted(how) ? `NOT A PLANTED MISTAKE, ${what}` : what;
 }
 
+function rowOfSeeds({ name }) {
+  const how = found.get(name);
+  const isPlanted = how !== undefined && !isMisplanted(how);
+  const place = how ? `${how.breach.rule}, seed ${how.seed}` : 'not found';
+  const measured = how && !isPlanted ? `not a planted mistake (${place})` : place;
+  return { what: name, goal: `found within ${count} seeds`, measured, ok: isPlanted };
+}
+
+function rowOfTest({ name, test }) {
+  const failure = failures.get(name);
+  const measured = failure ?? 'not found';
+  return { what: name, goal: `found by "${test.title}"`, measured, ok: failure !== null };
+}
+
 function tell() {
   report({
     name: 'simulation-mutants',
-    title: 'Known mistakes, planted one by one, and a seed that notices',
+    title: 'Known mistakes, planted one by one, and a seed or a test that notices',
     seeds: `1 to ${count}, until one fails`,
-    rows: wanted.map(({ name }) => {
-      const how = found.get(name);
-      const isPlanted = how !== undefined && !isMisplanted(how);
-      const place = how ? `${how.breach.rule}, seed ${how.seed}` : 'not found';
-      const measured = how && !isPlanted ? `not a planted mistake (${place})` : place;
-      return { what: name, goal: `found within ${count} seeds`, measured, ok: isPlanted };
-    }),
+    rows: wanted.map((mutant) => (mutant.test ? rowOfTest(mutant) : rowOfSeeds(mutant))),
     notes: [
       'Each is named with the promise that it broke first.',
       'A program that ends by a TypeError, a ReferenceError or a SyntaxError is not found: the ' +

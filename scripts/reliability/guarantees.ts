@@ -144,7 +144,7 @@ start at once and saturate its cores, live nodes may be reported as down and the
         shown: [SEEDS],
       },
       'simulation-large': { about: 'The same with 20 nodes', shown: [SEEDS] },
-      'simulation-mutants': { about: 'Planted bugs, which the simulation must find' },
+      'simulation-mutants': { about: 'Planted bugs, which the simulation or a test must find' },
       races: {
         about: 'Two nodes dial each other simultaneously, 10,000 times',
         shown: [['races without exactly one session', 'races that did not end in one session']],

@@ -49,7 +49,7 @@ const memoryReads = (trust) => [
     RECORD,
     'const found = await store.read({',
     `const kept = memoryOf(this.#host).get(this.#memoryKey);
-     if (kept && once.length === 0 && inbox === 0 && (${trust})) {
+     if (kept && once.length === 0 && inbox <= 1 && (${trust})) {
        const { body, due, columns } = kept.row;
        return { tag: kept.tag, body, columns: { ...columns, due }, once: [], inbox: [] };
      }
@@ -115,6 +115,11 @@ const OWNERSHIP = [
   },
   {
     name: 'ownership: the cached route to a shard ignores later owners',
+    // A redirect corrects the route, so this bug only delays a request.
+    test: {
+      file: 'test/durable/routing/routes.test.ts',
+      title: 'the route to a shard follows a later owner, and ignores an earlier one',
+    },
     edits: [
       edit(
         'src/durable/routing/routes.ts',
@@ -310,6 +315,11 @@ const WRITES = [
   },
   {
     name: 'writes: a write with an unknown outcome is not fenced and may commit late',
+    // The callers of the simulation are patient, so the retry of their event fences the write, too.
+    test: {
+      file: 'test/durable/entities/slow-writes.test.ts',
+      title: 'a write that arrives after the node has given it up changes nothing',
+    },
     edits: [
       edit(
         RECORD,
@@ -320,8 +330,8 @@ const WRITES = [
   },
 ];
 
-export const ENTITY_MUTANTS = [...OWNERSHIP, ...MACHINES, ...WRITES].map(({ name, edits }) => ({
-  name: `entities, ${name}`,
-  edits,
+export const ENTITY_MUTANTS = [...OWNERSHIP, ...MACHINES, ...WRITES].map((mutant) => ({
+  ...mutant,
+  name: `entities, ${mutant.name}`,
   entities: true,
 }));

@@ -9,6 +9,7 @@ import { ENTITY_MUTANTS } from './entity-mutants.mjs';
  * @property {string} name
  * @property {readonly import('./bundle.mjs').Edit[]} edits
  * @property {boolean} [entities] Only simulations whose nodes serve entities can find the bug.
+ * @property {{ file: string, title: string }} [test] Must find a bug that the seeds do not reach.
  *
  * @type {readonly Mutant[]}
  */

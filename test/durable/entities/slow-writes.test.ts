@@ -1,4 +1,4 @@
-/** An entity is reloaded while its last write is still in flight. */
+/** An entity goes on while its last write is still in flight. */
 import { expect, test } from 'vitest';
 import type { StatementFate } from '../../../src/durable/store/memory/memory-session.ts';
 import { counter } from './machines.ts';
@@ -27,4 +27,24 @@ test('no acknowledged event is lost', async () => {
   expect(await simulation.settle(Promise.all([slow, next]))).toEqual([2, 3]);
   const state = await simulation.settle(order.snapshot());
   expect(state).toMatchObject({ context: { numbers: [1, 2, 3] } });
+});
+
+test('a write that arrives after the node has given it up changes nothing', async () => {
+  const writes: StatementFate[] = [];
+  const service = await Service.start({
+    nodes: ['n1'],
+    kinds: () => [{ name: 'counters', machine: counter }],
+    fate: (statement) => (statement === 'write' ? writes.shift() : null) ?? null,
+  });
+  const { simulation } = service;
+  const order = service.of<typeof counter>('counters').get('a');
+  await simulation.settle(order.ask({ type: 'add', number: 1 }));
+
+  // The statement times out after a second. Its caller has left by then, so there is no retry.
+  writes.push({ delayMs: 2_000, lost: 'reply' });
+  const late = order.ask({ type: 'add', number: 2 }, { timeoutMs: 500 });
+  await expect(simulation.settle(late)).rejects.toMatchObject({ delivered: 'maybe' });
+  await simulation.advance(3_000);
+  const state = await simulation.settle(order.snapshot());
+  expect(state).toMatchObject({ context: { numbers: [1] } });
 });

@@ -1,6 +1,6 @@
 // The campaign of simulated clusters: `npm run sim`.
 //
-//   npm run sim                      1,000 seeds, as in the gate
+//   npm run sim                      1,000 seeds; the gate runs the first 100
 //   npm run sim -- --seed 42         one seed, twice, with the hash of its trace; `--tail 200`
 //   npm run sim -- --seeds 5..80     a range; `--count 500` for the first ones
 //   npm run sim -- --nodes 20        clusters of that size

@@ -2,7 +2,7 @@
 import { DURABLE } from '../../src/limits/durable.ts';
 import type { Scene } from './scene.ts';
 import type { TappedLink } from './tapped-link.ts';
-import { node } from './troubles.ts';
+import { node, STORE, wayToStore } from './troubles.ts';
 import { Verdicts } from './verdicts.ts';
 import type { Watch, Word } from './watch.ts';
 
@@ -52,9 +52,7 @@ export class Audit {
     const now = this.#scene.now();
     if (status === 'stopped') {
       const { pending } = watch.clock;
-      // A node removes its entry from the store within the leave timeout. A last statement that the
-      // store does not answer ends at its own timeout.
-      const storeMs = this.#scene.plan.entities ? LEAVE_TIMEOUT_MS + DURABLE.statementTimeoutMs : 0;
+      const storeMs = this.#scene.plan.entities ? this.#storeMs(watch) : 0;
       const isOver = now > statusAtMs + STOPPED_SLACK_MS + storeMs;
       if (isOver && pending > 0) this.#note(watch, 'I10', `${pending} timers after it has stopped`);
       return;
@@ -64,6 +62,19 @@ export class Audit {
     const { lastedMs } = this.#scene.troubles.within(whom, 'frozen', statusAtMs, now);
     if (now > statusAtMs + mostMs + lastedMs) this.#note(watch, 'I10', `is ${status} for too long`);
     watch.lookAtMs = Math.min(watch.lookAtMs, statusAtMs + mostMs + lastedMs + 1);
+  }
+
+  /**
+   * How long a stopped node may still wait for its store. An unanswered statement ends at its
+   * timeout. Only a fault of the store makes the removal of the node's entry last longer.
+   */
+  #storeMs({ member, statusAtMs }: Watch): number {
+    const { troubles, now } = this.#scene;
+    const sinceMs = statusAtMs - DURABLE.statementTimeoutMs;
+    const hadFault = [STORE, wayToStore(member.index)].some((whom) =>
+      troubles.touched(whom, sinceMs, now()),
+    );
+    return DURABLE.statementTimeoutMs + (hadFault ? LEAVE_TIMEOUT_MS : 0);
   }
 
   #lists(watch: Watch): void {

@@ -136,7 +136,7 @@ export class Requester {
 
   #request(
     unstamped: Envelope,
-    { timeoutMs: requestedMs, signal }: RequestOptions,
+    { timeoutMs: requestedMs, signal, within }: RequestOptions,
     waitingKeys: readonly string[],
     resolve: (data: Uint8Array) => void,
     reject: (error: Error) => void,
@@ -167,10 +167,22 @@ export class Requester {
       throw refusal;
     }
     this.#deadlines.expect(deadline);
-    if (signal) {
-      const cancelled = () => new RequestCancelledError(shard, 'maybe', { cause: signal.reason });
-      pending.detach = onAbort(signal, () => this.#giveUp(exchange, cancelled));
+    // Each signal gets a listener. Behind `AbortSignal.any`, Node.js 20 may collect the signal of
+    // `AbortSignal.timeout` before it fires.
+    const detachOwn = signal && this.#cancelOn(signal, exchange);
+    const detachHandler = within && this.#cancelOn(within.signal, exchange);
+    if (detachOwn || detachHandler) {
+      pending.detach = () => {
+        detachOwn?.();
+        detachHandler?.();
+      };
     }
+  }
+
+  #cancelOn(signal: AbortSignal, exchange: number): () => void {
+    const cancelled = ({ shard }: PendingRequest) =>
+      new RequestCancelledError(shard, 'maybe', { cause: signal.reason });
+    return onAbort(signal, () => this.#giveUp(exchange, cancelled));
   }
 
   /** Checks an envelope before sending, and returns the rest of its TTL. */
@@ -244,7 +256,7 @@ function effectiveTimeoutMs(requestedMs: number | undefined, ttlMs: number): num
 }
 
 /**
- * Limits a request to the remaining time of its handler, and to the handler's signal.
+ * Limits a request to the remaining time of its handler.
  *
  * @throws RequestCancelledError when the handler has ended, InvalidShardingOptionError
  */
@@ -259,8 +271,5 @@ function limitedByHandler(shard: number, options: RequestOptions): RequestOption
   if (within.signal.aborted || leftMs <= 0) {
     throw new RequestCancelledError(shard, 'no', { cause: within.signal.reason });
   }
-  return {
-    timeoutMs: Math.min(timeoutMs ?? leftMs, leftMs),
-    signal: signal ? AbortSignal.any([signal, within.signal]) : within.signal,
-  };
+  return { timeoutMs: Math.min(timeoutMs ?? leftMs, leftMs), signal, within };
 }

@@ -1,4 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
 import { memoryTransport } from '../../../src/sharding/carriers/memory.ts';
 import { Envelope } from '../../../src/sharding/envelope/envelope.ts';
@@ -53,6 +55,24 @@ test('a request can be cancelled before it is sent, or from within its handler',
   await transport.close();
   expect(contexts.map(({ signal }) => signal.aborted)).toEqual([true]);
   expect(transport.load()).toEqual({ pending: 0, working: 0, waiting: 0, lateAnswers: 0 });
+});
+
+test('a nested request ends with its timeout signal, although only the request refers to that', async () => {
+  const transport = memoryTransport();
+  await transport.subscribeShard(8, () => new Promise<undefined>(() => {}));
+  const failures: unknown[] = [];
+  await transport.subscribeShard(7, async (_, within) => {
+    const ask = () =>
+      transport.request({ shard: 8, type: 'inner' }, { within, signal: AbortSignal.timeout(200) });
+    const failed = failureOf(ask());
+    await setImmediate();
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+    failures.push(await failed);
+  });
+  await transport.request({ shard: 7, type: 'outer' }, { timeoutMs: 4_000 });
+  expect(failures).toMatchObject([{ code: 'REQUEST_CANCELLED', cause: { name: 'TimeoutError' } }]);
+  await transport.close({ timeoutMs: 1 });
 });
 
 test('a request that has expired behind a blocking handler is not handled', async () => {

@@ -1,5 +1,5 @@
 /** Nodes and their posts around a `chartmesh move`, on real databases. */
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { assign, createMachine } from 'xstate';
 import { defineKind, entities, postgresStore } from '../../src/durable/index.ts';
 import type { EntityStore } from '../../src/durable/store/entity-store.ts';
@@ -160,23 +160,123 @@ describePostgres('a moved kind', () => {
     expect(marks).toEqual([['other']]);
   });
 
-  test('takes no post of a stale node into a store that nobody reads', async () => {
+  /** The ledgers have moved from `main` to `own`, and from there to `last`. */
+  async function movedTwice() {
     const { main, own, worker, ledgers } = await servedLedgers();
     await ledgers.stop();
     const last = await newDatabase();
     await move(main, own);
     await move(own, last);
+    return { main, own, last, worker };
+  }
+
+  type Moved = Awaited<ReturnType<typeof movedTwice>>;
+  type Database = Moved['own'];
+  type Ledger = ReturnType<ReturnType<Moved['worker']['serve']>['get']>;
+  const REFUSED = { name: 'EntityError', delivered: 'no', cause: { reason: 'moved' } };
+  const WAITING = 'select kind from chartmesh_inbox';
+
+  /** Posts without a transaction, and in one of that database. */
+  async function expectRefusals(ledger: Ledger, database: Database) {
+    await expect(ledger.post(add(8), PATIENT)).rejects.toMatchObject(REFUSED);
+    const tx = await lab.client(database.options);
+    await tx.query('begin');
+    await expect(ledger.post(add(9), { ...PATIENT, tx })).rejects.toMatchObject(REFUSED);
+    await tx.query('commit');
+    expect(await database.sql(WAITING)).toEqual([]);
+  }
+
+  test('takes no post of a stale node into a store that nobody reads', async () => {
+    const { main, own, last, worker } = await movedTwice();
     const stale = await startNode('stale', main.store);
     const ledger = stale.serve(own.store).get('l-1');
-    await expect(ledger.post(add(9), PATIENT)).rejects.toMatchObject({
-      delivered: 'no',
-      cause: { reason: 'moved' },
-    });
+    await expect(ledger.post(add(9), PATIENT)).rejects.toMatchObject(REFUSED);
     const moved = worker.serve(last.store);
     await moved.started;
     await ledger.post(add(2), PATIENT);
-    expect(await own.sql('select kind from chartmesh_inbox')).toEqual([]);
+    expect(await own.sql(WAITING)).toEqual([]);
     await seenBy(moved).toEqual([1, 2]);
+  });
+
+  test('takes no post that is still connecting when its node is refused', async () => {
+    const { main, own } = await movedTwice();
+    const stale = await startNode('stale', main.store);
+    let connected: Promise<unknown> | undefined;
+    const ledgers = stale.serve({
+      ...own.store,
+      open: async (...call) => {
+        await connected;
+        return own.store.open(...call);
+      },
+    });
+    // The post opens the store at once, and the node in a later microtask.
+    connected = ledgers.started.catch(() => {});
+    const posted = ledgers.get('l-1').post(add(9), PATIENT);
+    connected = undefined;
+    await expect(posted).rejects.toMatchObject(REFUSED);
+    expect(await own.sql(WAITING)).toEqual([]);
+  });
+
+  test('takes no post into a refused store, although that has served it before', async () => {
+    const { main, own, worker, ledgers } = await servedLedgers();
+    await ledgers.stop();
+    const early = worker.serve(own.store);
+    await early.started;
+    await early.stop();
+    await move(main, await newDatabase());
+    const refused = worker.serve(own.store);
+    await expect(refused.started).rejects.toMatchObject({ reason: 'moved' });
+    await expectRefusals(refused.get('l-1'), own);
+  });
+
+  test('takes no post of a stale node that stops the kind meanwhile', async () => {
+    const { main, own } = await movedTwice();
+    const ledgers = (await startNode('stale', main.store)).serve(own.store);
+    const posted = ledgers.get('l-1').post(add(9), PATIENT);
+    await Promise.all([expect(posted).rejects.toMatchObject(REFUSED), ledgers.stop()]);
+    expect(await own.sql(WAITING)).toEqual([]);
+  });
+
+  describe('on a node that has not joined the cluster', () => {
+    const SECRET = 'x'.repeat(32);
+
+    /** The node `apart` serves no kind, because `first` outranks it and has another secret. */
+    async function ledgerIn(store: EntityStore, { main, worker }: Moved) {
+      await worker.cluster.stop();
+      const first = new LocalNode({ nodeName: 'first', store: main.store });
+      const apart = new LocalNode({ nodeName: 'apart', store: main.store, clusterSecret: SECRET });
+      entities(first.cluster, orderKind);
+      const ledgers = entities(apart.cluster, ledgerKind, { store });
+      for (const node of [first, apart]) {
+        onTestFinished(() => node.cluster.stop());
+        await node.start();
+      }
+      return { ledger: ledgers.get('l-1'), first };
+    }
+
+    test('takes posts into its present store', async () => {
+      const moved = await movedTwice();
+      const { store, sql } = moved.last;
+      const { ledger, first } = await ledgerIn(store, moved);
+      await Promise.all([ledger.post(add(2), PATIENT), ledger.post(add(3), PATIENT)]);
+      expect(await sql(WAITING)).toEqual([['ledgers'], ['ledgers']]);
+      await seenBy(entities(first.cluster, ledgerKind, { store })).toEqual([1, 2, 3]);
+    });
+
+    test.each(['has left', 'was never in'])('takes none into a store that it %s', async (how) => {
+      const moved = await movedTwice();
+      const wrong = how === 'has left' ? moved.own : await newDatabase();
+      const { ledger } = await ledgerIn(wrong.store, moved);
+      await expectRefusals(ledger, wrong);
+    });
+
+    test('takes none after a further move, although it took one before', async () => {
+      const moved = await movedTwice();
+      const { ledger } = await ledgerIn(moved.last.store, moved);
+      await ledger.post(add(2), PATIENT);
+      await move(moved.last, await newDatabase());
+      await expectRefusals(ledger, moved.last);
+    });
   });
 
   test('gets no shards in the old store, and those of release 0.3.0 raise no alarm', async () => {

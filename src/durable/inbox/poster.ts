@@ -51,11 +51,12 @@ export interface PosterHost {
    * The store that the application passed to `entities` for this kind, or else the node's store.
    */
   storeOf(kind: string): Home | null;
-  /**
-   * Settles when this node has checked that the kind is in its own store, and has forwarded the
-   * posts that waited in the cluster's store. Null if no such check is under way.
-   */
-  admission(kind: string): Promise<void> | null;
+  /** Rejects if the kind was moved to another store. Null if a post need not wait for that check. */
+  checkMove(
+    kind: string,
+    store: EntityStore,
+    open: () => Promise<StoreSession>,
+  ): Promise<void> | null;
 }
 
 /**
@@ -269,10 +270,10 @@ export class Poster {
     return store.addressOf?.(this.#nodeRun.clusterName) ?? null;
   }
 
-  #ownAddress(kind: string): { readonly address: StoreAddress; readonly isSure: boolean } | null {
+  #ownAddress(kind: string): (Home & { readonly address: StoreAddress }) | null {
     const home = this.#homeOf(kind);
     const address = home && this.#addressOf(home);
-    return home && address && { address, isSure: home.isSure };
+    return home && address && { ...home, address };
   }
 
   // ---- in a transaction -------------------------------------------------------------------------
@@ -284,7 +285,10 @@ export class Poster {
   async #insert(call: Call, tx: Transaction, scope: PostScope): Promise<void> {
     const { kind, key } = call;
     let own = this.#ownAddress(kind);
-    const earlier = this.#guesses.forwarding(kind) ?? (own && this.#host.admission(kind));
+    // On SQLite, the check for a move would wait for the write lock of this very transaction.
+    const earlier =
+      this.#guesses.forwarding(kind) ??
+      (own?.address.store === 'postgres' ? this.#checkMove(kind, own.store) : null);
     // If this node does not know where the store's tables are, it must first ask another node, and
     // after a move it waits for earlier posts. Meanwhile the application may end its transaction,
     // and the pool may hand the connection to another caller. So set a transaction-local marker
@@ -368,7 +372,8 @@ export class Poster {
   /** Waits until earlier posts have left the store from which the kind was moved. */
   async #after(call: Call, earlier: Promise<void>): Promise<void> {
     const rethrow = (error: unknown) => {
-      throw error instanceof EntityError ? failure(call, error.reason, error.cause) : error;
+      if (error instanceof EntityError) throw failure(call, error.reason, error.cause);
+      throw failure(call, 'store', error);
     };
     await this.#inTime(call, earlier.catch(rethrow));
   }
@@ -403,10 +408,8 @@ export class Poster {
     const { kind, key, delivered } = call;
     const store = await this.#inTime(call, this.#sessionOf(home));
     const { mesh } = this.#host;
-    const admission = hasMoveMarks(store) ? this.#host.admission(kind) : null;
-    if (admission) await this.#inTime(call, admission);
-    // The admission may have shown that the kind was moved away from this store.
-    if (admission && isSure && !this.#host.storeOf(kind)?.isSure) return false;
+    const checked = hasMoveMarks(store) ? this.#checkMove(kind, home) : null;
+    if (checked) await this.#inTime(call, checked);
     const isGuess = this.#isGuess(isSure);
     // Do not write to this store if the kind is served from another one. `#homeOf` may have missed
     // that, because a store's id is unknown until the store is open. The exception is a retry whose
@@ -430,6 +433,12 @@ export class Poster {
       throw error;
     });
     return true;
+  }
+
+  /** A guest is not checked, because its database role may only be allowed to post. */
+  #checkMove(kind: string, store: EntityStore): Promise<void> | null {
+    if (this.#nodeRun.isGuest) return null;
+    return this.#host.checkMove(kind, store, () => this.#sessionOf(store));
   }
 
   #sessionOf(store: EntityStore): Promise<StoreSession> {

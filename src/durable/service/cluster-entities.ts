@@ -337,7 +337,7 @@ export class ClusterEntities {
       router,
       refTo: (kind, key) => this.refTo(kind, key),
       storeOf: (kind) => this.#homeOf(kind),
-      admission: (kind) => session.moved.admission(kind),
+      checkMove: (...call) => session.moved.checkPost(...call),
     });
     router.mesh = session.mesh;
     session.mesh.routes.whyApart = () => {

@@ -7,8 +7,7 @@ import { readMessage } from '../ownership/messages.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import type { EntityAnswer, EntityRequest } from '../routing/frames.ts';
 import type { EntityStore, StoreSession } from '../store/entity-store.ts';
-import { hasMoveMarks } from '../store/move-marks.ts';
-import { Deferred } from '../support/deferred.ts';
+import { hasMoveMarks, movedError } from '../store/move-marks.ts';
 import { FormerStore, type FormerStoreHost } from './former-store.ts';
 
 export interface MovedKindsHost extends Pick<FormerStoreHost, 'homeOf'> {
@@ -23,7 +22,8 @@ export class MovedKinds {
   readonly #cluster: string;
   readonly #host: MovedKindsHost;
   readonly #former: FormerStore;
-  readonly #admissions = new Map<string, Promise<void>>();
+  /** The running check of each kind, which concurrent posts share. */
+  readonly #checks = new Map<string, { store: EntityStore; done: Promise<void> }>();
   readonly #refused = new Set<string>();
 
   constructor({ clusterName, ports, environment, reporter }: NodeRun, host: MovedKindsHost) {
@@ -49,24 +49,37 @@ export class MovedKinds {
     });
   }
 
-  /** Call it when a kind is to be served, and the returned function once `admit` has settled. */
-  expect(kind: string, store: EntityStore): () => void {
+  /** Call it when a kind is to be served. */
+  expect(kind: string): void {
     this.#refused.delete(kind);
-    if (store === this.#host.clusterStore() || store.name === 'memory') return () => {};
-    const { promise, resolve } = new Deferred<void>();
-    this.#admissions.set(kind, promise);
-    return () => {
-      if (this.#admissions.get(kind) === promise) this.#admissions.delete(kind);
-      resolve();
-    };
   }
 
   /**
-   * Resolves when a kind with its own store has been admitted or refused; null if that is not
-   * pending. Until then a post could overtake those in the cluster's store, or miss a moved kind.
+   * What a post must wait for before it is written to the store; null if nothing. Rejects if the
+   * kind was moved elsewhere, and otherwise forwards the posts that wait in the cluster's store.
+   * The result is not cached, because only the lease of a serving node prevents a move.
+   *
+   * @throws StoreSetupError, StoreError
    */
-  admission(kind: string): Promise<void> | null {
-    return this.#admissions.get(kind) ?? null;
+  checkPost(kind: string, store: EntityStore, open: () => Promise<StoreSession>) {
+    // Posts to the cluster's store are forwarded after a move.
+    if (store === this.#host.clusterStore() || store.name === 'memory') return null;
+    const home = this.#host.homeOf(kind);
+    if (home && home.id === store.addressOf?.(this.#cluster)?.id) return null;
+    const running = this.#checks.get(kind);
+    if (running?.store === store) return running.done;
+    const done: Promise<void> = this.#check(kind, store, open).finally(() => {
+      if (this.#checks.get(kind)?.done === done) this.#checks.delete(kind);
+    });
+    this.#checks.set(kind, { store, done });
+    return done;
+  }
+
+  async #check(kind: string, store: EntityStore, open: () => Promise<StoreSession>): Promise<void> {
+    const session = await open();
+    const mark = hasMoveMarks(session) ? (await session.moveMarks()).get(kind) : undefined;
+    if (mark) throw movedError(store.name, kind, mark);
+    await this.admit(kind, store, session);
   }
 
   /** See `FormerStore.admit`. @throws StoreSetupError, StoreError */

@@ -158,12 +158,11 @@ export class RunEntities {
     const { routes } = this.mesh;
     const isWanted = () => this.#wanted.get(kind.name)?.kind === kind;
     routes.repaired(kind.name);
-    const admitted = this.moved.expect(kind.name, store);
+    this.moved.expect(kind.name);
     try {
       await this.#stops.get(store);
       const server = await this.#serverOf(store);
       if (server.moves) await this.#admit(kind.name, store, server);
-      admitted();
       if (!isWanted()) return;
       this.#serving.set(kind.name, server);
       server.serve(kind);
@@ -180,7 +179,6 @@ export class RunEntities {
       server.moves?.check(kind.name);
     } catch (error) {
       if (isWanted()) this.#failed(kind.name, error);
-      admitted();
       throw error;
     }
   }

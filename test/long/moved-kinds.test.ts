@@ -189,10 +189,13 @@ describePostgres('a moved kind', () => {
   test('takes no post of a stale node into a store that nobody reads', async () => {
     const { main, own, last, worker } = await movedTwice();
     const stale = await startNode('stale', main.store);
-    const ledger = stale.serve(own.store).get('l-1');
+    const refused = stale.serve(own.store);
+    const ledger = refused.get('l-1');
     await expect(ledger.post(add(9), PATIENT)).rejects.toMatchObject(REFUSED);
+    await expect(refused.started).rejects.toMatchObject({ reason: 'moved' });
     const moved = worker.serve(last.store);
-    await moved.started;
+    // The stale node can read the ledger once it knows the node that serves it.
+    await seenBy(refused).toEqual([1]);
     await ledger.post(add(2), PATIENT);
     expect(await own.sql(WAITING)).toEqual([]);
     await seenBy(moved).toEqual([1, 2]);

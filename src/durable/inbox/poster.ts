@@ -51,7 +51,7 @@ export interface PosterHost {
    * The store that the application passed to `entities` for this kind, or else the node's store.
    */
   storeOf(kind: string): Home | null;
-  /** Rejects if the kind was moved to another store. Null if a post need not wait for that check. */
+  /** Rejects if the kind was moved to another store. Null if a post needs no such check. */
   checkMove(
     kind: string,
     store: EntityStore,

@@ -1,5 +1,5 @@
 // Counts what three nodes ask of PostgreSQL while all entities sleep:
-//   node campaigns/entities/idle.mjs [--sleepers 1000] [--seconds 60]
+//   node campaigns/entities/idle.mjs [--sleepers 1000] [--seconds 600]
 import pg from 'pg';
 import { atMost, exactly } from '../support/goals.mjs';
 import { flag, readOptions, whole } from '../support/options.mjs';
@@ -16,7 +16,9 @@ const DISCOVERY_PER_SECOND = 2;
 
 const { sleepers, seconds } = readOptions({
   sleepers: whole(1_000, { max: 1_000_000 }),
-  seconds: whole(60, { min: 10, max: 3_600 }),
+  // The count can be off by a tick of each timer, 11 transactions in all, and PostgreSQL updates it
+  // late. The limit leaves only 3 a minute for that, so a short run may fail by chance.
+  seconds: whole(600, { min: 10, max: 3_600 }),
   record: flag,
 });
 

@@ -63,6 +63,12 @@ describePostgres('few connections', () => {
     expect(lab.server.log).not.toContain('too many connections');
   });
 
+  test.each(['pg_roles', 'pg_database'])('a session opens if %s is hidden', async (catalog) => {
+    const options = await newRole(-1);
+    await lab.sql({ database: options.database }, `revoke select on ${catalog} from public`);
+    expect(await (await lab.open(options)).shards()).toEqual([]);
+  });
+
   test('statements share the open connections if the server has no more', async () => {
     const session = await lab.open(await newRole(2));
     await session.nodes();

@@ -68,6 +68,31 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(11);
   });
 
+  const wrapped =
+    (run: Run): Run =>
+    (args) =>
+      run({ ...args });
+
+  test('a stream that starts over excuses nothing behind a wrapper', async () => {
+    const run: Run = ({ attempt, report }) => {
+      for (const words of [1, 10, 20]) report({ text: `word${attempt} `.repeat(words) });
+    };
+    expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
+  });
+
+  test('a step that resumes is excused behind a wrapper', async () => {
+    expect(await attemptsOf(wrapped(upTo(20)), quick)).toHaveLength(30);
+  });
+
+  test('without a wrapper, a checkpoint may shrink by any amount', async () => {
+    const run: Run = ({ progress, report }) => {
+      const page = Math.min(20, Number.parseInt(String(progress ?? 0), 10) + 1);
+      report(`${page}`);
+      report(`${page}: ${'row '.repeat(50)}`);
+    };
+    expect(await attemptsOf(run, quick)).toHaveLength(30);
+  });
+
   test('a checkpoint that is changed in place is an advance', async () => {
     const run: Run = ({ progress = new Set(), report }) => {
       const seen = progress as Set<number>;

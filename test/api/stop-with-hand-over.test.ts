@@ -1,0 +1,88 @@
+/** What other nodes see of the actors of n2 while it hands over an entity with a running step. */
+import { expect, test } from 'vitest';
+import { setup } from 'xstate';
+import { defineKind, entities } from '../../src/durable/index.ts';
+import { step } from '../../src/machine.ts';
+import { addWorker, outcomeOf, services, sleep, timeOf } from './services.ts';
+
+async function site({ stepMs = 8_000, handOverMs = 20_000 } = {}) {
+  const { sim, warnings, actorsOf } = await services({ nodes: 2 });
+  const node = sim.node('n2');
+  const machine = setup({ actors: { work: step(() => sleep(node, stepMs)) } }).createMachine({
+    invoke: { id: 'work', src: 'work' },
+  });
+  const kind = defineKind({ name: 'jobs', machine, handOverMs });
+  await addWorker(sim, 'n2');
+  await sim.settle(entities(node.cluster, kind, { store: sim.store }).create('j-1'));
+  const caller = actorsOf('n1');
+  const ref = caller.whereis('n2');
+  const members = () => caller.group('workers').members.map(({ nodeId }) => nodeId.slice(0, 2));
+  const ask = (ms: number) => outcomeOf(ref?.ask(ms, { timeoutMs: 60_000 }));
+  return { sim, node, warnings, caller, members, ask, stop: () => node.cluster.stop() };
+}
+
+test('a named actor and the last member of a group answer until the hand-over ends', async () => {
+  const { sim, caller, ask, stop, warnings } = await site();
+  const stopped = stop();
+  await sim.advance(7_500);
+  expect(await sim.settle(ask(0))).toBe('n2');
+  expect(await sim.settle(caller.group('workers').ask(0))).toBe('n2');
+  const last = ask(1_900);
+  await sim.advance(1_500);
+  expect(await sim.settle(ask(0))).toBe('stopping, no');
+  expect(caller.group('workers').members).toEqual([]);
+  await sim.settle(stopped);
+  expect(await last).toBe('n2');
+  expect(warnings).toEqual([]);
+});
+
+test('spawns are refused at once', async () => {
+  const { sim, node, caller, stop } = await site();
+  void stop();
+  const spawned = caller.spawn('work', { on: node.cluster.getLocalNodeId() });
+  await expect(sim.settle(spawned)).rejects.toMatchObject({ reason: 'node_down' });
+});
+
+test('a member leaves at once if another node has one', async () => {
+  const { sim, members, stop } = await site();
+  await addWorker(sim, 'n1');
+  void stop();
+  await sim.advance(50);
+  expect(members()).toEqual(['n1']);
+});
+
+test('the last member leaves when its replacement has joined', async () => {
+  const { sim, members, stop } = await site();
+  void stop();
+  await sim.advance(50);
+  expect(members()).toEqual(['n2']);
+  await addWorker(sim, 'n1');
+  expect(members()).toEqual(['n1']);
+});
+
+test.for([5_000, 300])(
+  'no ask below leaveTimeoutMs is cut off, with a handOverMs of %i',
+  async (handOverMs) => {
+    const { sim, ask, stop, warnings } = await site({ stepMs: 0, handOverMs });
+    const asks = [];
+    for (let tick = 0; tick < 60; tick += 1) {
+      if (tick === 5) void stop();
+      asks.push(ask(1_900));
+      await sim.advance(100);
+    }
+    expect(new Set(await Promise.all(asks))).toEqual(
+      new Set(['n2', 'stopping, no', 'node_down, no']),
+    );
+    expect(warnings).toEqual([]);
+  },
+);
+
+test('stuck asks delay the goodbye by at most leaveTimeoutMs and handOverMs', async () => {
+  const { sim, ask, stop, warnings } = await site({ stepMs: 0, handOverMs: 1_000 });
+  void ask(50_000);
+  await sim.advance(50);
+  const stopped = stop();
+  void ask(50_000);
+  expect(await timeOf(sim, stopped)).toBeLessThan(3_100);
+  expect(warnings).toEqual([expect.stringContaining('asks without a reply: 2')]);
+});

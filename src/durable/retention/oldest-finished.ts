@@ -67,6 +67,14 @@ export interface OldestFinished {
   readonly doAgree: boolean | null;
 }
 
+/** Whether the deadline of a finished entity is that of a retention of at most `keepMs`. */
+export function hasDeadlineWithin(
+  { since, due }: Pick<FoundRow, 'since' | 'due'>,
+  keepMs: number,
+): boolean {
+  return due !== null && due <= since + keepMs + SLACK_MS;
+}
+
 /** Looks at the kind's oldest finished entities. Returns null if it has none. */
 export async function oldestFinished(
   store: Pick<StoreSession, 'find'>,
@@ -74,7 +82,7 @@ export async function oldestFinished(
   keepMs: number,
   now: number,
 ): Promise<OldestFinished | null> {
-  const agrees = ({ since, due }: FoundRow) => due !== null && due <= since + keepMs + SLACK_MS;
+  const agrees = (row: FoundRow) => hasDeadlineWithin(row, keepMs);
   let after: FoundRow | null = null;
   for (let pages = 0; pages < MAX_PAGES; pages += 1) {
     const { finished, last, hasMore }: AgePage = await pageByAge(store, kind, after, now);

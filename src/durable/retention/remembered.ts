@@ -45,6 +45,12 @@ export interface Reading {
   readonly now: number;
 }
 
+/** Parses the body of a kind's row. A damaged row counts as missing, which deletes nothing early. */
+export function schedulesIn(body: string | null): v.InferOutput<typeof BODY> | null {
+  const parsed = v.safeParse(BODY, body);
+  return parsed.success ? parsed.output : null;
+}
+
 /**
  * Computes the kind's schedules, and stores them if they have changed. Returns null if another node
  * has written the row since the reading.
@@ -57,9 +63,7 @@ export async function remember(
   reading: Reading,
 ): Promise<Remembered | null> {
   const { row, leases, now } = reading;
-  // A damaged row counts as missing, which deletes nothing early.
-  const parsed = v.safeParse(BODY, row.body);
-  const stored = parsed.success ? parsed.output : null;
+  const stored = schedulesIn(row.body);
   const older = olderLeasesOf(kind.name, leases);
   // An older release may have served the kind with any retention, without noting it in the row.
   const trusted = older.every((lease) => stored?.older.includes(lease)) ? stored : null;
@@ -76,8 +80,7 @@ export async function remember(
 
   const body = JSON.stringify({ entities, history, older });
   const historyMs = fullyInForce(history);
-  const isNeedless = row.body === null && entities.keepMs === null && history.keepMs === null;
-  const isStored = isNeedless || (body === row.body && historyMs === row.historyMs);
+  const isStored = body === row.body && historyMs === row.historyMs;
   const swap = { kind: kind.name, was: row.tag, body, historyMs };
   return isStored || (await store.swapRetention(swap)) ? { entities, history, announced } : null;
 }

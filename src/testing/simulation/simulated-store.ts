@@ -1,3 +1,4 @@
+import { schedulesIn } from '../../durable/retention/remembered.ts';
 import type {
   EntityStore,
   SimulationHooks,
@@ -36,6 +37,8 @@ export interface RestartOptions {
 const LATENCY_MS = { min: 0.5, max: 1 };
 /** Of late requests, after their node has given up. */
 const MAX_LATE_MS = 1_000;
+/** Enough for a thawed node to read the retention, and for its sweep to begin deleting. */
+const SWEEP_MS = 20_000;
 
 export interface StoreEnvironment {
   readonly clock: TestClock;
@@ -62,6 +65,8 @@ export class SimulatedStore implements EntityStore {
   readonly #cut = new Set<string>();
   /** Nodes whose next write gets no reply. */
   readonly #losesNextReply = new Set<string>();
+  /** When the grace periods of shorter retentions end, in milliseconds since 1970. */
+  readonly #graceEnds = new Set<number>();
   #downUntilMs = 0;
   #lastWriteAtMs = 0;
 
@@ -115,6 +120,11 @@ export class SimulatedStore implements EntityStore {
   /** Called by `check` and `migrateAll`. */
   clustersWith(kind: string): Promise<readonly string[]> {
     return this.#store.clustersWith(kind);
+  }
+
+  /** @internal */
+  retentionOf(cluster: string, kind: string): Promise<string | null> {
+    return this.#store.retentionOf(cluster, kind);
   }
 
   /**
@@ -186,6 +196,24 @@ export class SimulatedStore implements EntityStore {
     let due = this.#store.nextDue(after) ?? Number.POSITIVE_INFINITY;
     for (const at of this.#planned.values()) if (at > after) due = Math.min(due, at);
     return due - Math.max(...dates);
+  }
+
+  /**
+   * How long until the nodes must be awake to delete data that has no deadline, in a skip that ends
+   * after `leftMs`. They search for such data when a grace period ends, and before the skip ends.
+   *
+   * @internal
+   */
+  untilSweepMs(leftMs: number): number {
+    const now = this.#environment.clock.wallNow();
+    const kinds = this.#store.retentions().flatMap((body) => schedulesIn(body) ?? []);
+    // A node removes a shortening from its row when it ends, which is before the sweep.
+    for (const { shortening } of kinds.flatMap(({ entities, history }) => [entities, history])) {
+      if (shortening) this.#graceEnds.add(shortening.until);
+    }
+    for (const end of this.#graceEnds) if (end + SWEEP_MS <= now) this.#graceEnds.delete(end);
+    const doesExpire = kinds.some(({ entities }) => entities.keepMs !== null);
+    return Math.min(Math.min(...this.#graceEnds) - now, doesExpire ? leftMs - SWEEP_MS : leftMs);
   }
 
   #fateFor(name: string): StatementFate {

@@ -96,8 +96,8 @@ export class Simulation extends SimulatedWorld {
 
   /**
    * Fast-forwards through a long time, such as thirty days. All nodes are frozen while no entity
-   * has work to do, and each entity's delays still fire on time. The application's own timers do
-   * not run during these jumps.
+   * has work to do, and each entity's delays still fire on time. Nodes also wake when the grace
+   * period of a shorter retention ends. The application's own timers do not run during the jumps.
    *
    * @throws SimulationError like `advance`
    */
@@ -108,8 +108,8 @@ export class Simulation extends SimulatedWorld {
       await this.advance(Math.min(AWAKE_MS, leftMs));
       const machines = this.machines.awake();
       const dates = machines.map(({ clock }) => clock.wallNow());
-      const idleMs =
-        Math.min(this.store.idleMs(dates, AWAKE_MS), endMs - this.clock.now()) - AWAKE_MS;
+      const untilSweepMs = this.store.untilSweepMs(endMs - this.clock.now());
+      const idleMs = Math.min(this.store.idleMs(dates, AWAKE_MS), untilSweepMs) - AWAKE_MS;
       const isAtWork = this.clock.now() - this.store.lastWriteAtMs < AWAKE_MS;
       if (isAtWork || idleMs <= 0) continue;
       this.note(`skip ${idleMs} ms`);

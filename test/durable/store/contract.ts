@@ -1245,6 +1245,8 @@ export function storeContract(open: () => Promise<EntityStore>): void {
         { kind: KIND, tag: 2, body: '{"a":3}', historyMs: 5_000, oldestEntryAt: 1 },
         none,
       ]);
+      expect(await store.retentionOf?.(cluster, KIND, systemClock)).toBe('{"a":3}');
+      expect(await store.retentionOf?.(cluster, 'others', systemClock)).toBeNull();
       expect(await on.clean(5_002)).toBe(1);
     });
 

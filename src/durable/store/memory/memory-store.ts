@@ -85,6 +85,20 @@ export class MemoryStore implements EntityStore {
     return clusters.filter(([, tables]) => !tables.records(kind).next().done).map(([name]) => name);
   }
 
+  /** @internal */
+  async retentionOf(cluster: string, kind: string): Promise<string | null> {
+    return this.#clusters.get(cluster)?.readRetention([kind]).rows[0]?.body ?? null;
+  }
+
+  /**
+   * The bodies of all retention rows.
+   *
+   * @internal
+   */
+  retentions(): readonly string[] {
+    return [...this.#clusters.values()].flatMap((tables) => tables.retentions());
+  }
+
   /** The earliest time after `after` at which an entity is due; null if there is none. */
   nextDue(after: number): number | null {
     const times = [...this.#clusters.values()].flatMap((tables) => tables.nextDue(after) ?? []);

@@ -26,6 +26,10 @@ select json_build_object(
     select json_build_object('life', life, 'beat', beat, 'serves', serves, 'hasEnded', gone)
     from chartmesh_life where cluster = $1))::text`;
 
+/** Is null if the table is missing, as in format 1. */
+const IS_READABLE = `select has_table_privilege(to_regclass('chartmesh_history'), 'select')`;
+const BODY = `select convert_from(body, 'UTF8') from ${setting('/', '$2')}`;
+
 const SWAP = `
 with swapped as (
   insert into chartmesh_history as h (cluster, kind, key, born, revision, at, body)
@@ -56,4 +60,20 @@ export async function swapRetention(
 ): Promise<boolean> {
   const values = [cluster, kind, `${was}`, body, historyMs === null ? null : `${historyMs}`];
   return (await connections.run(SWAP, values)).length > 0;
+}
+
+/** Implements `EntityStore.retentionOf`, then closes the connections. */
+export async function retentionIn(
+  connections: Connections,
+  cluster: string,
+  kind: string,
+): Promise<string | null> {
+  try {
+    const [[isReadable] = []] = await connections.run(IS_READABLE, []);
+    if (isReadable !== 't') return null;
+    const [[body] = []] = await connections.run(BODY, [cluster, RETENTION_PREFIX + kind]);
+    return body ?? null;
+  } finally {
+    await connections.close();
+  }
 }

@@ -75,8 +75,7 @@ export async function* recordsIn(
   }
 }
 
-export function clustersIn(connection: Connection, kind: string, clock: Clock) {
-  const read = () => connection.all<{ name: string }>(clustersWithSql(':kind'), { kind });
-  const names = () => read().map(({ name }) => name);
-  return new Transactions(connection, clock).whenFree(names, DURABLE.openTimeoutMs);
+export function clustersIn(connection: Connection, kind: string): readonly string[] {
+  const rows = connection.all<{ name: string }>(clustersWithSql(':kind'), { kind });
+  return rows.map(({ name }) => name);
 }

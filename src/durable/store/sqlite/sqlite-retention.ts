@@ -5,6 +5,8 @@ import {
   type RetentionSwap,
   type StoredRetentions,
 } from '../retention-session.ts';
+import type { Connection } from './connection.ts';
+import { hasTable } from './schema.ts';
 import { NOW } from './sql.ts';
 import type { Statements } from './statements.ts';
 
@@ -52,4 +54,11 @@ export function readRetention(statements: Statements, kinds: readonly string[]):
 /** Replaces the kind's own row. The caller sets the retention of the history. */
 export function swapRetention(statements: Statements, { kind, was, body }: RetentionSwap): boolean {
   return statements.run(SWAP, { kind, was, body }) > 0;
+}
+
+/** Implements `EntityStore.retentionOf`. */
+export function retentionIn(connection: Connection, cluster: string, kind: string): string | null {
+  if (!hasTable(connection, 'chartmesh_history')) return null;
+  const query = `select cast(body as text) as body from ${OWN_ROW}`;
+  return connection.all<{ body: string }>(query, { cluster, kind })[0]?.body ?? null;
 }

@@ -336,6 +336,24 @@ test('a refusal of the provider ends the turn with a note, without a retry', asy
   assert.deepEqual(shown(), ['Hi', '(The model is unavailable. Please ask again.)']);
 });
 
+test('a refusal that a gateway has wrapped is not retried either', async (t) => {
+  const details = { message: 'too long', url: '', requestBodyValues: {}, statusCode: 400 };
+  const refusal = new Error('gateway', { cause: new APICallError(details) });
+  const { say, shown } = await openChat(t, [refusal]);
+  await say('Hi', 4_000);
+  assert.deepEqual(shown(), ['Hi', '(The model is unavailable. Please ask again.)']);
+});
+
+test('a retry waits for as long as Retry-After says', async (t) => {
+  const details = { message: 'slow down', url: '', requestBodyValues: {}, statusCode: 429 };
+  const limited = new APICallError({ ...details, responseHeaders: { 'retry-after': '60' } });
+  const { say, pass, prompts } = await openChat(t, [limited]);
+  await say('Hi', 59_000);
+  assert.equal(prompts.length, 1);
+  await pass(3_000);
+  assert.equal(prompts.length, 2);
+});
+
 test('a model that never stops calling tools is cut off', async (t) => {
   const replies = Array.from({ length: 6 }, (): Reply => Array(16).fill(search(1)));
   const { say, prompts, shown } = await openChat(t, ...replies);

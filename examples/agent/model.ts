@@ -46,10 +46,23 @@ export async function callModel({ model, tools, messages, signal, onText }: Mode
   return message;
 }
 
-/** An `APICallError` contains the whole prompt, which must not be stored with the entity. */
-function failureOf(error: unknown): unknown {
-  if (!APICallError.isInstance(error)) return error;
-  // A stream that breaks has had the status 200, and is worth a retry.
-  const { message, isRetryable, statusCode = 0 } = error;
-  return Object.assign(new Error(message), { retryable: isRetryable || statusCode < 400 });
+/** The SDK's errors may contain the whole prompt, which must not be stored with the entity. */
+function failureOf(error: unknown): Error {
+  const { message = String(error), cause, retryable, retryAfterMs } = Object(error);
+  // An error of the SDK's gateway has the `APICallError` as its cause.
+  const call = [error, cause].find((each) => APICallError.isInstance(each));
+  if (!call) return Object.assign(new Error(message), { retryable, retryAfterMs });
+  const { isRetryable, statusCode = 0, responseHeaders = {} } = call;
+  return Object.assign(new Error(message), {
+    // A stream that breaks has had the status 200, and is worth a retry.
+    retryable: isRetryable || statusCode < 400,
+    retryAfterMs: retryAfterMsOf(responseHeaders),
+  });
+}
+
+/** `Retry-After` is a number of seconds or a date. Some providers also send milliseconds. */
+function retryAfterMsOf(headers: Record<string, string>): number | undefined {
+  const { 'retry-after-ms': ms, 'retry-after': after = '' } = headers;
+  const delays = [Number(ms), Number(after) * 1_000, Date.parse(after) - Date.now()];
+  return delays.find((delay) => delay > 0);
 }

@@ -29,7 +29,7 @@ test('the recipe shows parts of the example', () => {
 describeAgent('the agent example', () => {
   test('passes its own tests', LONG, async () => {
     const { stdout } = await run('--test', '--test-reporter=tap');
-    expect(stdout).toContain('# pass 20\n# fail 0\n');
+    expect(stdout).toContain('# pass 22\n# fail 0\n');
   });
 
   test('compiles', { ...LONG, tags: 'full' }, async () => {

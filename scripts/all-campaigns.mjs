@@ -1,8 +1,9 @@
 // `npm run campaign -- all`: runs each campaign of docs/internals/reliability.md in turn, with the
 // command that its row shows, and fails if one of them has failed.
 //
-// With `--record` it skips the results that were recorded for this version and these sources, so an
-// interrupted run can be resumed, and then writes the page. `--list` only prints what would run.
+// With `--record` it skips the results that were recorded for this version, so an interrupted run
+// can be resumed, and then writes the page. A failure is repeated only after a change of `src/`.
+// `--list` only prints what would run.
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

@@ -19,11 +19,7 @@ export interface Guarantee {
 
 const EVENTS: Shown = ['wrong events', 'events lost, doubled or out of order'];
 const SEEDS: Shown = ['seeds that break an invariant', 'seeds that broke a promise'];
-const ROLLING: readonly Shown[] = [
-  EVENTS,
-  ['failed asks', 'asks that failed'],
-  ['p99 latency', 'answers: 99 % within'],
-];
+const ROLLING: readonly Shown[] = [EVENTS, ['failed asks', 'asks that failed']];
 const SCALE: readonly Shown[] = [
   ['full mesh after the last `start()`', 'meshed after the last start()'],
   ['`nodeDown` everywhere after the kill', 'others after SIGKILL'],
@@ -98,9 +94,7 @@ commits, and entities then continue from their older state.`,
   {
     title: 'Deploys lose no work, and limits hold',
     text: `A node that stops hands its entities over, and repeats no step that ends in time. A
-[limit](../entities/limits.md) holds for the whole cluster, even through crashes.
-In the rolling restarts, five nodes, their callers and PostgreSQL saturate the machine's two cores,
-so the latency includes waiting for a CPU.`,
+[limit](../entities/limits.md) holds for the whole cluster, even through crashes.`,
     campaigns: {
       'entities-rolling': {
         about: 'Five nodes restart in turn, at 500 asks a second',

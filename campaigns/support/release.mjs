@@ -19,6 +19,7 @@ const COMMITS = {
   '1e0283a1': '1e0283a1f7cba02cf80686c3cc0bf3acc64eb460',
   '121bcbef': '121bcbefb535580d472dbec372ddbeb464a5d23e',
   e7da767b: 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
+  fb84526c: 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [
@@ -27,7 +28,7 @@ const PARTS = [
   ...['examples', 'test/examples/examples.test.ts'],
 ];
 /** Further programs that the tests use: those of the manual, and those that only compile. */
-const PROGRAMS = { '121bcbef': ['docs', 'test/types'], e7da767b: ['docs', 'test/types'] };
+const PROGRAMS = ['docs', 'test/types'];
 /** Packages of the build; the release imports others. */
 const BUILD_TOOLS = ['esbuild', 'typescript', '@types/node'];
 
@@ -61,7 +62,8 @@ export function buildRelease(release) {
   const fresh = `${folder}.${process.pid}`;
   mkdirSync(fresh, { recursive: true });
   try {
-    const parts = [...PARTS, ...(PROGRAMS[release] ?? [])];
+    const hasPrograms = RELEASES.indexOf(release) >= RELEASES.indexOf('121bcbef');
+    const parts = hasPrograms ? [...PARTS, ...PROGRAMS] : PARTS;
     const archive = git(ROOT, 'archive', '--format=tar', COMMITS[release], ...parts);
     execFileSync('tar', ['-x', '-C', fresh], { input: archive });
     provideModules(fresh);

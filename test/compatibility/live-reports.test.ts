@@ -66,9 +66,7 @@ describeRelease(OLD, 'progress reports with release', () => {
         onTestFinished(page.subscribe(() => {}).unsubscribe);
         for (const think of ['He', 'Hello', 'Hello, Ann']) {
           report?.(think);
-          await expect
-            .poll(() => page.getSnapshot().progress, { timeout: 10_000 })
-            .toEqual({ think });
+          await expect.poll(() => page.getSnapshot().progress).toEqual({ think });
         }
       },
     );

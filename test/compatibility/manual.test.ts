@@ -9,7 +9,7 @@ import { type Consumer, installConsumer, packedTarball } from '../package/packed
 import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Program } from '../support/program.ts';
-import { describeReleases } from './release.ts';
+import { describeReleases, isSince } from './release.ts';
 
 /** The recipes that need no database server. */
 const RECIPES = [
@@ -68,7 +68,9 @@ function testManual(release: Release): void {
     expect(await outputOf(code, env)).toBe(releasedBlock(page, 'text'));
   }
 
-  test.each(RECIPES)('its recipe %s prints the same', (name) => expectRecipe(name));
+  // Since 0.4.0, the recipe of the agent shows only parts of an example.
+  const recipes = RECIPES.filter((name) => name !== 'agent' || !isSince('fb84526c', release));
+  test.each(recipes)('its recipe %s prints the same', (name) => expectRecipe(name));
 
   if (release === '121bcbef') {
     beforeAll(() => {

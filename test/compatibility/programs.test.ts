@@ -3,15 +3,16 @@
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { runInNewContext } from 'node:vm';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { RELEASES, type Release, releaseFolder } from '../../campaigns/support/release.mjs';
-import { type Consumer, installConsumer, packedTarball } from '../package/packed.ts';
+import { type Consumer, installConsumer, packedTarball, ROOT } from '../package/packed.ts';
 import { hasNatsServer } from '../support/nats-server.ts';
 import { Program } from '../support/program.ts';
 import { namesProgram } from './names.ts';
-import { describeReleases } from './release.ts';
+import { describeReleases, isSince, PREVIOUS } from './release.ts';
 
 const OLD_NAME = 'chartmesh-release';
 const PACKAGES = [
@@ -40,10 +41,21 @@ type New = { ask(options: { timeoutMs: number }): void };
 export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
 
+/**
+ * The required fields that each release lacks. Only a type that programs never build may gain one.
+ * Those of `NodeInfo` are a breaking change of 0.4.0.
+ */
+const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
+  e7da767b: ['NodeInfo.name', 'NodeInfo.metadata'],
+  [PREVIOUS]: [],
+};
+
 /** An application with compiler options and tests of its own. */
 const SHOP = 'examples/shop';
 /** Another one. Only its folder `lib` compiles without Next.js. */
 const NEXT = 'examples/next';
+/** This one compiles only with the AI SDK. */
+const AGENT = 'examples/agent';
 
 /** The tests of the releases run this example without SQLite. Here it has to do its work. */
 const ORDERS = ['the service was killed', 'the bank has taken 420 cents'];
@@ -96,6 +108,13 @@ describeReleases('programs written for release', (release) => {
         changed.replace(`from '${from}'`, `from '${to}'`);
       consumer.write(`examples/${name}`, ENTRIES.reduce(imports, text));
     }
+    // The release's `freePort` returns an ephemeral port, which a concurrent test may get too.
+    const freePort = pathToFileURL(join(ROOT, 'campaigns/support/free-port.mjs')).href;
+    consumer.write(
+      'examples/support/free-port.ts',
+      `const url = ${JSON.stringify(freePort)};
+      export const freePort = async (): Promise<number> => (await import(url)).freePort();`,
+    );
     const entryPoints = readExamples(folder).flatMap(([name]) => examplePath(release, name) ?? []);
     buildSync({
       ...{ absWorkingDir: consumer.folder, entryPoints, entryNames: '[name]', outdir: 'built' },
@@ -111,14 +130,14 @@ describeReleases('programs written for release', (release) => {
       // The `paths` of the release would lead the name of the package to its own sources.
       compilerOptions: { noErrorTruncation: true, paths: {}, types: ['node'] },
       include: [file],
-      exclude: [SHOP, NEXT].filter((each) => !file.startsWith(each)),
+      exclude: [SHOP, NEXT, AGENT].filter((each) => !file.startsWith(each)),
     };
     consumer.write('tsconfig.json', JSON.stringify(config));
     return consumer.tsc();
   }
 
   test('find every name that it exports', async () => {
-    const program = await namesProgram(folder, OLD_NAME);
+    const program = await namesProgram(folder, OLD_NAME, ADDED_FIELDS[release] ?? null);
     consumer.write('names.ts', program);
     expect(compile('names.ts')).toEqual([]);
     consumer.write('names.ts', program + MISTAKE);
@@ -126,6 +145,17 @@ describeReleases('programs written for release', (release) => {
       expect.stringContaining(`Type '"Ref.ask: signal"' does not satisfy the constraint 'never'`),
     ]);
   });
+
+  if (release === PREVIOUS) {
+    test('would not meet a planted required field unnoticed', async ({ onTestFinished }) => {
+      const path = 'node_modules/chartmesh/dist/actors/actors.d.ts';
+      const text = readFileSync(join(consumer.folder, path), 'utf8');
+      onTestFinished(() => void consumer.write(path, text));
+      consumer.write(path, text.replace('readonly id?:', 'readonly zone: string; readonly id:'));
+      consumer.write('names.ts', await namesProgram(folder, OLD_NAME, []));
+      expect(compile('names.ts').join()).toContain('"SpawnOptions.id" | "SpawnOptions.zone"');
+    });
+  }
 
   test('compile, like its examples', () => {
     expect(compile('examples')).toEqual([]);
@@ -156,11 +186,9 @@ describeReleases('programs written for release', (release) => {
     });
   }
 
-  // An example looks for free ports before it listens, and another one may take them meanwhile.
-  const retry = { count: 2, condition: /EADDRINUSE/ };
   for (const [name, lines] of readExamples(folder)) {
     if (isUnchanged(release, name)) continue;
-    const options = { concurrent: true, retry };
+    const options = { concurrent: true };
     test(`behave as before, like its example ${name}`, options, async (context) => {
       const { expect, onTestFinished, skip } = context;
       if (name.endsWith('-nats')) skip(!hasNatsServer, 'nats-server is not installed');
@@ -170,7 +198,7 @@ describeReleases('programs written for release', (release) => {
       onTestFinished(() => example.dispose());
       expect(await example.exit(), example.log).toBe(0);
       // Since 0.2.0, this example has the default log, which reports the process that it kills.
-      const logged = name === 'orders' && RELEASES.indexOf(release) >= RELEASES.indexOf('121bcbef');
+      const logged = name === 'orders' && isSince('121bcbef', release);
       expect(example.stderr).toMatch(logged ? /^chartmesh \[NODE_DOWN] .*\n$/ : /^$/);
       const missing = [...(name === 'orders' ? ORDERS : lines)];
       for (const line of example.stdout.split('\n')) if (line === missing[0]) missing.shift();

@@ -7,14 +7,18 @@ import {
 } from '../../campaigns/support/release.mjs';
 import { describeUnless } from '../support/describe-unless.ts';
 
-const PREVIOUS = RELEASES.slice(-1);
+export const PREVIOUS = RELEASES.at(-1) as Release;
+
+export function isSince(first: Release, release: Release): boolean {
+  return RELEASES.indexOf(release) >= RELEASES.indexOf(first);
+}
 
 /**
- * Skips the tests and prints the reason if the git history is missing; with CI set they fail. Tests
+ * Skips the tests and prints the reason if the git history is missing; in the gate they fail. Tests
  * with any release but the previous one get the tag `full`.
  */
 export function describeRelease(release: Release, name: string, tests: () => void): void {
-  const tags = PREVIOUS.includes(release) ? [] : ['full'];
+  const tags = release === PREVIOUS ? [] : ['full'];
   describeUnless(releaseProblem(release), `${name} ${release}`, tests, { tags });
 }
 
@@ -31,6 +35,6 @@ export function describeReleases(
 
 /** Vitest calls this function once, before the first test of the project. */
 export function setup({ globalConfig }: TestProject): void {
-  const needed = globalConfig.tagsFilter?.includes('!full') ? PREVIOUS : RELEASES;
+  const needed = globalConfig.tagsFilter?.includes('!full') ? [PREVIOUS] : RELEASES;
   for (const release of needed) buildRelease(release);
 }

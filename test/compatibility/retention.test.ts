@@ -58,7 +58,7 @@ describeRelease(OLD, 'retention and release', () => {
       await expect.poll(() => keysIn(site)).toEqual(ancient);
 
       await stop(old);
-      await expect.poll(() => keysIn(site), { timeout: 60_000 }).toEqual([]);
+      await expect.poll(() => keysIn(site)).toEqual([]);
       expect(await site.query(`select key from chartmesh_history where kind = 'orders'`)).toEqual(
         [],
       );

@@ -1,20 +1,31 @@
 /** Today's nodes start and stop beside the nodes of each release. */
 import { expect, onTestFinished, test } from 'vitest';
+import type { Release } from '../../campaigns/support/release.mjs';
 import { type Build, Member } from './member.ts';
-import { describeReleases } from './release.ts';
+import { describeReleases, isSince } from './release.ts';
 
 /** A node with an actor that has the node's name, and is in the group `workers`. */
-async function startWorker(build: Build, nodeName: string, seeds: string[] = []) {
+async function startWorker(
+  build: Build,
+  nodeName: string,
+  seeds: string[] = [],
   // A long limit, so that a loaded machine does not cut off the drain.
-  const member = await Member.start(build, { nodeName, seeds, leaveTimeoutMs: 30_000 });
+  leaveTimeoutMs = 30_000,
+) {
+  const member = await Member.start(build, { nodeName, seeds, leaveTimeoutMs });
   onTestFinished(() => member.kill());
   await member.run(async ({ actors, cluster }, name) => {
+    let finish = () => {};
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
     actors.behaviors.register('work', async (does: string) => {
+      if (does === 'finish') finish();
       if (does !== 'stop') return name;
       await null;
       void cluster.stop();
       // The ask outlasts the call of `stop`.
-      await new Promise((resolve) => setTimeout(resolve, 300));
+      await finished;
       return name;
     });
     const ref = await actors.spawn('work');
@@ -24,7 +35,9 @@ async function startWorker(build: Build, nodeName: string, seeds: string[] = [])
   return member;
 }
 
-function testServices(release: Build): void {
+function testServices(release: Release): void {
+  const hasDrain = isSince('fb84526c', release);
+
   test('a start resolves with their names and groups, before the join timeout', async () => {
     const a = await startWorker(release, 'a');
     await startWorker(release, 'b', [a.id]);
@@ -50,13 +63,14 @@ function testServices(release: Build): void {
       await until(workers.members$, ({ length }) => length === 1);
       const late = actors.whereis('b')?.ask('late');
       const refusal = await late?.catch(({ reason, delivered }) => [reason, delivered]);
+      actors.whereis('b')?.send('finish');
       return [await running, refusal, await workers.ask('any')];
     });
-    expect(outcomes).toEqual(['b', ['stopped', 'no'], 'a']);
+    expect(outcomes).toEqual(['b', [hasDrain ? 'stopping' : 'stopped', 'no'], 'a']);
   });
 
   test('an ask that their stop cuts off is reported as in doubt', async () => {
-    const a = await startWorker(release, 'a');
+    const a = await startWorker(release, 'a', [], 500);
     const b = await Member.start('today', { nodeName: 'b', seeds: [a.id], joinTimeoutMs: 30_000 });
     onTestFinished(() => b.kill());
     const failure = await b.run(({ actors }) =>

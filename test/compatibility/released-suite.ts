@@ -1,0 +1,81 @@
+/** Runs a release's own tests, from the git history, on a copy of today's sources and build. */
+import { execFile, execFileSync } from 'node:child_process';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join, relative } from 'node:path';
+import type { JsonTestResults } from 'vitest/node';
+import type { Release } from '../../campaigns/support/release.mjs';
+import { ROOT } from '../package/packed.ts';
+
+export const RUN_LIMIT_MS = 1_200_000;
+
+export interface Failure {
+  /** `FILE > TEST`, or only the file if it fails outside its tests. */
+  readonly id: string;
+  readonly message: string;
+}
+
+const git = (...args: string[]) => execFileSync('git', args, { cwd: ROOT, maxBuffer: 2 ** 28 });
+
+export class ReleasedSuite {
+  readonly folder = mkdtempSync(join(ROOT, '.tmp/released-suite-'));
+
+  /** `aliases` maps source paths of the release to today's, where git detects no rename. */
+  constructor(release: Release, aliases: Readonly<Record<string, string>>) {
+    const { folder } = this;
+    execFileSync('tar', ['-x', '-C', folder], { input: git('archive', release, '.', ':!src') });
+    for (const path of ['src', 'dist', 'package.json']) {
+      cpSync(join(ROOT, path), join(folder, path), { recursive: true });
+    }
+    symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'), 'dir');
+    const changes = String(git('diff', '--find-renames', '--name-status', release, '--', 'src'));
+    const renames = [...changes.matchAll(/^R\d+\t(.+)\t(.+)$/gm)].map((match) => match.slice(1));
+    for (const [old = '', now = ''] of [...renames, ...Object.entries(aliases)]) {
+      mkdirSync(join(folder, dirname(old)), { recursive: true });
+      writeFileSync(join(folder, old), `export * from './${relative(dirname(old), now)}';\n`);
+    }
+  }
+
+  /** Runs the quick tests below these paths. */
+  async run(paths: readonly string[]): Promise<{ passed: number; failures: Failure[] }> {
+    const report = join(this.folder, 'report.json');
+    rmSync(report, { force: true });
+    const inherited = Object.entries(process.env).filter(
+      ([name]) => !/^(VITEST|CHARTMESH_GATE$|CI$)/.test(name),
+    );
+    const env = { ...Object.fromEntries(inherited), CHARTMESH_REPORT: report };
+    const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit', ...paths];
+    const options = { cwd: this.folder, env, timeout: RUN_LIMIT_MS, maxBuffer: 2 ** 28 };
+    const log = await new Promise<string>((resolve) => {
+      const all = [...args, '--tagsFilter=!slow && !full'];
+      execFile(process.execPath, all, options, (_, stdout, stderr) => resolve(stdout + stderr));
+    });
+    // The report omits errors outside all files.
+    if (!existsSync(report) || /Vitest caught \d+ unhandled error/.test(log)) throw new Error(log);
+    const { numPassedTests, testResults }: JsonTestResults = JSON.parse(
+      readFileSync(report, 'utf8'),
+    );
+    const failures = testResults.flatMap(({ name, status, message, assertionResults }) => {
+      const file = relative(this.folder, name);
+      const failed = assertionResults.filter((each) => each.status === 'failed');
+      if (status === 'failed' && failed.length === 0) return { id: file, message };
+      return failed.map(({ fullName, failureMessages }) => ({
+        id: `${file} > ${fullName}`,
+        message: String(failureMessages),
+      }));
+    });
+    return { passed: numPassedTests, failures };
+  }
+
+  remove(): void {
+    rmSync(this.folder, { recursive: true, force: true });
+  }
+}

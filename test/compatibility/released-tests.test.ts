@@ -1,0 +1,49 @@
+// @module-tag full
+/**
+ * The previous release's tests of the public API pass, unchanged, on today's code. Today's tests
+ * cannot show that, because they change together with the code. Empty the lists after a release.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { describeRelease, PREVIOUS } from './release.ts';
+import { ReleasedSuite, RUN_LIMIT_MS } from './released-suite.ts';
+
+const FOLDERS = ['actors', 'api', 'sharding', 'cli', 'testing', 'durable/entities'];
+
+/** Today's path for each source file that has moved, and has changed too much for git to tell. */
+const ALIASES: Record<string, string> = {};
+
+/** Files and tests that fail only on a changed internal, each with that internal. */
+const CHANGED_INTERNALS: Record<string, string> = {};
+
+/** Tests that expect a wrong result, each with that result. The changelog has its correction. */
+const EXEMPTIONS: Record<string, string> = {};
+
+describeRelease(PREVIOUS, 'the tests of release', () => {
+  function open(): ReleasedSuite {
+    const suite = new ReleasedSuite(PREVIOUS, ALIASES);
+    onTestFinished(() => suite.remove());
+    return suite;
+  }
+
+  test.each(FOLDERS)('pass in test/%s', { timeout: RUN_LIMIT_MS }, async (folder) => {
+    const prefix = `test/${folder}/`;
+    const { passed, failures } = await open().run([prefix]);
+    const listed = Object.keys({ ...CHANGED_INTERNALS, ...EXEMPTIONS }).filter((id) =>
+      id.startsWith(prefix),
+    );
+    expect(failures.filter(({ id }) => !listed.includes(id))).toEqual([]);
+    const stale = listed.filter((id) => !failures.some((failure) => failure.id === id));
+    expect(stale, 'these pass, so remove them from their list').toEqual([]);
+    expect(passed).toBeGreaterThan(100);
+  });
+
+  test('find a planted change of a reason', { timeout: RUN_LIMIT_MS }, async () => {
+    const suite = open();
+    const source = join(suite.folder, 'src/actors/association/association.ts');
+    writeFileSync(source, readFileSync(source, 'utf8').replaceAll("'stopping'", "'stopped'"));
+    const { failures } = await suite.run(['test/api/orderly-stop.test.ts']);
+    expect(failures.map(({ message }) => message).join()).toContain('stopped, no');
+  });
+});

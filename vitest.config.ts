@@ -1,9 +1,10 @@
 import { defineConfig } from 'vitest/config';
 import { COMPILED, compiledSources } from './test/support/compiled-sources.ts';
+import { skipReporter } from './test/support/skip-reporter.ts';
 
 /**
  * The folder and the tags of a test decide when it runs. `npm test` has the project `unit` without
- * the tag `slow`. `.ci/run` has the rest, and the tag `full` only with `--full`.
+ * the tag `slow`. `.ci/run` adds a fixed list of files, and `.ci/run --full` has all tests.
  */
 const below = (...folders: readonly string[]) =>
   folders.map((folder) => `test/${folder}/**/*.test.ts`);
@@ -50,7 +51,10 @@ export default defineConfig({
   test: {
     environment: 'node',
     tags: [
-      { name: 'slow', description: 'Takes over 250 ms, so `npm test` leaves it to the gate.' },
+      {
+        name: 'slow',
+        description: 'Takes over 250 ms, so `npm test` leaves it to `.ci/run slow`.',
+      },
       { name: 'full', description: 'Runs only in `.ci/run --full`.' },
     ],
     pool: 'forks',
@@ -69,7 +73,12 @@ export default defineConfig({
     testTimeout: 120_000,
     hookTimeout: 120_000,
     expect: { poll: { timeout: 60_000 } },
-    reporters: report ? ['default', ['json', { outputFile: report }]] : ['default'],
+    reporters: [
+      'default',
+      ...(report ? ['json'] : []),
+      ...(process.env.npm_lifecycle_event === 'test' ? [skipReporter] : []),
+    ],
+    outputFile: report ? { json: report } : {},
     coverage: {
       provider: 'v8',
       include: ['src/**/*.ts'],

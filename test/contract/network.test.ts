@@ -5,7 +5,7 @@ import { seededRandom } from '../../src/testing/clock/random.ts';
 import { createMemoryNetwork } from '../../src/testing/network/memory-network.ts';
 import { tcpNetwork } from '../../src/transport/tcp.ts';
 import { tlsNetwork } from '../../src/transport/tls.ts';
-import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { CertificateAuthority, describeCertificates } from '../support/certificate-authority.ts';
 import { type NetworkWorld, networkContract } from './network.ts';
 
 function overSockets(network: Network, isEncrypted: boolean): NetworkWorld {
@@ -26,11 +26,13 @@ function overSockets(network: Network, isEncrypted: boolean): NetworkWorld {
 
 networkContract('tcp', () => overSockets(tcpNetwork(), false));
 
-const certificates = new CertificateAuthority().issue('a', 'IP:127.0.0.1');
+describeCertificates('with a certificate authority', () => {
+  const certificates = new CertificateAuthority().issue('a', 'IP:127.0.0.1');
 
-networkContract('tls with certificates', () =>
-  overSockets(tlsNetwork({ kind: 'certificates', certificates }), true),
-);
+  networkContract('tls with certificates', () =>
+    overSockets(tlsNetwork({ kind: 'certificates', certificates }), true),
+  );
+});
 
 networkContract('tls without certificates', () =>
   overSockets(tlsNetwork({ kind: 'anonymous' }), true),

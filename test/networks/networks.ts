@@ -1,7 +1,7 @@
 /** Shared by the tests of real networks: whether they can run, and fast failure detection. */
 import type { ClusterConfig } from '../../src/index.ts';
 import type { ChildNode } from '../support/child-node.ts';
-import { describeUnless } from '../support/describe-unless.ts';
+import { areProgramsRequired, describeUnless } from '../support/describe-unless.ts';
 import type { Entry } from '../support/journal.ts';
 import { waitForMesh } from '../support/mesh.ts';
 import type { Host, Lab } from '../support/network-lab.ts';
@@ -12,7 +12,7 @@ const problem = namespaceProblem();
 
 /** Skips with the reason if there are no namespaces; in CI and by command that is a failure. */
 export function describeNetworks(name: string, tests: () => void): void {
-  describeUnless(problem, name, tests, { mustRun: Boolean(process.env.CI) || isFull });
+  describeUnless(problem, name, tests, { mustRun: areProgramsRequired || isFull });
 }
 
 /** 200 ms x 3: the silence limit T is 600 ms. */

@@ -1,8 +1,16 @@
 /** Creates certificates for tests, with the `openssl` commands of docs/cluster/tls.md. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { describeUnless } from './describe-unless.ts';
+
+/** Tests that create certificates. LibreSSL and OpenSSL 1 lack some options of these commands. */
+export function describeCertificates(name: string, tests: () => void): void {
+  const { stdout } = spawnSync('openssl', ['version'], { encoding: 'utf8' });
+  const [, major] = /^OpenSSL (\d+)/.exec(stdout ?? '') ?? [];
+  describeUnless(Number(major) >= 3 ? null : 'OpenSSL 3 is not installed', name, tests);
+}
 
 export interface Issued {
   readonly key: string;

@@ -128,8 +128,8 @@ describe('the advertised host', () => {
         systemSources.routeSource(to, resolve);
       });
     expect(await source('127.0.0.1')).toBe('127.0.0.1');
-    // A socket may not connect to the loopback broadcast address unless it enables broadcast.
-    expect(await source('127.255.255.255')).toBeNull();
+    // On Linux, a socket may connect to the loopback broadcast address only with broadcast enabled.
+    if (process.platform === 'linux') expect(await source('127.255.255.255')).toBeNull();
   });
 });
 

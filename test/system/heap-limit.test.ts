@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { describeUnless } from '../support/describe-unless.ts';
+import { areProgramsRequired, describeUnless } from '../support/describe-unless.ts';
 import { Program } from '../support/program.ts';
 
 /** Prints the limit of a node's ports, and the limit that V8 reports, in MiB. */
@@ -53,7 +53,7 @@ describeUnless(
     });
   },
   // The gate runs on Node.js 24. Its step `runtimes` also uses releases without the flag.
-  { mustRun: Boolean(process.env.CI) && Number.parseInt(process.versions.node, 10) >= 24 },
+  { mustRun: areProgramsRequired && Number.parseInt(process.versions.node, 10) >= 24 },
 );
 
 test.each([

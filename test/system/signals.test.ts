@@ -31,7 +31,7 @@ async function launch(mode = 'none') {
   child.stdout.on('data', (chunk) => {
     output += chunk;
   });
-  const prints = (text: string) => expect.poll(() => output, { timeout: 15_000 }).toContain(text);
+  const prints = (text: string) => expect.poll(() => output).toContain(text);
   const exit = once(child, 'close');
   await prints('port ');
   const url = `http://127.0.0.1:${/port (\d+)/.exec(output)?.[1]}`;

@@ -1,17 +1,18 @@
 import { X509Certificate } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { nameProblem, nodeUri } from '../../src/transport/tls-names.ts';
-import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { CertificateAuthority, describeCertificates } from '../support/certificate-authority.ts';
 
-const authority = new CertificateAuthority();
 const CLAIM = { clusterName: 'default', nodeName: 'a', host: '10.0.0.1' };
 
-function problem(names: string, claim: Partial<typeof CLAIM> = {}): string | null {
-  const { cert } = authority.issue('subject.example', names);
-  return nameProblem(new X509Certificate(cert).toLegacyObject(), { ...CLAIM, ...claim });
-}
+describeCertificates('a certificate', () => {
+  const authority = new CertificateAuthority();
 
-describe('a certificate', () => {
+  function problem(names: string, claim: Partial<typeof CLAIM> = {}): string | null {
+    const { cert } = authority.issue('subject.example', names);
+    return nameProblem(new X509Certificate(cert).toLegacyObject(), { ...CLAIM, ...claim });
+  }
+
   it.each([
     ['IP:10.0.0.1', {}],
     ['IP:10.0.0.9,IP:10.0.0.1', {}],

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { connect as connectTls, TLSSocket } from 'node:tls';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import type { Link, LinkError, Network } from '../../src/ports.ts';
 import { tlsNetwork } from '../../src/transport/tls.ts';
 import {
@@ -10,22 +10,8 @@ import {
   type TlsCertificates,
   type TlsSettings,
 } from '../../src/transport/tls-settings.ts';
-import { CertificateAuthority } from '../support/certificate-authority.ts';
+import { CertificateAuthority, describeCertificates } from '../support/certificate-authority.ts';
 import { until } from '../support/until.ts';
-
-const authority = new CertificateAuthority('ours');
-const foreign = new CertificateAuthority('theirs');
-const certified = (names = 'IP:127.0.0.1'): TlsSettings => ({
-  kind: 'certificates',
-  certificates: authority.issue('a', names),
-});
-const CERTIFIED = certified();
-const ANONYMOUS: TlsSettings = { kind: 'anonymous' };
-const FOREIGN: TlsSettings = {
-  kind: 'certificates',
-  certificates: foreign.issue('a', 'IP:127.0.0.1'),
-};
-const CLAIM = { clusterName: 'default', nodeName: 'a', host: '127.0.0.1' };
 
 const closers: (() => void)[] = [];
 afterEach(() => {
@@ -80,7 +66,21 @@ function dialFrom(network: Network, port: number): Promise<Link> {
   });
 }
 
-describe('a link over TLS', () => {
+describeCertificates('a link over TLS', () => {
+  const authority = new CertificateAuthority('ours');
+  const foreign = new CertificateAuthority('theirs');
+  const certified = (names = 'IP:127.0.0.1'): TlsSettings => ({
+    kind: 'certificates',
+    certificates: authority.issue('a', names),
+  });
+  const CERTIFIED = certified();
+  const ANONYMOUS: TlsSettings = { kind: 'anonymous' };
+  const FOREIGN: TlsSettings = {
+    kind: 'certificates',
+    certificates: foreign.issue('a', 'IP:127.0.0.1'),
+  };
+  const CLAIM = { clusterName: 'default', nodeName: 'a', host: '127.0.0.1' };
+
   it('vouches for no node before the TLS handshake, then for the node in the certificate', async () => {
     const { port, accepted } = await listening(CERTIFIED);
     const near = await dial(CERTIFIED, port);

@@ -1,16 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
 import { parseTls } from '../../../src/api/config/tls-config.ts';
 import { InvalidClusterConfigError } from '../../../src/index.ts';
 import { createMemoryNetwork, seededRandom, TestClock } from '../../../src/testing/index.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
+import { CertificateAuthority, describeCertificates } from '../../support/certificate-authority.ts';
 import { localNode } from '../local-nodes.ts';
-
-const authority = new CertificateAuthority('first');
-const other = new CertificateAuthority('second');
-const issued = authority.issue('a', 'IP:127.0.0.1');
-const locked = authority.issue('a', 'IP:127.0.0.1', { passphrase: 'sesame' });
-const foreign = other.issue('b', 'IP:127.0.0.1');
-const list = authority.revocationList();
 
 const cutOff = (pem: string) => pem.slice(0, pem.length * 0.7);
 const shortEnd = (pem: string) => pem.replace(/-\n$/, '\n');
@@ -25,7 +18,14 @@ function refusal(tls: unknown): string {
   throw new Error('was not refused with an InvalidClusterConfigError');
 }
 
-describe('the option tls', () => {
+describeCertificates('the option tls', () => {
+  const authority = new CertificateAuthority('first');
+  const other = new CertificateAuthority('second');
+  const issued = authority.issue('a', 'IP:127.0.0.1');
+  const locked = authority.issue('a', 'IP:127.0.0.1', { passphrase: 'sesame' });
+  const foreign = other.issue('b', 'IP:127.0.0.1');
+  const list = authority.revocationList();
+
   it.each([
     [undefined, null],
     [false, null],
@@ -133,7 +133,10 @@ describe('the option tls', () => {
   });
 });
 
-describe('setTls', () => {
+describeCertificates('setTls', () => {
+  const authority = new CertificateAuthority();
+  const issued = authority.issue('a', 'IP:127.0.0.1');
+
   const config = { nodeName: 'a', host: '127.0.0.1', port: 0 };
   const kind = 'tls can be replaced only on a node that was started with key, cert and ca';
 

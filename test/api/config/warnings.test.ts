@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterEvent } from '../../../src/inspect/events.ts';
-import { CertificateAuthority } from '../../support/certificate-authority.ts';
+import { CertificateAuthority, describeCertificates } from '../../support/certificate-authority.ts';
 import { localNode } from '../local-nodes.ts';
 
 const GOOD_SECRET = 'sixteen bytes ok';
@@ -36,7 +36,9 @@ describe('warnings at start', () => {
   ])('for %j are %j, both as events and printed', async (config, codes) => {
     expect(await warningsOf(config)).toEqual({ warned: codes, events: codes });
   });
+});
 
+describeCertificates('the warnings of a start with certificates', () => {
   const authority = new CertificateAuthority();
   const loopback = 'IP:127.0.0.1';
 

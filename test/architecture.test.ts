@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 import { violationsIn } from './architecture/check.ts';
+import { intermittentHabits } from './architecture/intermittent.ts';
 import { mirrorProblems } from './architecture/mirror.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -21,6 +22,28 @@ test('the source tree keeps to its architecture', () => {
   const files = filesIn('src');
   expect(files.size).toBeGreaterThan(10);
   expect(violationsIn(files).join('\n')).toBe('');
+});
+
+describe('the habits of intermittent tests', () => {
+  test('are in no test', () => {
+    const found = [...filesIn('test')].flatMap(([path, text]) => intermittentHabits(path, text));
+    expect(found.join('\n')).toBe('');
+  });
+
+  test.each([
+    [
+      'await expect.poll(() => read(1, 2), { timeout: 10_000 }).toBe(1);',
+      'remove the short timeout',
+    ],
+    ["test('a', { tags: 'slow', timeout: 30_000 }, run);", 'remove the short timeout'],
+    ['const SOON = { timeout: 30_000 };', 'remove the short timeout'],
+    ["test('a', { retry: 2 }, run);", 'fix the cause instead of retrying'],
+    ['await vi.waitFor(() => check(1, 2));', 'use expect.poll or until'],
+    ["expect(await page.locator('a').count()).toBe(1);", 'read the page with expect.poll'],
+    ["expect(await textsOf(page, 'a')).toEqual([]);", 'read the page with expect.poll'],
+  ])('include %s', (code, advice) => {
+    expect(intermittentHabits('a.ts', code)).toEqual([`a.ts:1: ${advice}`]);
+  });
 });
 
 describe('the folders of the tests', () => {

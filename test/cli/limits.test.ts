@@ -31,7 +31,7 @@ test('a paused limit starts nothing, is shown by `ls` and `doctor`, and resumes'
   await news.create('a');
   const cells = async () => (await cli('ls', 'limits')).stdout.split('\n')[1]?.split(/ {2,}/);
   await expect
-    .poll(cells, { timeout: 20_000 })
+    .poll(cells)
     .toEqual([
       'mail',
       '0 of 2',
@@ -64,7 +64,7 @@ test('`doctor` tells a long automatic pause from that of an operator', async () 
   await entities(node.cluster, defineKind({ name: 'news', machine })).create('a');
   const cli = (...args: readonly string[]) => callProgram(args, { CHARTMESH_SEEDS: node.id });
   const found = async () => (await cli('doctor', '--json')).stdout;
-  await expect.poll(found, { timeout: 20_000 }).toContain('"trouble":"long_pause"');
+  await expect.poll(found).toContain('"trouble":"long_pause"');
   expect(await cli('doctor', '--strict')).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/mail is paused for 24 d.*chartmesh resume mail.*not a date/s),

@@ -164,7 +164,7 @@ test('transitions that wait for a feed count as messages of their kind, served o
   const doctor = () => callProgram(['doctor', '--strict', '--seed', node.id]);
   expect(await doctor()).toMatchObject({ code: 0 });
   await bills.stop();
-  await expect.poll(doctor, { timeout: 30_000 }).toMatchObject({
+  await expect.poll(doctor).toMatchObject({
     code: 1,
     stdout: expect.stringMatching(/^bills: messages wait for this kind, and no node serves it\n/),
   });

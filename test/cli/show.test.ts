@@ -45,7 +45,7 @@ test('an entity shows the attempts of its steps, and whose answer it waits for',
   });
   orders.get('o').send({ type: 'begin' });
   await expect
-    .poll(async () => (await orders.get('o').snapshot())?.steps?.[0]?.status, { timeout: 30_000 })
+    .poll(async () => (await orders.get('o').snapshot())?.steps?.[0]?.status)
     .toBe('paused');
   const { stdout } = await callProgram(['show', 'orders/o', '--seed', node.id]);
   expect(stdout.split('\n').slice(1, 7)).toEqual([

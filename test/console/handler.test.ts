@@ -406,7 +406,7 @@ describe('the options', () => {
     const fail = () => Promise.reject(new Error('the audit table is locked'));
     const options = { ...valid, user: () => ADMIN, logger: { info: fail, error: fail } };
     await consoleHandler(createCluster(), options)(new Request('http://x/ops/api/reveal'));
-    await vi.waitFor(() => expect(write.mock.calls[0]?.[0]).toContain('"action":"reveal"'));
+    await expect.poll(() => write.mock.calls[0]?.[0]).toContain('"action":"reveal"');
   });
 
   test('without a logger, an action is one line on standard error, whatever its key', async () => {

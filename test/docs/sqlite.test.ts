@@ -85,12 +85,12 @@ describeSqlite('docs/production/databases.md', () => {
       rmSync(`${file}-shm`);
       const told = () => node.journal.events('store.failed');
       await expect
-        .poll(told, { timeout: 20_000 })
+        .poll(told)
         .toMatchObject([{ store: 'sqlite', error: { reason: 'file_changed' } }]);
       await expect(order.ask(ADD, { timeoutMs: 2_000 })).rejects.toMatchObject({
         cause: { code: 'STORE_FAILED', message: expect.stringContaining('-wal was deleted') },
       });
-      await expect.poll(() => node.cluster.ready().isReady, { timeout: 20_000 }).toBe(false);
+      await expect.poll(() => node.cluster.ready().isReady).toBe(false);
       await node.cluster.stop();
       expect(await (await shop(file)).order.ask(ADD)).toBe(2);
     },
@@ -157,7 +157,7 @@ describeSqlite('docs/production/databases.md', () => {
       await production.node.cluster.stop();
       copyFileSync(file, copy);
       const staging = await shop(copy);
-      await expect.poll(() => staging.charges, { timeout: 30_000 }).toEqual(production.charges);
+      await expect.poll(() => staging.charges).toEqual(production.charges);
     },
   );
 

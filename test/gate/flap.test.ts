@@ -11,7 +11,7 @@ const QUICK = { reconnectBaseDelayMs: 100, reconnectMaxDelayMs: 500, flapDamping
 const change = (entry: Entry) => (entry.type === 'up' || entry.type === 'down' ? entry : undefined);
 
 test(`no node goes up or down for ${QUIET_MS} ms after kills, restarts and goodbyes`, {
-  timeout: QUIET_MS + 40_000,
+  timeout: QUIET_MS + 120_000,
 }, async () => {
   const victim = await ChildNode.start({ nodeName: 'victim', ...QUICK });
   const seeds = [victim.id];

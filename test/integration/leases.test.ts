@@ -10,7 +10,7 @@ import { Program } from '../support/program.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
 const NODE = fileURLToPath(new URL('../support/node-blocking.mjs', import.meta.url));
-const PATIENCE = { timeout: 50_000, interval: 100 };
+const PATIENCE = { interval: 100 };
 
 /** The first node is alone when its step begins to block. The second one has the default lease. */
 async function startBlocked(options: { leaseMs?: number; awaitsFirst?: boolean }) {

@@ -49,13 +49,17 @@ describeBrowser('a large chart in a browser', () => {
     await page.goto(url);
     await isDrawn(page);
 
-    expect(await textsOf(page, '.timeline button')).toEqual([
-      'created → checks (identity.open, income.open)',
-      'earn → checks.income.passed',
-      'cancel → cancelled',
-    ]);
-    expect((await textsOf(page, '.label.taken')).toSorted()).toEqual(['cancel', 'earn']);
-    expect(await textsOf(page, '.outer-title.root')).toEqual(['in any state']);
+    await expect
+      .poll(() => textsOf(page, '.timeline button'))
+      .toEqual([
+        'created → checks (identity.open, income.open)',
+        'earn → checks.income.passed',
+        'cancel → cancelled',
+      ]);
+    await expect
+      .poll(async () => (await textsOf(page, '.label.taken')).toSorted())
+      .toEqual(['cancel', 'earn']);
+    await expect.poll(() => textsOf(page, '.outer-title.root')).toEqual(['in any state']);
 
     const zoom = () => textsOf(page, '.chart-tools output');
     const scrolls = (within = '') =>

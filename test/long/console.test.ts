@@ -98,7 +98,7 @@ describeBrowser('the console in a browser', () => {
     await page.locator('.verdict a').click();
     await click(page, 'Resolve');
     const { steps = [] } = (await shop.charges.get(charge).snapshot()) ?? {};
-    expect(await textsOf(page, 'dialog code')).toEqual(steps.map(({ key }) => key));
+    await expect.poll(() => textsOf(page, 'dialog code')).toEqual(steps.map(({ key }) => key));
     const button = page.getByRole('dialog').getByRole('button', { name: 'Resolve' });
     expect(await button.isDisabled()).toBe(true);
     await page.getByLabel('It succeeded').check();
@@ -113,7 +113,7 @@ describeBrowser('the console in a browser', () => {
 
     await page.locator('.facts').getByRole('link', { name: 'orders/A109' }).click();
     await expect.poll(() => textsOf(page, '.leaf.current .name')).toEqual(['shipping']);
-    expect(await page.locator('.verdict').count()).toBe(0);
+    await expect.poll(() => page.locator('.verdict').count()).toBe(0);
   });
 
   test('on call retries 500 halted entities after an outage', async () => {
@@ -144,29 +144,32 @@ describeBrowser('the console in a browser', () => {
     await order.ask({ type: 'cancel', reason: 'no other card' }, { by: 'support' });
     const page = await open('/entities/orders/A123', { user: 'bob' });
     await isDrawn(page);
-    expect(await textsOf(page, '.timeline button')).toEqual([
-      ...['created → reserving', 'reserveStock done → payment.open', 'pay → payment.charging'],
-      ...['charge done → payment.declined', 'cancel → cancelled'],
-    ]);
-    expect(await textsOf(page, '.leaf:is(.visited, .current) :is(.name, .seq)')).toEqual([
-      ...['reserving', '1', 'open', '2', 'charging', '3', 'declined', '4', 'cancelled', '5'],
-    ]);
-    expect(await page.locator('.edge.taken').count()).toBe(4);
+    await expect
+      .poll(() => textsOf(page, '.timeline button'))
+      .toEqual([
+        ...['created → reserving', 'reserveStock done → payment.open', 'pay → payment.charging'],
+        ...['charge done → payment.declined', 'cancel → cancelled'],
+      ]);
+    await expect
+      .poll(() => textsOf(page, '.leaf:is(.visited, .current) :is(.name, .seq)'))
+      .toEqual([
+        ...['reserving', '1', 'open', '2', 'charging', '3', 'declined', '4', 'cancelled', '5'],
+      ]);
+    await expect.poll(() => page.locator('.edge.taken').count()).toBe(4);
 
     const marked = () => page.locator('.label.marked').getAttribute('aria-label');
     await click(page, 'charge done → payment.declined');
-    expect(await textsOf(page, '.detail .field')).toEqual([
-      'isPaid false',
-      'reason insufficient funds',
-    ]);
+    await expect
+      .poll(() => textsOf(page, '.detail .field'))
+      .toEqual(['isPaid false', 'reason insufficient funds']);
     expect(await marked()).toBe('charging to declined: charge done [else]');
     await page.getByRole('button', { name: 'cancel → cancelled' }).press('Enter');
-    expect(await textsOf(page, '.timeline .open :is(.by, .field)')).toEqual([
-      ...['by support', 'reason no other card'],
-    ]);
+    await expect
+      .poll(() => textsOf(page, '.timeline .open :is(.by, .field)'))
+      .toEqual([...['by support', 'reason no other card']]);
     // The other label of that arrow is the delay, which has not cancelled this order.
-    expect(await textsOf(page, '.label.marked text:not(.other)')).toEqual(['cancel']);
-    expect(await page.locator('main .button').count()).toBe(0);
+    await expect.poll(() => textsOf(page, '.label.marked text:not(.other)')).toEqual(['cancel']);
+    await expect.poll(() => page.locator('main .button').count()).toBe(0);
   });
 
   test('an event, a reveal, a dead letter and a deletion each take effect', async () => {
@@ -237,16 +240,16 @@ describeBrowser('the console in a browser', () => {
     const page = await open('/entities/payouts/p');
     const shows = (selector: string) => expect.poll(() => textsOf(page, selector));
     await page.getByText('The call of ann may have taken effect').waitFor();
-    expect(await textsOf(page, '.waits b')).toEqual(['pay (ann)', 'pay (bob)']);
+    await expect.poll(() => textsOf(page, '.waits b')).toEqual(['pay (ann)', 'pay (bob)']);
 
     await click(page, 'Retry');
     await page.getByText('No result is stored for pay (bob) either').waitFor();
     await confirm(page, 'Call again');
-    expect(await page.locator('dialog input:invalid').count()).toBe(1);
+    await expect.poll(() => page.locator('dialog input:invalid').count()).toBe(1);
     await page.getByLabel('Attempt 1 of ann has had no effect').check();
     await confirm(page, 'Call again');
     await shows('dialog [role=alert]').toEqual([expect.stringMatching(/^No step was .*"bob"/)]);
-    expect(await textsOf(page, 'dialog button')).toEqual(['Close']);
+    await expect.poll(() => textsOf(page, 'dialog button')).toEqual(['Close']);
     await confirm(page, 'Close');
 
     await page.getByRole('button', { name: 'Resolve' }).last().click();
@@ -282,7 +285,7 @@ describeBrowser('the console in a browser', () => {
     await confirm(page, 'Resume');
     await newsletter.result();
     await page.getByRole('button', { name: 'Pause mail' }).waitFor();
-    expect(await textsOf(page, 'td .badge')).not.toContain('Paused');
+    await expect.poll(() => textsOf(page, 'td .badge')).not.toContain('Paused');
   });
 
   test('filters are part of the address', async () => {
@@ -292,10 +295,12 @@ describeBrowser('the console in a browser', () => {
     await page.getByRole('link', { name: /^payment › charging/ }).click();
     await page.reload();
     await expect.poll(() => page.locator('.rows .key').count()).toBe(1);
-    expect(await page.getByLabel('Value of the indexed field').inputValue()).toBe(MARKUP);
-    expect(await page.getByLabel('State', { exact: true }).inputValue()).toBe(
-      'order.payment.charging',
-    );
+    await expect
+      .poll(() => page.getByLabel('Value of the indexed field').inputValue())
+      .toBe(MARKUP);
+    await expect
+      .poll(() => page.getByLabel('State', { exact: true }).inputValue())
+      .toBe('order.payment.charging');
   });
 
   test.each([
@@ -311,16 +316,18 @@ describeBrowser('the console in a browser', () => {
       await isDrawn(page);
       expect(await page.evaluate(overlaps), path).toEqual({ covered: [], cut: [], sideways: 0 });
       expect(await accessibilityFindings(page), path).toEqual([]);
-      expect(await page.locator('img').count()).toBe(0);
-      expect(await page.textContent('body')).not.toContain('\u202e');
+      await expect.poll(() => page.locator('img').count()).toBe(0);
+      await expect.poll(() => page.textContent('body')).not.toContain('\u202e');
     }
-    expect(await textsOf(page, '[aria-label=Context] .field')).toEqual(
-      expect.arrayContaining([
-        `customer ${MARKUP}`,
-        '0 sku sencha-250 quantity 3 cents 1290 isGift false',
-        'password hidden',
-      ]),
-    );
+    await expect
+      .poll(() => textsOf(page, '[aria-label=Context] .field'))
+      .toEqual(
+        expect.arrayContaining([
+          `customer ${MARKUP}`,
+          '0 sku sencha-250 quantity 3 cents 1290 isGift false',
+          'password hidden',
+        ]),
+      );
     await click(page, 'Send event');
     expect(await accessibilityFindings(page)).toEqual([]);
   });
@@ -330,12 +337,12 @@ describeBrowser('the console in a browser', () => {
     const page = await open('/feeds', { user: 'cy' });
     isReachable = false;
     await page.getByText('This view is out of date').waitFor();
-    expect(await textsOf(page, 'td b')).toEqual(['invoices']);
+    await expect.poll(() => textsOf(page, 'td b')).toEqual(['invoices']);
     isReachable = true;
     await page.getByText('Live, read-only', { exact: true }).waitFor();
     users.delete('cy');
     await page.getByText('Your session has ended').waitFor();
-    expect(await page.textContent('body')).not.toMatch(/invoices|orders/);
+    await expect.poll(() => page.textContent('body')).not.toMatch(/invoices|orders/);
   });
 
   describeNginx('behind nginx', () => {

@@ -81,15 +81,15 @@ describeUnless(problem, 'nothing is left when', () => {
       const { program, left } = await start(args, child);
       await pause(afterMs);
       program.child.kill('SIGKILL');
-      await expect.poll(left, { timeout: 10_000 }).toEqual([]);
+      await expect.poll(left).toEqual([]);
     });
   });
 
   test('a child is stopped, as by a debugger, while its parent is killed', async () => {
     const { program, loaded, left } = await start(['scripts/demo.mjs', '--stay'], 'demo/node.mjs');
-    await expect.poll(loaded, { timeout: 30_000 }).toBeDefined();
+    await expect.poll(loaded).toBeDefined();
     process.kill(loaded()?.pid ?? 0, 'SIGSTOP');
     program.child.kill('SIGKILL');
-    await expect.poll(left, { timeout: 10_000 }).toEqual([]);
+    await expect.poll(left).toEqual([]);
   });
 });

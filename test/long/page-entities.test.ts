@@ -169,12 +169,11 @@ describeBrowser('the page of 100,000 entities', () => {
   }, async () => {
     const page = await open(ORDERS);
     await isDrawn(page);
-    expect(await textsOf(page, '.facts span')).toEqual([
-      '100,000 entities on 1 node',
-      '523 halted',
-    ]);
+    await expect
+      .poll(() => textsOf(page, '.facts span'))
+      .toEqual(['100,000 entities on 1 node', '523 halted']);
     await expect.poll(() => page.locator('.state').count()).toBe(70);
-    expect(await page.locator('.rows .key').count()).toBe(25);
+    await expect.poll(() => page.locator('.rows .key').count()).toBe(25);
     expect(await page.evaluate(overlaps)).toMatchObject({ covered: [], cut: [] });
     await leave(page, 'kind');
   });

@@ -103,11 +103,11 @@ describeBrowser('the page in a browser', () => {
   test('an actor shows its states, its past events, what it waits for, and no secret', async () => {
     const page = await open(`search?q=parcel/${first?.number}@a`);
     await expect.poll(() => textsOf(page, '.leaf.current .name')).toEqual(['driving', 'open']);
-    expect(await textsOf(page, '.events b')).toEqual(['lost', 'arrived', 'signed']);
-    expect(await textsOf(page, '.timeline b')).toEqual(['created', 'packed']);
-    expect(await textsOf(page, '.tree .field')).toEqual(['to Ada', 'pin hidden']);
+    await expect.poll(() => textsOf(page, '.events b')).toEqual(['lost', 'arrived', 'signed']);
+    await expect.poll(() => textsOf(page, '.timeline b')).toEqual(['created', 'packed']);
+    await expect.poll(() => textsOf(page, '.tree .field')).toEqual(['to Ada', 'pin hidden']);
     const command = `npx chartmesh send parcel/${first?.number}@a EVENT`;
-    expect(await textsOf(page, 'code')).toEqual([command]);
+    await expect.poll(() => textsOf(page, 'code')).toEqual([command]);
     // Its delay of ten minutes counts down, at the arrow and in the list.
     first?.send({ type: 'lost' });
     await expect.poll(() => page.getByText(/^in (10 min|[5-9]:\d\d)$/).count()).toBe(2);
@@ -122,7 +122,7 @@ describeBrowser('the page in a browser', () => {
     await page.route(/api\/chart/, () => {});
     await page.locator('nav').getByRole('link', { name: 'parcel' }).click();
     await expect.poll(() => page.locator('.rows .key').count()).toBe(3);
-    expect(await textsOf(page, '.placeholder')).toEqual(['Drawing the chart …']);
+    await expect.poll(() => textsOf(page, '.placeholder')).toEqual(['Drawing the chart …']);
     await page.close();
   });
 
@@ -151,7 +151,7 @@ describeBrowser('the page in a browser', () => {
     await page.goto(`${address}cluster`);
     await page.waitForSelector('.matrix');
     expect(await page.evaluate(overlaps)).toMatchObject({ sideways: 0 });
-    expect(await page.locator('.matrix a[tabindex="0"]').count()).toBe(49);
+    await expect.poll(() => page.locator('.matrix a[tabindex="0"]').count()).toBe(49);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
     await page.close();
   });

@@ -7,8 +7,6 @@ import { freePort } from '../support/free-port.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { describeSqlite } from '../support/sqlite.ts';
 
-const SOON = { timeout: 30_000 };
-
 const run = (source: string, variables = {}) =>
   runFiles({ 'main.ts': source }, 'main.ts', { env: { ...process.env, ...variables } });
 
@@ -37,7 +35,7 @@ describeSqlite('monitoring', () => {
     const program = run(`${source} await orders.create('o-1'); console.log('created');`);
     await program.until(/created/);
     await expect
-      .poll(async () => (await get(metrics, '/metrics')).text(), SOON)
+      .poll(async () => (await get(metrics, '/metrics')).text())
       .toMatch(/^chartmesh_entity_stuck\{entity="orders",state="packing".*\} 1$/m);
     expect((await get(health, '/readyz')).status).toBe(200);
   });
@@ -58,7 +56,7 @@ describePostgres('on PostgreSQL', () => {
     const nodes = [];
     for (const port of [await freePort(), await freePort()]) {
       nodes.push(run(source, { ...shared, DEPLOY_ENV: 'production', PORT: `${port}` }));
-      await expect.poll(async () => (await get(port, '/readyz')).status, SOON).toBe(200);
+      await expect.poll(async () => (await get(port, '/readyz')).status).toBe(200);
     }
     const staging = run(source, { ...shared, DEPLOY_ENV: 'staging' });
     expect(await staging.exit(), staging.log).toBe(1);

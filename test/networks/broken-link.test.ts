@@ -79,9 +79,7 @@ describeNetworks('a link', () => {
     );
   });
 
-  test('that is cut while others see both ends is a fault of the link, not of a node', {
-    timeout: 30_000,
-  }, async () => {
+  test('that is cut while others see both ends is a fault of the link, not of a node', async () => {
     const { lab, a, b, ofA, ofB, others } = await scene(3, 1);
     const marks = others.map(({ journal }) => journal.mark);
     lab.cut(a, b);

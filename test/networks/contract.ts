@@ -25,17 +25,18 @@ export interface Verdict {
 }
 
 /** Records when healthy observers gave their verdicts, and checks those of the others. */
-export function expectVerdicts(what: string, verdicts: readonly Verdict[]): void {
+export function expectVerdicts(what: string, verdicts: readonly Verdict[], limitMs = T): void {
+  const latestMs = LATEST_MS + Math.round(1.1 * (limitMs - T));
   const silences = (ofTheWell: boolean) =>
     verdicts
       .filter((verdict) => isWell(verdict) === ofTheWell)
       .map(({ down }) => down.silenceMs ?? Number.NaN);
   for (const { down } of verdicts) expect(down.reason).toBe('heartbeat_timeout');
   for (const silenceMs of silences(false)) {
-    expect(silenceMs).toBeGreaterThanOrEqual(T - ROUNDING_MS);
-    speedGoal(`${what}, at an observer that is not well`, 3 * T, silenceMs);
+    expect(silenceMs).toBeGreaterThanOrEqual(limitMs - ROUNDING_MS);
+    speedGoal(`${what}, at an observer that is not well`, 3 * limitMs, silenceMs);
   }
   const ofTheWell = silences(true);
-  if (ofTheWell.length > 0) within(what, [T - ROUNDING_MS, LATEST_MS], ofTheWell);
+  if (ofTheWell.length > 0) within(what, [limitMs - ROUNDING_MS, latestMs], ofTheWell);
   else remark(`${what}: not measured, no observer was well.`);
 }

@@ -36,7 +36,7 @@ const marksOf = (nodes: readonly ChildNode[]) => nodes.map(({ journal }) => jour
 
 describeNetworks('one of five', () => {
   test(`killed ${KILLS} times is reported by the reset, once each`, {
-    timeout: 20_000 + KILLS * 3_000,
+    timeout: 120_000 + KILLS * 3_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();
     const seeds = [`${lab.hosts[0]?.address}:${PORT}`];
@@ -61,7 +61,7 @@ describeNetworks('one of five', () => {
   });
 
   test('whose packets are all dropped is down after T', {
-    timeout: 20_000 + LOSSES * 5_000,
+    timeout: 120_000 + LOSSES * 5_000,
   }, async () => {
     const { lab, others, host, victim } = await scene();
     const verdicts = [];

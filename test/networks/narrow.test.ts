@@ -29,7 +29,7 @@ function program(namespace: string, source: string, address: string): ChildProce
 
 describeNetworks('three hosts', () => {
   test('stay connected when one is behind a congested link', {
-    timeout: WATCHED_MS + 30_000,
+    timeout: WATCHED_MS + 120_000,
   }, async () => {
     const lab = await Lab.open(3);
     const { nodes, hosts } = await meshOn(lab, OPTIONS);

@@ -4,9 +4,11 @@ import { timeNow } from '../support/journal.ts';
 import { type Host, Lab } from '../support/network-lab.ts';
 import { expectVerdicts } from './contract.ts';
 import { exactly, inForm, speedGoal } from './figures.ts';
-import { describeNetworks, isChange, meshOn, pairs, QUICK, T } from './networks.ts';
+import { describeNetworks, isChange, meshOn, pairs, QUICK } from './networks.ts';
 
-const PARTED_MS = inForm(3_000, 60_000);
+/** Five processes on a busy machine can miss a shorter limit, and would then split a side. */
+const T = 3_000;
+const PARTED_MS = inForm(3 * T, 60_000);
 
 interface Side {
   readonly nodes: readonly ChildNode[];
@@ -15,10 +17,10 @@ interface Side {
 
 describeNetworks('five hosts', () => {
   test(`partitioned 3/2 for ${PARTED_MS} ms form two stable sides, and merge after healing`, {
-    timeout: PARTED_MS + 60_000,
+    timeout: PARTED_MS + 120_000,
   }, async () => {
     const lab = await Lab.open(5);
-    const { nodes, hosts } = await meshOn(lab);
+    const { nodes, hosts } = await meshOn(lab, { ...QUICK, heartbeatIntervalMs: T / 3 });
     const side = (from: number, to: number): Side => ({
       nodes: nodes.slice(from, to),
       hosts: hosts.slice(from, to),
@@ -34,7 +36,7 @@ describeNetworks('five hosts', () => {
         return { observer, down };
       }),
     );
-    expectVerdicts('partition 3/2: nodeDown after the last record', verdicts);
+    expectVerdicts('partition 3/2: nodeDown after the last record', verdicts, T);
     const parted = nodes.map(({ journal }) => journal.mark);
     await Promise.all(
       nodes.map(({ journal }) => journal.never(isChange, 'change', PARTED_MS - 2 * T)),

@@ -103,9 +103,7 @@ describeNetworks('of five processes', () => {
     );
   });
 
-  test('all but one are stopped, and reconnect without a dial storm', {
-    timeout: 40_000,
-  }, async () => {
+  test('all but one are stopped, and reconnect without a dial storm', async () => {
     const { lab, nodes, hosts, first } = await five();
     const stopped = nodes.slice(1);
     const marks = marksOf(nodes);

@@ -68,7 +68,7 @@ describeBrowser('the site', () => {
     });
 
     await page.goto(url);
-    expect(await page.locator('h1').textContent()).toContain('Statecharts that outlive');
+    await expect.poll(() => page.locator('h1').textContent()).toContain('Statecharts that outlive');
     const paths = page.locator('section:has(#choose-your-path) article li:first-child a');
     expect(
       await paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))),

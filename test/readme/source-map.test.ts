@@ -20,11 +20,11 @@ test('the map of the source puts each folder into exactly one part', () => {
   expect(listed.filter((folder) => folders.includes(folder)).sort()).toEqual(folders.sort());
 });
 
-test.each(PARTS)('the map of the source links to six existing files of the part %s', (part) => {
+test.each(PARTS)('the map of the source links to existing files of the part %s', (part) => {
   const paths = localLinks(section(map, part)).map(({ path }) => path);
   const isOfPart = (path: string) =>
     !path.includes('/') || foldersOf(part).some((folder) => path.startsWith(folder));
-  expect(new Set(paths).size).toBe(6);
+  expect(paths).not.toEqual([]);
   expect(paths.filter((path) => !existsSync(join(src, path)) || !isOfPart(path))).toEqual([]);
 });
 

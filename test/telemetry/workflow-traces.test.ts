@@ -33,7 +33,7 @@ function setUp() {
   };
   const spansNamed = async (name: string, count = 1) => {
     const find = () => collected.spans.filter((span) => span.name === name);
-    await expect.poll(() => find().length, { timeout: 20_000 }).toBe(count);
+    await expect.poll(() => find().length).toBe(count);
     return find();
   };
   const tracesOf = async (name: string, count = 1) =>

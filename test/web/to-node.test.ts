@@ -124,7 +124,7 @@ test('after `close`, a proxy that keeps its connection alive does not keep the s
   });
   expect(await text(stream)).toContain('"bye"');
   expect((await watch()).resume().statusCode).toBe(503);
-  await expect.poll(() => isClosed, { timeout: 10_000 }).toBe(true);
+  await expect.poll(() => isClosed).toBe(true);
 });
 
 test('a client that disconnects ends the stream', async () => {

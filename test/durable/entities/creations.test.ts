@@ -100,7 +100,7 @@ function testRealStore(open: () => Promise<Database>): void {
       events.push(event);
     });
     await expect
-      .poll(() => fed, { timeout: 20_000 })
+      .poll(() => fed)
       .toEqual(['old xstate.init', 'old close', 'old chartmesh.forget', 'new xstate.init']);
     expect(events[2]).toEqual({ type: 'chartmesh.forget', isExpired: false, isReplaced: true });
     await cluster.stop();

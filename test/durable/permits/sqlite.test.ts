@@ -32,6 +32,6 @@ test('a backlog runs oldest first after a restart', { tags: 'slow' }, async () =
   await first.cluster.stop();
 
   const second = await serve(async (key) => calls.push(key));
-  await expect.poll(() => calls, { timeout: 20_000 }).toEqual(['a', 'b', 'c', 'd']);
+  await expect.poll(() => calls).toEqual(['a', 'b', 'c', 'd']);
   await second.cluster.stop();
 });

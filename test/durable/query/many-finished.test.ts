@@ -122,8 +122,7 @@ describePostgres('beside 40,000 finished orders', () => {
     const others = `select count(*) from pg_stat_activity
       where datname = '${database.database}' and backend_type = 'client backend'`;
     // A server process has reported its statistics once it has ended.
-    const ended = () =>
-      expect.poll(() => lab.sql({}, others), { timeout: 20_000 }).toEqual([['0']]);
+    const ended = () => expect.poll(() => lab.sql({}, others)).toEqual([['0']]);
     const rowsReadBy = async (work: () => Promise<void>) => {
       await ended();
       await lab.sql(database, 'select pg_stat_reset()');
@@ -152,7 +151,7 @@ describePostgres('beside 40,000 finished orders', () => {
       await expectNoneOld(cluster);
       // The node reports the count before it has removed the version from the list.
       const listed = `select value from chartmesh_field where field = '' and value like '1:%'`;
-      await expect.poll(() => lab.sql(database, listed), { timeout: 60_000 }).toEqual([]);
+      await expect.poll(() => lab.sql(database, listed)).toEqual([]);
     });
     expect(await rowsReadBy(() => served(store, second, expectNoneOld))).toBeLessThan(FINISHED);
   });
@@ -173,7 +172,7 @@ describeSqlite('beside 40,000 finished orders', () => {
       });
       const overview = async () =>
         (await ops(new Request('http://localhost/ops/api/overview'))).json();
-      await expect.poll(overview, { timeout: 20_000 }).toMatchObject({
+      await expect.poll(overview).toMatchObject({
         frame: { machines: [{ count: 10_002, isCapped: true }] },
         view: { machines: [{ states: [{ count: 2 }, { count: 10_000, isCapped: true }] }] },
       });

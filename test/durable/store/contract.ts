@@ -84,7 +84,11 @@ function load(life: LeaseId, key: string, changes: Partial<ReadRequest> = {}): R
   return { kind: KIND, key, shard: SHARD, life, was: null, ...changes };
 }
 
-export function storeContract(open: () => Promise<EntityStore>): void {
+export function storeContract(
+  open: () => Promise<EntityStore>,
+  /** Further tags for the large cases, which can exceed a server's timeouts on a busy machine. */
+  sizeTags: string[] = [],
+): void {
   let store: EntityStore;
   let cluster = '';
   let sessions: readonly StoreSession[] = [];
@@ -602,7 +606,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
 
     test('a record of 20 MiB is stored and read beside small ones', {
-      timeout: 60_000,
+      tags: sizeTags,
     }, async () => {
       const { on, life, read } = await post();
       const body = systemRandom.bytes(20 * MIB);
@@ -617,9 +621,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect(plain(small.body)).toBe('first');
     });
 
-    test('requests beyond the queue limit are refused at once', {
-      timeout: 60_000,
-    }, async () => {
+    test('requests beyond the queue limit are refused at once', async () => {
       const { on, life } = await post();
       const reads = Array.from({ length: 12_000 }, () => on.read(load(life, 'a')));
       const outcomes = await Promise.allSettled(reads);
@@ -775,8 +777,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
     });
 
     test('10,000 messages of one write keep their order', {
-      tags: 'slow',
-      timeout: 60_000,
+      tags: ['slow', ...sizeTags],
     }, async () => {
       const { read, write, send } = await post();
       const numbers = Array.from({ length: 10_000 }, (_, index) => `${index}`);
@@ -1048,7 +1049,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.deadLetters(KIND, 9)).map(({ error }) => error.length)).toEqual([10_000]);
     });
 
-    test('a call cleans 1,000 rows of each table at most', { timeout: 60_000 }, async () => {
+    test('a call cleans 1,000 rows of each table at most', async () => {
       const { on, life, write, send, refuse } = await post();
       await send(Array(1_100).fill(newMessage('a', 'm')));
       await refuse('a');
@@ -1087,9 +1088,7 @@ export function storeContract(open: () => Promise<EntityStore>): void {
       expect((await on.deadLetters(KIND, 9)).map(({ body }) => plain(body))).toEqual(['neighbour']);
     });
 
-    test('leaves receipts beyond 1,000 to `clean`, which spares the next generation', {
-      timeout: 60_000,
-    }, async () => {
+    test('leaves receipts beyond 1,000 to `clean`, which spares the next generation', async () => {
       const { on, read, write, send, refuse } = await post();
       await send(Array(1_200).fill(newMessage('a', 'm')));
       await refuse('a');

@@ -121,7 +121,7 @@ describeBrowser('entities in a browser', () => {
       site.gateway.fault = (path) => path === '/api/watch' && 'hold';
       const page = await site.tab(profile, `${site.gateway.url}/orders/${key}`);
       await expect.poll(() => site.gateway.count('/api/watch')).toBeGreaterThan(0);
-      expect(await page.textContent('p')).toBe('111 cents');
+      await expect.poll(() => page.textContent('p')).toBe('111 cents');
       site.gateway.release();
       await add(key, 1);
       await page.getByText('112 cents').waitFor();
@@ -332,7 +332,7 @@ describeBrowser('entities in a browser', () => {
       }, key);
       await shows(page, 1);
       await page.evaluate(() => Object.assign(notes, { until: 1 }));
-      await expect.poll(() => linkOf(page), { timeout: 30_000 }).toBe('unauthenticated');
+      await expect.poll(() => linkOf(page)).toBe('unauthenticated');
       expect(await pastOf(page)).toEqual([1, 'loading']);
     });
 

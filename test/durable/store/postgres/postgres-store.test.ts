@@ -23,7 +23,7 @@ describePostgres('the store in PostgreSQL', () => {
   const storeOf = (options: pg.PoolConfig) => postgresStore(lab.pool(options));
   const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
-  storeContract(async () => storeOf({}));
+  storeContract(async () => storeOf({}), ['full']);
 
   test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
     const database = await lab.database();
@@ -161,7 +161,7 @@ describePostgres('the store in PostgreSQL', () => {
       options = await lab.server.startBouncer();
     });
 
-    storeContract(async () => postgresStore(new pg.Pool(options)));
+    storeContract(async () => postgresStore(new pg.Pool(options)), ['full']);
 
     test('still has a statement timeout, which does not leak to other connections', async () => {
       const session = await postgresStore(new pg.Pool(options)).open('shop', systemClock);

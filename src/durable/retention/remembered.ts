@@ -45,7 +45,9 @@ export interface Reading {
   readonly now: number;
 }
 
-/** Parses the body of a kind's row. A damaged row counts as missing, which deletes nothing early. */
+/**
+ * Parses the body of a kind's row. A damaged row counts as missing, which deletes nothing early.
+ */
 export function schedulesIn(body: string | null): v.InferOutput<typeof BODY> | null {
   const parsed = v.safeParse(BODY, body);
   return parsed.success ? parsed.output : null;

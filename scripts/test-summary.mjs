@@ -4,8 +4,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { relative } from 'node:path';
 
 const SLOWEST = 10;
-/** A later status in this list replaces an earlier one. `full` is left to the full gate. */
-const RANKS = ['full', 'skipped', 'passed', 'failed'];
+/**
+ * A later status in this list replaces an earlier one. `full` and `slow` are left to other steps.
+ */
+const RANKS = ['full', 'slow', 'skipped', 'passed', 'failed'];
 
 const folder = process.argv[2] ?? '.tmp';
 const reports = readdirSync(folder)
@@ -26,6 +28,7 @@ const hasRun = ({ status }) => status === 'passed' || status === 'failed';
 
 printSlowest();
 printRepeats();
+printMissing();
 printCount();
 
 function printSlowest() {
@@ -61,6 +64,13 @@ function shareTest(run, other) {
   return run !== other && run.tests.some(isShared);
 }
 
+function printMissing() {
+  const missing = runs.flatMap(({ step, tests }) =>
+    tests.flatMap(({ meta }) => (meta?.missing ? `skipped in ${step}: ${meta.missing}` : [])),
+  );
+  for (const line of new Set(missing)) console.log(line);
+}
+
 /** Each test counts once, also if one step has left it to another, or has repeated it. */
 function printCount() {
   // By file and position in it: the names of tests need not differ.
@@ -68,7 +78,8 @@ function printCount() {
   for (const { file, tests } of runs) {
     for (const [index, test] of tests.entries()) {
       const id = `${file} ${index}`;
-      const unrun = test.tags?.includes('full') ? 'full' : 'skipped';
+      const tag = ['full', 'slow'].find((each) => test.tags?.includes(each));
+      const unrun = tag && !test.meta?.missing ? tag : 'skipped';
       const now = hasRun(test) ? test.status : unrun;
       if (RANKS.indexOf(now) > RANKS.indexOf(statuses.get(id))) statuses.set(id, now);
     }
@@ -77,6 +88,8 @@ function printCount() {
   // A file with a load error has no tests, and an error outside of all tests fails none.
   const broken = reports.filter(({ success, numFailedTests }) => !success && numFailedTests === 0);
   const failed = count('failed') + broken.length;
-  if (count('full') > 0) console.log(`tests with the tag full that did not run: ${count('full')}`);
+  for (const tag of ['slow', 'full']) {
+    if (count(tag) > 0) console.log(`tests with the tag ${tag} that did not run: ${count(tag)}`);
+  }
   console.log(`${count('passed')} passed, ${failed} failed, ${count('skipped')} skipped`);
 }

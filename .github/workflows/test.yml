@@ -1,4 +1,4 @@
-# The quick tests. The whole gate, `.ci/run`, needs root and installs servers: see CONTRIBUTING.md.
+# The quick tests as a newcomer runs them, and the other steps of the gate: see CONTRIBUTING.md.
 name: Test
 
 on:
@@ -11,12 +11,15 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ matrix.os }}
     timeout-minutes: 20
     strategy:
       fail-fast: false
       matrix:
+        os: [ubuntu-24.04]
         node: [20, 22, 24]
+        include:
+          - { os: macos-15, node: 24 }
     steps:
       - uses: actions/checkout@v4
         with:
@@ -27,6 +30,19 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
-        env:
-          # With CI set, a test that lacks root or a server fails instead of being skipped.
-          CI: ""
+
+  core:
+    runs-on: ubuntu-24.04
+    container:
+      image: node:20-bookworm
+      options: --init
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The previous release is built from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/run programs install lint types unused simulation core

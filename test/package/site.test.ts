@@ -70,9 +70,9 @@ describeBrowser('the site', () => {
     await page.goto(url);
     await expect.poll(() => page.locator('h1').textContent()).toContain('Statecharts that outlive');
     const paths = page.locator('section:has(#choose-your-path) article li:first-child a');
-    expect(
-      await paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))),
-    ).toEqual(['./cluster/services.html', './start/tutorial.html', './recipes/agent.html']);
+    await expect
+      .poll(() => paths.evaluateAll((links) => links.map((link) => link.getAttribute('href'))))
+      .toEqual(['./cluster/services.html', './start/tutorial.html', './recipes/agent.html']);
     // The chart and the console.
     const loaded = `[...document.querySelectorAll('section img')].map((each) => each.naturalWidth > 0)`;
     await expect.poll(() => page.evaluate(loaded)).toEqual([true, true]);

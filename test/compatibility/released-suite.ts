@@ -1,5 +1,5 @@
 /** Runs a release's own tests, from the git history, on a copy of today's sources and build. */
-import { execFile, execFileSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import {
   cpSync,
   existsSync,
@@ -14,6 +14,7 @@ import { dirname, join, relative } from 'node:path';
 import type { JsonTestResults } from 'vitest/node';
 import type { Release } from '../../campaigns/support/release.mjs';
 import { ROOT } from '../package/packed.ts';
+import { Program } from '../support/program.ts';
 
 export const RUN_LIMIT_MS = 1_200_000;
 
@@ -53,11 +54,9 @@ export class ReleasedSuite {
     );
     const env = { ...Object.fromEntries(inherited), CHARTMESH_REPORT: report };
     const args = ['node_modules/vitest/vitest.mjs', 'run', '--project=unit', ...paths];
-    const options = { cwd: this.folder, env, timeout: RUN_LIMIT_MS, maxBuffer: 2 ** 28 };
-    const log = await new Promise<string>((resolve) => {
-      const all = [...args, '--tagsFilter=!slow && !full'];
-      execFile(process.execPath, all, options, (_, stdout, stderr) => resolve(stdout + stderr));
-    });
+    const vitest = new Program([...args, '--tagsFilter=!slow && !full'], { cwd: this.folder, env });
+    await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());
+    const { log } = vitest;
     // The report omits errors outside all files.
     if (!existsSync(report) || /Vitest caught \d+ unhandled error/.test(log)) throw new Error(log);
     const { numPassedTests, testResults }: JsonTestResults = JSON.parse(

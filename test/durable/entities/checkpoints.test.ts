@@ -84,6 +84,29 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(wrapped(upTo(20)), quick)).toHaveLength(30);
   });
 
+  test('a short stream with fixed fields excuses nothing behind a wrapper', async () => {
+    const run: Run = ({ attempt, report }) => {
+      for (const text of ['', `${attempt}`]) report({ id: 'a'.repeat(36), text });
+    };
+    expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
+  });
+
+  test('a stream of plain text excuses nothing behind a wrapper', async () => {
+    const run: Run = ({ attempt, report }) => {
+      for (const words of [1, 20]) report(`word${attempt} `.repeat(words));
+    };
+    expect(await attemptsOf(wrapped(run), quick)).toHaveLength(11);
+  });
+
+  test('a checkpoint whose fields are read may shrink behind a wrapper', async () => {
+    const run: Run = (args) => {
+      const { progress, report } = Object.assign(args, { ...args });
+      const page = Math.min(20, (Object(progress).page ?? 0) + 1);
+      for (const count of [0, 50]) report({ page, ids: Array(count).fill('id') });
+    };
+    expect(await attemptsOf(run, quick)).toHaveLength(30);
+  });
+
   test('without a wrapper, a checkpoint may shrink by any amount', async () => {
     const run: Run = ({ progress, report }) => {
       const page = Math.min(20, Number.parseInt(String(progress ?? 0), 10) + 1);

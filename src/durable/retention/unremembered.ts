@@ -6,6 +6,7 @@ import type { Warning } from '../../node/charts/node-config.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseRow, StoreSession } from '../store/entity-store.ts';
 import type { RetentionRow, RetentionSession } from '../store/retention-session.ts';
+import { schedulesIn } from './remembered.ts';
 
 const WARNING: Warning = {
   code: 'CHARTMESH_RETENTION',
@@ -21,6 +22,7 @@ export function unrememberedRetention(
 ): RetentionSession {
   const rows = new Map<string, RetentionRow>();
   const missing = { tag: 0, body: null, historyMs: null, oldestEntryAt: null };
+  let hasWarned = false;
   return {
     readRetention: async (kinds) => ({
       now: Math.floor(host.clock.wallNow()),
@@ -29,7 +31,10 @@ export function unrememberedRetention(
     }),
     async swapRetention({ kind, was, body, historyMs }) {
       if (historyMs !== null) await store.keepHistory(kind, historyMs);
-      if (rows.size === 0) host.warn(WARNING);
+      const { entities, history } = schedulesIn(body) ?? {};
+      const doesExpire = typeof (entities?.keepMs ?? history?.keepMs) === 'number';
+      if (doesExpire && !hasWarned) host.warn(WARNING);
+      hasWarned ||= doesExpire;
       rows.set(kind, { ...missing, kind, tag: was + 1, body, historyMs });
       return true;
     },

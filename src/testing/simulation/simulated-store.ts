@@ -206,7 +206,7 @@ export class SimulatedStore implements EntityStore {
    */
   untilSweepMs(leftMs: number): number {
     const now = this.#environment.clock.wallNow();
-    const kinds = this.#store.retentions().flatMap((body) => schedulesIn(body) ?? []);
+    const kinds = this.#store.changedRetentions().flatMap((body) => schedulesIn(body) ?? []);
     // A node removes a shortening from its row when it ends, which is before the sweep.
     for (const { shortening } of kinds.flatMap(({ entities, history }) => [entities, history])) {
       if (shortening) this.#graceEnds.add(shortening.until);

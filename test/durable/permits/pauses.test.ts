@@ -105,9 +105,9 @@ test.for([
   [901_000, /^warn the limit api is paused until .* not a date.* `chartmesh resume api`/],
 ] as const)('a pause of %i ms is logged once', slow, async ([retryAfterMs, line]) => {
   const api = limit('api', { concurrency: 2, pauseOnRetryAfter: true });
-  const errorOf = ({ key }: { key: string }) => ({
-    retryAfterMs: key === 'a-0' ? retryAfterMs : 5,
-  });
+  // The second error asks for a pause that ends within the first one.
+  let errors = 0;
+  const errorOf = () => ({ retryAfterMs: errors++ === 0 ? retryAfterMs : 5 });
   const { site, send } = await startProvider(() => ({ limit: api }), { errorOf });
   const lines: string[] = [];
   site.sim.node('n1').cluster.events$.subscribe((event) => {

@@ -91,12 +91,12 @@ export class MemoryStore implements EntityStore {
   }
 
   /**
-   * The bodies of all retention rows.
+   * The bodies of the retention rows that have changed since their first write.
    *
    * @internal
    */
-  retentions(): readonly string[] {
-    return [...this.#clusters.values()].flatMap((tables) => tables.retentions());
+  changedRetentions(): readonly string[] {
+    return [...this.#clusters.values()].flatMap((tables) => tables.changedRetentions());
   }
 
   /** The earliest time after `after` at which an entity is due; null if there is none. */

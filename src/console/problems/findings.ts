@@ -15,7 +15,13 @@ import { limitProblem } from './pauses.ts';
 import { refusedHandshakeIn } from './refused-handshake.ts';
 import { reportedProblems } from './reported.ts';
 import { several } from './sentences.ts';
-import type { ClusterCounts, ClusterNews, MachineTotal } from './source.ts';
+import {
+  type ClusterCounts,
+  type ClusterNews,
+  listPages,
+  type MachineTotal,
+  type Source,
+} from './source.ts';
 
 const MAX_OWN_CAUSES = 20;
 /** Older refusals are no news. */
@@ -46,6 +52,7 @@ export interface Around {
   readonly mesh: Mesh;
   readonly names: ReadonlyMap<string, string>;
   readonly news: readonly ClusterNews[];
+  readonly waitingSeeds?: readonly string[];
   /** Missing while they cannot be read. */
   readonly limits?: readonly LimitRow[] | undefined;
   /** Why the limits cannot be read. */
@@ -74,7 +81,7 @@ export function nodeFindingsOf(around: Around): readonly Problem[] {
   return [
     ...troublesOf(around),
     ...reportedProblems(nodeFindingsIn(around.examined ?? []), around.names),
-    ...seedsOf(around.counts.machines),
+    ...seedsOf(around),
     ...refusalsOf(around),
   ];
 }
@@ -144,15 +151,26 @@ function troublesOf({ counts, mesh, names }: Around): Problem[] {
   return found;
 }
 
-function seedsOf(machines: ClusterCounts['machines']): Problem[] {
-  const seeds = machines.find(({ machine }) => machine === 'node:seed');
+/** The distinct seeds that nodes wait for. Several nodes usually have the same one. */
+export async function readWaitingSeeds(
+  source: Source,
+  { machines }: ClusterCounts,
+): Promise<readonly string[]> {
+  const query = { machine: 'node:seed', state: 'seed.waiting' };
+  if (!machines.find(({ machine }) => machine === query.machine)?.states[query.state]) return [];
+  const { rows } = await listPages(source, query, 1);
+  return [...new Set(rows.map(({ key }) => key.slice(key.indexOf('@') + 1)))];
+}
+
+function seedsOf({ counts, waitingSeeds }: Around): Problem[] {
+  const seeds = counts.machines.find(({ machine }) => machine === 'node:seed');
   const state = 'seed.waiting';
   const { count = 0, oldest = 0 } = seeds?.states[state] ?? {};
   if (count === 0) return [];
   return [
     {
       kind: 'seed',
-      title: `${several(count, 'seed')} cannot be reached`,
+      title: `${several(waitingSeeds?.length || count, 'seed')} cannot be reached`,
       since: oldest,
       detail: 'The nodes keep trying these addresses from their option seeds',
       place: { machine: 'node:seed', state },

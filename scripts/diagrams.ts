@@ -6,6 +6,7 @@ import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from 'xst
 import { clusterMachine } from '../src/machines/cluster.ts';
 import { peerMachine } from '../src/machines/peer.ts';
 import { seedMachine } from '../src/machines/seed.ts';
+import { singletonMachine } from '../src/machines/singleton.ts';
 
 export const PAGE_PATH = fileURLToPath(
   new URL('../docs/internals/state-charts.md', import.meta.url),
@@ -15,7 +16,8 @@ const INTRO = `# State charts
 
 <!-- Written by \`npm run docs:charts\` from src/machines. Change the charts, not this page. -->
 
-The charts decide which nodes are connected. An arrow shows an event, or \`after\` and the name of a
+The charts decide which nodes are connected, and which runs a singleton.
+An arrow shows an event, or \`after\` and the name of a
 delay, with the guard in brackets. The table below a drawing lists actions without a change of state.
 `;
 
@@ -32,6 +34,11 @@ const CHARTS: readonly { readonly machine: AnyStateMachine; readonly about: stri
   {
     machine: seedMachine,
     about: 'A configured seed: dialled until this node has a session with a node at that address.',
+  },
+  {
+    machine: singletonMachine,
+    about:
+      "This node's candidacy for one singleton. The substate of `waiting` says why it does not run the actor.",
   },
 ];
 

@@ -9,8 +9,14 @@ import { chartOf } from '../src/inventory/chart.ts';
 import { clusterMachine } from '../src/machines/cluster.ts';
 import { peerMachine } from '../src/machines/peer.ts';
 import { seedMachine } from '../src/machines/seed.ts';
+import { singletonMachine } from '../src/machines/singleton.ts';
 
-export const OWN_MACHINES: readonly AnyStateMachine[] = [clusterMachine, peerMachine, seedMachine];
+export const OWN_MACHINES: readonly AnyStateMachine[] = [
+  clusterMachine,
+  peerMachine,
+  seedMachine,
+  singletonMachine,
+];
 export const CHARTS_PATH = fileURLToPath(
   new URL('../src/console/drawing/own-charts.json', import.meta.url),
 );

@@ -24,6 +24,8 @@ export type SeedEvent =
   | { readonly type: 'round.self' }
   /** A node known to live at this address has connected by itself. */
   | { readonly type: 'found'; readonly node: NodeId }
+  /** Ends the backoff, because a singleton needs to know whether this node is alone. */
+  | { readonly type: 'dial' }
   /** No session is left with any node met at this seed. */
   | { readonly type: 'lost' };
 
@@ -97,6 +99,7 @@ export const seedMachine = setup({
       entry: 'planBackoff',
       after: { planned: 'dialing' },
       on: {
+        dial: 'dialing',
         found: {
           target: 'held',
           actions: { type: 'meet', params: ({ event }) => ({ nodes: [event.node] }) },

@@ -65,3 +65,17 @@ export function isPlanning({ system }: AnyActorRef): boolean {
   for (const _id in system.getSnapshot()._scheduledEvents) return true;
   return false;
 }
+
+/**
+ * Keeps the system from generating these ids. An unnamed child is named after a counter of its
+ * process, so a new child could otherwise replace one that was restored from another process.
+ */
+export function reserveIds(system: System, taken: ReadonlySet<string>): void {
+  const next: unknown = Reflect.get(system, '_bookId');
+  if (typeof next !== 'function') throw unsupported('an actor system without _bookId');
+  Reflect.set(system, '_bookId', () => {
+    let id = next();
+    while (taken.has(id)) id = next();
+    return id;
+  });
+}

@@ -86,3 +86,29 @@ test('stuck asks delay the goodbye by at most leaveTimeoutMs and handOverMs', as
   expect(await timeOf(sim, stopped)).toBeLessThan(3_100);
   expect(warnings).toEqual([expect.stringContaining('asks without a reply: 2')]);
 });
+
+test('an ask that was accepted during the hand-over takes no time from terminate', async () => {
+  const { sim, node, ask, stop, warnings } = await site({ stepMs: 1_000, handOverMs: 5_000 });
+  const terminate = () => sleep(node, 1_900);
+  node.cluster.actors.behaviors.register('log', {
+    init: () => 0,
+    handleCall: () => [0, 0] as const,
+    handleCast: () => 0,
+    terminate,
+  });
+  await sim.settle(node.cluster.actors.spawn('log'));
+  const stopped = stop();
+  await sim.advance(900);
+  const asked = ask(1_400);
+  await sim.settle(stopped);
+  expect([await asked, warnings]).toEqual(['n2', []]);
+});
+
+test('a member returns if the others leave too', async () => {
+  const { sim, members, stop } = await site();
+  const other = await addWorker(sim, 'n1');
+  void stop();
+  await sim.settle(other.stop());
+  await sim.advance(50);
+  expect(members()).toEqual(['n2']);
+});

@@ -27,6 +27,7 @@ const EVENTS: Record<SeedEvent['type'], SeedEvent> = {
   'round.self': { type: 'round.self' },
   found: { type: 'found', node: A },
   lost: { type: 'lost' },
+  dial: { type: 'dial' },
 };
 
 /** A seed chart on its own clock. Its rounds only record when they start and end. */
@@ -83,6 +84,7 @@ describe('the seed chart as a function', () => {
     round.self   itself   .        .        .
     found        .        held     .        .
     lost         .        .        waiting  .
+    dial         .        dialing  .        .
   `);
 
   it.each(moves)('in $from, $event leads to $to', ({ from, event, to }) => {

@@ -69,7 +69,7 @@ export function hasPendingWork(actor: AnyActorRef): boolean {
   return isPlanning(actor) || hasPromise(actor);
 }
 
-function hasPromise(actor: AnyActorRef): boolean {
+export function hasPromise(actor: AnyActorRef): boolean {
   const snapshot = actor.getSnapshot();
   if (snapshot?.status !== 'active') return false;
   if (isPromise(actor, snapshot)) return true;

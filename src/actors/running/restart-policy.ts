@@ -67,14 +67,23 @@ export function judgeEnd(
   now: number,
   random01: number,
 ): RestartVerdict {
-  const { when, maxRestarts, withinMs, minDelayMs, maxDelayMs } = policy;
+  const { when, maxRestarts, withinMs } = policy;
   if (!(reason === 'error' ? when !== 'never' : reason === 'normal' && when === 'always')) {
     return { does: 'end' };
   }
   const counted = past.filter((at) => now - at < withinMs);
   if (counted.length >= maxRestarts) return { does: 'give_up' };
-  const longestMs = Math.min(maxDelayMs, minDelayMs * 2 ** (counted.length + 1));
-  // Add jitter over the whole range, so that actors that failed together restart apart.
-  const delayMs = Math.floor(minDelayMs + random01 * (longestMs - minDelayMs));
+  const delayMs = restartDelayMs(policy, counted.length, random01);
   return { does: 'restart', delayMs, restarts: [...counted, now] };
+}
+
+/** The backoff after this many recent restarts. */
+export function restartDelayMs(
+  { minDelayMs, maxDelayMs }: RestartPolicy,
+  restarts: number,
+  random01: number,
+): number {
+  const longestMs = Math.min(maxDelayMs, minDelayMs * 2 ** (restarts + 1));
+  // Add jitter over the whole range, so that actors that failed together restart apart.
+  return Math.floor(minDelayMs + random01 * (longestMs - minDelayMs));
 }

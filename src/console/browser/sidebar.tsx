@@ -63,6 +63,7 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
         </ul>
         {group('Entities', 'entity:')}
         {group('Actors', 'actor:')}
+        {group('Keyed actors', 'keyed:')}
         <p class="group">System</p>
         <ul aria-label="System">
           <Item

@@ -113,7 +113,7 @@ export function rowOf({ scene: { names } }: Call, chart: Chart, found: Found): R
 
 /** A peer is named by both ends of its link. An actor of `spawn` has only a number. */
 function titleFor(machine: string, key: string, name: string, nodeName: string | null): string {
-  if (machine.startsWith('entity:')) return key;
+  if (/^(entity|keyed):/.test(machine)) return key;
   if (/^\d+$/.test(key)) return `${titleOf(machine)} ${key}`;
   if (!isOwn(machine) || nodeName === null) return name;
   return key === '' ? nodeName : `${nodeName} → ${name}`;

@@ -97,7 +97,7 @@ async function findViews({ world: { source } }: Call, text: string) {
   }
   const [, kind, key] = /^([^/]+)\/(.+)$/s.exec(text) ?? [];
   if (key !== undefined) {
-    const types = actor ? ['entity'] : ['entity', 'actor', 'node'];
+    const types = actor ? ['entity', 'keyed'] : ['entity', 'keyed', 'actor', 'node'];
     searches.push(source.find(key, { machines: types.map((type) => `${type}:${kind}`) }));
   }
   const results = await Promise.allSettled(searches);

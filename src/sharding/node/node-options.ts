@@ -115,6 +115,10 @@ function givenRole(options: GivenShardsOptions, host: ShardAssignmentHost): Role
   if (given === undefined) throw missing('shards or numShards', given);
   if (!Array.isArray(given)) throw missing('shards', given);
   for (const shard of given) checkShard(shard);
+  if (host.adopter)
+    throw new InvalidShardingOptionError(
+      'handOver needs shards that move: use a meshTransport, and pass numShards without shards',
+    );
   const shards = [...new Set(given)].sort((a, b) => a - b);
   let { handle } = host;
   if (numShards !== undefined) {

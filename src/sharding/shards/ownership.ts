@@ -98,6 +98,13 @@ export class OwnershipTable {
     );
   }
 
+  /** @internal */
+  setNodes(nodeIds: readonly string[]): void {
+    const present = this.nodeIds;
+    for (const nodeId of present) if (!nodeIds.includes(nodeId)) this.leave(nodeId);
+    for (const nodeId of nodeIds) if (!present.includes(nodeId)) this.join(nodeId);
+  }
+
   ownerOf(shard: number): string | undefined {
     return this.#owners[shard]?.id;
   }

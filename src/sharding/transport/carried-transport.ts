@@ -1,5 +1,6 @@
 /** The rules of all transports, on top of a carrier. The carrier only moves frames. */
 import { doneWithin } from '../../actors/association/planned.ts';
+import type { OpenWork } from '../../actors/moving/departures.ts';
 import {
   InvalidShardingOptionError,
   ShardingError,
@@ -203,8 +204,7 @@ export class CarriedTransport implements Transport {
       throw new InvalidShardingOptionError('the handler must be a function', given);
     }
     const handler = traced(given, this.#carrier);
-    const { inspect = null } = this.#carrier;
-    const subscription = new ShardSubscription(shard, inspect, options, () => {
+    const subscription = new ShardSubscription(shard, this.#carrier, options, () => {
       this.#subscriptions.delete(subscription);
       this.#responder.unsubscribed(shard, handler);
     });
@@ -215,6 +215,7 @@ export class CarriedTransport implements Transport {
           deliver: (frame, reply) => this.#responder.handle(frame, handler, reply, subscription),
           onEnd: (cause) => subscription.end(cause),
           ended: subscription.ended,
+          subscription,
         }),
       );
     } catch (error) {
@@ -241,6 +242,11 @@ export class CarriedTransport implements Transport {
     return this.#closed;
   }
 
+  /** @internal */
+  protected openWork(): readonly OpenWork[] {
+    return [...this.#requester.openWork(), ...this.#responder.openWork()];
+  }
+
   /** Releases all shards, and lets running handlers finish. New subscriptions may follow. */
   protected async giveBack(): Promise<void> {
     await this.#endSubscriptions();
@@ -263,7 +269,9 @@ export class CarriedTransport implements Transport {
       this.#responder.close(checkIdle);
       checkIdle();
     });
-    if (timeoutMs > 0) await doneWithin(timeoutMs, idle, this.#clock);
+    const moved = this.#carrier.whenMoved?.();
+    if (timeoutMs > 0)
+      await doneWithin(timeoutMs, moved ? Promise.all([idle, moved]) : idle, this.#clock);
     this.#responder.abort();
     this.#requester.abort();
     await ends;

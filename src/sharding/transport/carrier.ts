@@ -4,9 +4,11 @@
  */
 import type { Inspect } from '../../actors/running/launch.ts';
 import type { ShardingError } from '../../errors/sharding.ts';
+import type { Inventory } from '../../inventory/inventory.ts';
 import type { Probe } from '../../ports.ts';
 import { type WireFailure, writeFailure } from '../envelope/failure.ts';
 import type { Headers } from '../envelope/headers.ts';
+import type { ShardSubscription } from './shard-subscription.ts';
 
 export interface RequestFrame {
   /** Number by which the requester finds the answer; 0 for a notify. */
@@ -82,11 +84,15 @@ export interface ShardSubscriber {
   readonly onEnd: (cause?: Error) => void;
   /** Resolves when the subscriber accepts no more requests, possibly before it is subscribed. */
   readonly ended: Promise<void>;
+  /** For a carrier that moves the keys of a shard. */
+  readonly subscription?: ShardSubscription;
 }
 
 export interface Carrier {
   /** The inspector for the machines that handlers start, if there is one. */
   readonly inspect?: Inspect | null;
+  /** Lists those machines for commands and the console. */
+  readonly inventory?: Inventory | null;
   /** Measures requests, and follows their traces. Null or missing without telemetry. */
   readonly probe?: Probe | null;
   /** Called once, before every other method. */
@@ -97,6 +103,10 @@ export interface Carrier {
    * since some carriers learn of it only later.
    */
   send(frame: RequestFrame): ShardingError | null;
+  /** Whether the request waits here for the next owner of its shard. */
+  isHeld?(exchange: number): boolean;
+  /** Resolves once the released shards have reached their next owners. */
+  whenMoved?(): Promise<void>;
   /** Tells the handler, as far as possible, to stop: the requester waits no longer. */
   cancel(exchange: number, shard: number): void;
   /**

@@ -2,6 +2,7 @@ import { Deadlines } from '../../actors/association/deadlines.ts';
 import { Listeners } from '../../actors/association/listeners.ts';
 import { onAbort } from '../../actors/association/on-abort.ts';
 import { PendingAsks, Rounds, type Waiting } from '../../actors/association/pending-asks.ts';
+import type { OpenWork } from '../../actors/moving/departures.ts';
 import { SelfRequestError } from '../../errors/handlers.ts';
 import {
   EnvelopeExpiredError,
@@ -60,6 +61,10 @@ export class Requester {
 
   get pending(): number {
     return this.#pending.size;
+  }
+
+  openWork(): readonly OpenWork[] {
+    return this.#pending.all().map((exchange) => () => this.#pending.get(exchange) !== undefined);
   }
 
   /** `ownContext` belongs to the handler making the request, if this transport runs the handler. */
@@ -213,7 +218,10 @@ export class Requester {
   #expire(now: number): number {
     const { asks, earliest } = this.#pending.due(now);
     for (const exchange of asks) {
-      this.#giveUp(exchange, ({ shard, timeoutMs }) => new RequestTimeoutError(shard, timeoutMs));
+      const isHeld = this.#carrier.isHeld?.(exchange);
+      this.#giveUp(exchange, ({ shard, timeoutMs }) =>
+        isHeld ? new NoShardSubscriberError(shard) : new RequestTimeoutError(shard, timeoutMs),
+      );
     }
     return earliest;
   }

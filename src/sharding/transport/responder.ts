@@ -1,4 +1,5 @@
 import { Deadlines } from '../../actors/association/deadlines.ts';
+import type { OpenWork } from '../../actors/moving/departures.ts';
 import {
   EnvelopeExpiredError,
   NoShardSubscriberError,
@@ -114,6 +115,14 @@ export class Responder implements CallHost {
     if (!this.#isStoppingTimer) this.deadlines.rest();
   }
 
+  /** The calls that are queued or running now, until they finish or are aborted. */
+  openWork(): readonly OpenWork[] {
+    const all = [...this.#calls].map(
+      (call) => () => this.#calls.has(call) && call.remainingMs() > 0,
+    );
+    return all.filter((isOpen) => isOpen());
+  }
+
   /** Resolves when no handler is running. */
   whenIdle(): Promise<void> {
     return new Promise((resolve) => {
@@ -138,9 +147,11 @@ export class Responder implements CallHost {
     this.deadlines.stop();
   }
 
-  /** Calls without a slot: in the queue, or parked until the turn of their key. */
+  /**
+   * Calls without a slot: parked until the turn of their key, and then the later ones in the queue.
+   */
   #notStarted(): readonly Call[] {
-    return [...this.slots.waiting, ...this.slots.parked];
+    return [...this.slots.parked, ...this.slots.waiting];
   }
 
   #expire(now: number): number {

@@ -1,13 +1,25 @@
 import { onAbort } from '../../actors/association/on-abort.ts';
 import type { Inspect } from '../../actors/running/launch.ts';
+import type { Inventory } from '../../inventory/inventory.ts';
 import { safeListener } from './options.ts';
+import { ShardKeys, type StateAdopter, type StateCarrier } from './shard-keys.ts';
 import type { SubscribeOptions, Subscription } from './transport.ts';
+
+export type Adopter = StateAdopter<ShardSubscription>;
+
+type Observers = Partial<Pick<ShardSubscription, 'inspect' | 'inventory'>>;
 
 /** A handler's subscription to a shard. Either side may end it, even before it is confirmed. */
 export class ShardSubscription implements Subscription {
   readonly shard: number;
   /** The inspector for the machines that the handler starts, or null. */
   readonly inspect: Inspect | null;
+  readonly inventory: Inventory | null;
+  readonly keys = new ShardKeys();
+  /** Set if the shard is assigned automatically. The carrier then closes `keys`. */
+  carrier: StateCarrier<ShardSubscription> | null = null;
+  /** The number of started handlers that have not finished. */
+  running = 0;
   /** Resolves when the subscription ends. */
   readonly ended: Promise<void>;
   isEnded = false;
@@ -17,9 +29,15 @@ export class ShardSubscription implements Subscription {
   #unsubscribeCarrier: (() => Promise<void>) | null = null;
   #unsubscribed: Promise<void> | null = null;
 
-  constructor(shard: number, inspect: Inspect | null, options: SubscribeOptions, over: () => void) {
+  constructor(
+    shard: number,
+    { inspect = null, inventory = null }: Observers,
+    options: SubscribeOptions,
+    over: () => void,
+  ) {
     this.shard = shard;
     this.inspect = inspect;
+    this.inventory = inventory;
     this.#options = options;
     this.ended = new Promise((resolve) => {
       this.#onEnded = () => {
@@ -60,6 +78,7 @@ export class ShardSubscription implements Subscription {
   async #unsubscribe(): Promise<void> {
     this.isEnded = true;
     this.#onEnded();
+    if (this.carrier === null) this.keys.close();
     this.#removeAbortListener();
     await this.#unsubscribeCarrier?.();
   }

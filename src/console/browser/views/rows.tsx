@@ -10,7 +10,7 @@ export function placeOfRow({ machine, key, node }: Row) {
 }
 
 export function Rows({ rows }: { rows: readonly Row[] }) {
-  const hasNodes = rows.some(({ machine }) => machine.startsWith('actor:'));
+  const hasNodes = rows.some(({ machine }) => /^(actor|keyed):/.test(machine));
   return (
     <table class="rows">
       <thead>

@@ -133,7 +133,7 @@ test('a request is refused at once when the send queue is full', async () => {
   await meshTransport(far.cluster).subscribeShard(7, () => 'x');
   const data = new Uint8Array(65_536);
   const asked = Array.from({ length: 20 }, () =>
-    failureOf(transport.request(new Envelope({ shard: 7, type: 'ask', data }))),
+    transport.request(new Envelope({ shard: 7, type: 'ask', data })).catch((error) => error),
   );
   expect(await asked.at(-1)).toMatchObject({
     ...{ code: 'SHARD_OVERLOADED', full: 'carrier', shard: 7, delivered: 'no' },

@@ -1,0 +1,217 @@
+/** The order in which shards move, with handlers that keep their data in a database. */
+import { describe, expect, test } from 'vitest';
+import {
+  type KeyHandlerOptions,
+  keyHandler,
+  meshTransport,
+  message,
+  messageHandler,
+  Node,
+  on,
+} from '../../src/sharding/index.ts';
+import type { SimulatedNode } from '../../src/testing/index.ts';
+import { sleep, timeOf } from '../api/services.ts';
+import { forAll, KEYS, rooms, SHARDS } from './rooms.ts';
+
+/**
+ * Counters whose `add` takes `n` ms. They save in `close`, or without `closeMs` with each `add`.
+ */
+function counters({ closeMs, ...options }: KeyHandlerOptions & { closeMs?: number } = {}) {
+  const database = new Map<string, number>();
+  const loads: string[] = [];
+  const handlerOf = (node: SimulatedNode, idleMs?: number) =>
+    keyHandler(
+      (key) => {
+        let count = database.get(key) ?? 0;
+        loads.push(key);
+        const add = on(message<{ n?: number }, number>('add'), async ({ n }) => {
+          if (n) await sleep(node, n);
+          count += 1;
+          if (closeMs === undefined) database.set(key, count);
+          return count;
+        });
+        const close = () => closeMs && sleep(node, closeMs).then(() => database.set(key, count));
+        return { handle: messageHandler(add), close };
+      },
+      { clock: node.clock, idleMs, ...options },
+    );
+  return { handlerOf, database, loads };
+}
+
+test('the next owner loads a key only after the former one has saved it', async () => {
+  const { join, stop, askAll, warnings } = await rooms(counters({ closeMs: 500 }).handlerOf);
+  await join('a');
+  await askAll('add');
+  await join('b');
+  expect(await askAll('add')).toEqual(forAll(2));
+  await stop('a');
+  expect(await askAll('add')).toEqual(forAll(3));
+  expect(warnings).toEqual([]);
+});
+
+test('the next owner waits two seconds for a stuck close, and then warns', async () => {
+  const { sim, join, ask, askAll, warnings } = await rooms(counters({ closeMs: 60_000 }).handlerOf);
+  await join('a');
+  await askAll('add');
+  await join('b');
+  expect(await timeOf(sim, Promise.all(KEYS.map((key) => ask(key, 'add'))))).toBeCloseTo(1_900, -2);
+  expect(warnings).toEqual([
+    expect.stringMatching(/^CHARTMESH_MOVE_TIMEOUT: a@.* has not released/),
+  ]);
+});
+
+describe('a stop', () => {
+  test('sends the queued requests of serial keys to the next owner, in order', async () => {
+    const { handlerOf } = counters({ serial: true, closeMs: 10 });
+    const { sim, join, stop, ask } = await rooms(handlerOf, {}, { maxConcurrentHandlers: 3 });
+    await join('a');
+    await join('b');
+    const rounds = () => Promise.all(KEYS.map((key) => ask(key, 'add', 50)));
+    const first = KEYS.map((key) => Promise.all([1, 2, 3].map(() => ask(key, 'add', 50))));
+    const second = rounds();
+    await sim.advance(20);
+    await stop('a');
+    expect(await sim.settle(rounds())).toEqual(forAll(5));
+    expect(await Promise.all(first)).toEqual(forAll([1, 2, 3]));
+    expect(await second).toEqual(forAll(4));
+  });
+
+  test('ends within leaveTimeoutMs beside a stuck handler, saves the rest, and counts it', async () => {
+    const { handlerOf, database } = counters({ closeMs: 100 });
+    const { sim, join, ask, askAll, warnings } = await rooms(handlerOf);
+    await join('a');
+    await askAll('add');
+    void ask('k0', 'add', 60_000);
+    await sim.advance(20);
+    expect(await timeOf(sim, sim.node('a').cluster.stop())).toBeCloseTo(2_000, -2);
+    expect(database.size).toBe(11);
+    expect(warnings).toEqual([
+      expect.stringContaining('keyed requests: 1, shards and singletons: 1'),
+    ]);
+  });
+
+  test("waits for the node's own requests", async () => {
+    const { sim, join, stop, ask } = await rooms(counters().handlerOf);
+    await join('a');
+    const asked = ask('k0', 'add', 1_000);
+    await stop('gate');
+    expect(await sim.settle(asked)).toBe(1);
+  });
+
+  test('of the last node serves its own terminate, refuses others, and leaves no timer', async () => {
+    const { handlerOf, database } = counters({ closeMs: 10 });
+    const { sim, join, ask, clientOn } = await rooms(handlerOf);
+    const { node } = await join('a');
+    const [own, { cluster }] = [clientOn('a'), sim.node('a')];
+    const terminate = () => own.key('k0').request(message('add'), { n: 300 });
+    cluster.actors.behaviors.register('last', {
+      init: () => 0,
+      handleCall: () => [0, 0] as const,
+      handleCast: () => 0,
+      terminate,
+    });
+    await sim.settle(cluster.actors.spawn('last'));
+    const stopped = cluster.stop();
+    await sim.advance(100);
+    expect(await sim.settle(ask('k1', 'add'))).toBe('NO_SHARD_SUBSCRIBER, no');
+    expect(node.status).toBe('running');
+    await sim.settle(Promise.all([stopped, node.run()]));
+    expect([...database]).toEqual([['k0', 1]]);
+    await sim.advance(10);
+    expect(sim.node('a').timerCount).toBe(0);
+  });
+
+  test('finishes the requests of fixed shards, and awaits their close', async () => {
+    const { handlerOf, database } = counters({ closeMs: 100 });
+    const { sim, start, stop, ask } = await rooms(handlerOf);
+    await start('a');
+    const { cluster, clock } = sim.node('a');
+    const shards = [...Array(SHARDS).keys()];
+    const node = new Node({
+      transport: meshTransport(cluster),
+      shards,
+      handler: handlerOf(sim.node('a')),
+      clock,
+    });
+    void node.run();
+    await sim.settle(node.started);
+    const asked = ask('k0', 'add', 500);
+    await sim.advance(50);
+    await stop('a');
+    expect([await asked, database.get('k0')]).toEqual([1, 1]);
+  });
+});
+
+test('a request that gets no owner fails as not delivered, and never runs', async () => {
+  const { handlerOf, database } = counters();
+  const { sim, join, ask, askAll, client } = await rooms(handlerOf);
+  await join('a');
+  await join('b');
+  const owners = await sim.settle(Promise.all(KEYS.map((key) => client.key(key).getNodeInfo())));
+  const key = KEYS[owners.findIndex(({ nodeId }) => nodeId.startsWith('a@'))] ?? '';
+  sim.freeze('b');
+  sim.kill('a');
+  await sim.advance(50);
+  const [brief, patient] = [ask(key, 'add', 0, 300), ask(key, 'add')];
+  expect([await timeOf(sim, brief), await timeOf(sim, patient)]).toEqual([
+    300,
+    expect.closeTo(1_650, -2),
+  ]);
+  expect([await brief, await patient]).toEqual(Array(2).fill('NO_SHARD_SUBSCRIBER, no'));
+  sim.thaw();
+  await sim.advance(100);
+  expect(database.size).toBe(0);
+  expect(await askAll('add')).toEqual(forAll(1));
+});
+
+describe('a node that returns from a partition', () => {
+  async function split(idleMsOfOthers?: number) {
+    const { handlerOf, loads } = counters();
+    const site = await rooms((node) =>
+      handlerOf(node, node.name === 'a' ? undefined : idleMsOfOthers),
+    );
+    const { sim, join, askAll } = site;
+    await join('a');
+    await join('b');
+    await askAll('add');
+    sim.cut('a', ['gate', 'b', 'c']);
+    await sim.advance(30_000);
+    async function heal() {
+      sim.heal();
+      await sim.waitForConvergence();
+      await sim.advance(100);
+    }
+    return { ...site, loads, heal };
+  }
+
+  test('drops the keys that were served elsewhere', async () => {
+    const { askAll, heal } = await split();
+    await askAll('add');
+    await heal();
+    expect(await askAll('add')).toEqual(forAll(3));
+  });
+
+  test('drops them although the other node has ended their handlers', async () => {
+    const { sim, askAll, heal } = await split(1_000);
+    await askAll('add');
+    await sim.advance(2_000);
+    await heal();
+    expect(await askAll('add')).toEqual(forAll(3));
+  });
+
+  test('drops them although the other node was replaced', async () => {
+    const { join, stop, askAll, heal } = await split();
+    await askAll('add');
+    await join('c');
+    await stop('b');
+    await heal();
+    expect(await askAll('add')).toEqual(forAll(3));
+  });
+
+  test('keeps the keys that nobody else has served', async () => {
+    const { askAll, heal, loads } = await split();
+    await heal();
+    expect(await askAll('add')).toEqual(forAll(2));
+    expect(loads).toHaveLength(12);
+  });
+});

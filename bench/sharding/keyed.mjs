@@ -1,5 +1,5 @@
 // Keyed requests over one of the carriers, to an owner in another process, or in this process with
-// `isLocal`. `parts` names the build, if it is not today's.
+// `isLocal`. `parts` names the build, if it is not today's. With `isAssigned`, the shards can move.
 import { setTimeout as wait } from 'node:timers/promises';
 import { duel } from '../messaging/duel.mjs';
 import { startNatsServer } from '../support/nats-server.mjs';
@@ -47,11 +47,11 @@ const CARRIERS = {
 let own = null;
 
 await duel({
-  async serve({ carrier }, hit) {
+  async serve({ carrier, isAssigned }, hit) {
     const { transport, address } = await CARRIERS[carrier].serve();
     const node = new Node({
       transport,
-      shards: Array.from({ length: NUM_SHARDS }, (_, shard) => shard),
+      ...(isAssigned ? { numShards: NUM_SHARDS } : { shards: [...Array(NUM_SHARDS).keys()] }),
       handler: ({ data }) => {
         hit();
         return data;

@@ -57,6 +57,7 @@ export const COMMANDS = {
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
     'round-trips': 'bench/round-trips/run.mjs',
+    rooms: 'bench/rooms/run.mjs',
     sharding: 'bench/sharding/run.mjs',
     telemetry: 'bench/telemetry/run.mjs',
     web: 'bench/web/run.mjs',

@@ -30,7 +30,8 @@ const httpPortOf = (release: number) => httpPorts[GATEWAYS.indexOf(gatewayOf(rel
 
 async function start(name: string): Promise<void> {
   if (isStopping) throw new Error('the services are stopping');
-  const instance = new Instance(name.replace(/-\d$/, ''), name, {
+  const program = new URL(name.replace(/-\d$/, '.ts'), import.meta.url);
+  const instance = new Instance(program, name, {
     ...shared,
     NODE_PORT: String(portOf(name)),
     HTTP_PORT: String(httpPortOf(version)),

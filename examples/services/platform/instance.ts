@@ -11,8 +11,8 @@ export class Instance {
   readonly #process: ChildProcess;
   readonly #ended: Promise<void>;
 
-  constructor(service: string, name: string, env: Record<string, string>) {
-    const child = fork(new URL(`../${service}.ts`, import.meta.url), {
+  constructor(program: URL, name: string, env: Record<string, string>) {
+    const child = fork(program, {
       env: { ...process.env, ...env, NODE_NAME: name },
       execArgv: [...process.execArgv, '--import', WITH_PARENT],
       stdio: ['ignore', 'pipe', 'inherit', 'ipc'],

@@ -1,0 +1,101 @@
+// The page and the WebSockets of one process. Each text that a socket sends is a line for its room.
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Cluster } from 'chartmesh';
+import { message } from 'chartmesh/sharding';
+import { type WebSocket, WebSocketServer } from 'ws';
+import { type Broadcast, gateways } from './broadcast.ts';
+import { rooms } from './node.ts';
+import { joinPresence, type Visitor, visitors$ } from './presence.ts';
+import type { Line } from './room.ts';
+
+const say = message<{ line: Line }, number>('say');
+const look = message<object, object>('look');
+const NAME = /^[\w-]{1,40}$/;
+const MAX_BUFFERED_BYTES = 1_048_576;
+/** After this close code, each line without an answer is known not to have reached its room. */
+const SERVICE_RESTART = 1012;
+
+const sockets = new Map<WebSocket, Visitor>();
+const requests = new Set<Promise<void>>();
+let isStopping = false;
+
+function send(socket: WebSocket, data: object): void {
+  if (socket.bufferedAmount > MAX_BUFFERED_BYTES) socket.terminate();
+  else socket.send(JSON.stringify(data));
+}
+
+function answer(socket: WebSocket, type: string, request: Promise<object>): void {
+  const answered = request
+    .then(
+      (data) => ({ type, ...data }),
+      ({ code, delivered }) => ({ type: 'failed', code, delivered }),
+    )
+    .then((data) => {
+      requests.delete(answered);
+      send(socket, data);
+    });
+  requests.add(answered);
+}
+
+function gateway({ room, message: data }: Broadcast): void {
+  for (const [socket, visitor] of sockets) if (!room || visitor.room === room) send(socket, data);
+}
+Cluster.actors.behaviors.register('gateway', gateway);
+await gateways.join(await Cluster.actors.spawn<typeof gateway>('gateway'));
+
+const presence = await joinPresence();
+const publishVisitors = () =>
+  isStopping || presence.send({ type: 'changed', visitors: [...sockets.values()] });
+visitors$.subscribe((visitors) => {
+  for (const room of new Set([...sockets.values()].map((visitor) => visitor.room))) {
+    const users = visitors.filter((each) => each.room === room).map(({ user }) => user);
+    gateway({ room, message: { type: 'present', users: users.sort() } });
+  }
+});
+
+const page = readFileSync(new URL('index.html', import.meta.url));
+const server = createServer((_, response) => {
+  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page);
+});
+new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { url = '' }) => {
+  socket.on('error', () => socket.terminate());
+  // A real service would authenticate the user here.
+  const [, room = '', user = ''] = url.split('/');
+  if (!NAME.test(room) || !NAME.test(user))
+    return socket.close(1008, 'a name has 1 to 40 letters, digits or hyphens');
+  sockets.set(socket, { room, user });
+  publishVisitors();
+  answer(socket, 'welcome', rooms.key(room).request(look, {}));
+  socket.on('message', (text) => {
+    if (isStopping) return;
+    const said = rooms.key(room).request(say, { line: { user, text: String(text) } });
+    answer(
+      socket,
+      'said',
+      said.then((number) => ({ number })),
+    );
+  });
+  socket.on('close', () => {
+    sockets.delete(socket);
+    publishVisitors();
+  });
+});
+
+/** `stopOnSignals` would exit without closing the sockets, so clients would miss their answers. */
+async function stop(): Promise<void> {
+  isStopping = true;
+  server.close();
+  await Promise.all(requests);
+  const closed = [...sockets.keys()].map((socket) => once(socket, 'close'));
+  for (const socket of sockets.keys()) socket.close(SERVICE_RESTART);
+  await Promise.race([Promise.allSettled(closed), sleep(1_000)]);
+  await Cluster.stop();
+  process.exit();
+}
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop);
+
+await once(server.listen(Number(process.env.HTTP_PORT), '127.0.0.1'), 'listening');
+console.log('ready');

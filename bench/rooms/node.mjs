@@ -1,7 +1,14 @@
 // A node with rooms of 2 kB, each with a pending delay. Its parent sends the orders.
 import { assign, createMachine } from 'xstate';
 import { reply } from '../../dist/index.js';
-import { actorHandler, Client, meshTransport, message, Node } from '../../dist/sharding/index.js';
+import {
+  actorHandler,
+  Client,
+  meshTransport,
+  message,
+  Node,
+  shardFromString,
+} from '../../dist/sharding/index.js';
 import { createTestCluster } from '../../dist/testing/index.js';
 
 const room = createMachine({
@@ -22,31 +29,34 @@ const room = createMachine({
 const cluster = createTestCluster();
 const transport = meshTransport(cluster);
 const client = new Client({ transport, numShards: 256 });
+let node;
 
 const orders = {
-  async start({ nodeName, seeds }) {
-    await cluster.start({ nodeName, seeds, host: '127.0.0.1', port: 0 });
+  async start({ nodeName, seeds, leaveTimeoutMs }) {
+    await cluster.start({ nodeName, seeds, leaveTimeoutMs, host: '127.0.0.1', port: 0 });
     const handler = actorHandler(() => room, { handOver: true, cacheSize: 100_000 });
-    const node = new Node({ transport, numShards: 256, handler });
+    node = new Node({ transport, numShards: 256, handler });
     void node.run();
     await node.started;
     return cluster.getLocalNodeId();
   },
 
   /** The first keys that belong to this node. */
-  async keys({ count }) {
-    const keys = [];
-    for (let at = 0; keys.length < count && at < 10 * count; at += 1) {
-      const { nodeId } = await client.key(`room-${at}`).getNodeInfo();
-      if (nodeId === cluster.getLocalNodeId()) keys.push(`room-${at}`);
-    }
-    return keys;
-  },
+  keys: ({ count }) =>
+    Array.from({ length: 4 * count }, (_, at) => `room-${at}`)
+      .filter((key) => node.shards.includes(shardFromString(key, 256)))
+      .slice(0, count),
 
   async say({ keys }) {
     const counts = [];
     for (const key of keys) counts.push(await client.key(key).request(message('say'), {}));
     return counts;
+  },
+
+  async touchShards() {
+    await Promise.all(
+      node.shards.map((shard) => client.shard(shard).getNodeInfo({ timeoutMs: 60_000 })),
+    );
   },
 
   stop: () => cluster.stop(),

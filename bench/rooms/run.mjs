@@ -1,5 +1,6 @@
 // Measures keyed requests to automatically assigned shards beside release 0.4.0, and how long a
-// stop with the default `leaveTimeoutMs` takes to hand its rooms to another process.
+// stop takes to hand its rooms to another process: 1,000 with the default `leaveTimeoutMs`, and
+// 10,000.
 //   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned]
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +22,7 @@ function judge(isMet, text) {
   if (!isMet) process.exitCode = 1;
 }
 
-async function startNode(nodeName, seeds) {
+async function startNode(nodeName, seeds, leaveTimeoutMs) {
   const child = fork(file('node.mjs'));
   const answer = async () =>
     (await once(child, 'message', { signal: AbortSignal.timeout(120_000) }))[0].value;
@@ -30,21 +31,21 @@ async function startNode(nodeName, seeds) {
     return answer();
   };
   await answer();
-  return { child, order, id: await order({ type: 'start', nodeName, seeds }) };
+  return { child, order, id: await order({ type: 'start', nodeName, seeds, leaveTimeoutMs }) };
 }
 
-/** `servedMs` ends when the next owner has answered for the last room. */
+/** `servedMs` ends when the next owner has answered for every shard. */
 async function handOver(count) {
   const next = await startNode('next', []);
-  const former = await startNode('former', [next.id]);
+  const former = await startNode('former', [next.id], count > 1_000 ? 30_000 : undefined);
   const keys = await former.order({ type: 'keys', count });
   await former.order({ type: 'say', keys });
   const began = performance.now();
   await former.order({ type: 'stop' });
   const stopMs = performance.now() - began;
-  const last = await next.order({ type: 'say', keys: keys.slice(-1) });
+  await next.order({ type: 'touchShards' });
   const servedMs = performance.now() - began;
-  const counts = [...last, ...(await next.order({ type: 'say', keys: keys.slice(0, -1) }))];
+  const counts = await next.order({ type: 'say', keys });
   for (const { child } of [next, former]) child.disconnect();
   return { stopMs, servedMs, lost: count - counts.filter((each) => each === 2).length };
 }

@@ -54,6 +54,8 @@ export class MovePeer implements Target {
   readonly number: number;
   /** The shards of its last announcement. Null before the first one. */
   shards: ReadonlySet<number> | null = null;
+  /** When its last state arrived. */
+  lastStateAt = Number.NEGATIVE_INFINITY;
   /** The keys of the states that it has not confirmed yet, by shard. */
   readonly unconfirmed = new Map<number, Set<string>>();
   readonly #host: PeerHost;

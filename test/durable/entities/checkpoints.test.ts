@@ -107,6 +107,15 @@ describe.for(Object.entries(engines))('in %s', ([, attemptsOf]) => {
     expect(await attemptsOf(run, quick)).toHaveLength(30);
   });
 
+  test('a checkpoint may shrink if the wrapper reads it before it copies the arguments', async () => {
+    const run: Run = (args) => {
+      const todo = Object(args.progress).todo ?? Array(20).fill('id');
+      const { report } = { ...args };
+      report({ todo: todo.slice(1) });
+    };
+    expect(await attemptsOf(run, quick)).toHaveLength(30);
+  });
+
   test('without a wrapper, a checkpoint may shrink by any amount', async () => {
     const run: Run = ({ progress, report }) => {
       const page = Math.min(20, Number.parseInt(String(progress ?? 0), 10) + 1);

@@ -58,7 +58,11 @@ export class ReleasedSuite {
     await vitest.exit(RUN_LIMIT_MS).finally(() => vitest.dispose());
     const { log } = vitest;
     // The report omits errors outside all files.
-    if (!existsSync(report) || /Vitest caught \d+ unhandled error/.test(log)) throw new Error(log);
+    const unhandled = [
+      ...log.matchAll(/This error originated in "(.+?)".*\s+The latest test .*? is "(.+)"\. /g),
+    ].map(([, file, test]) => ({ id: `${file} > ${test} (unhandled error)`, message: log }));
+    const caught = Number(/Vitest caught (\d+) unhandled error/.exec(log)?.[1] ?? 0);
+    if (!existsSync(report) || caught !== unhandled.length) throw new Error(log);
     const { numPassedTests, testResults }: JsonTestResults = JSON.parse(
       readFileSync(report, 'utf8'),
     );
@@ -71,7 +75,7 @@ export class ReleasedSuite {
         message: String(failureMessages),
       }));
     });
-    return { passed: numPassedTests, failures };
+    return { passed: numPassedTests, failures: [...failures, ...unhandled] };
   }
 
   remove(): void {

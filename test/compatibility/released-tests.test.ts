@@ -18,7 +18,10 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {};
+const EXEMPTIONS: Record<string, string> = {
+  'test/sharding/carriers/mesh/runs.test.ts > a request is refused at once when the send queue is full (unhandled error)':
+    'a stop failed the keyed requests that were under way',
+};
 
 describeRelease(PREVIOUS, 'the tests of release', () => {
   function open(): ReleasedSuite {

@@ -98,7 +98,7 @@ describe('a stop', () => {
     expect(await sim.settle(asked)).toBe(1);
   });
 
-  test('of the last node serves its own terminate, refuses others, and leaves no timer', async () => {
+  test('of the last node serves requests until its terminate has ended, and leaves no timer', async () => {
     const { handlerOf, database } = counters({ closeMs: 10 });
     const { sim, join, ask, clientOn } = await rooms(handlerOf);
     const { node } = await join('a');
@@ -113,10 +113,10 @@ describe('a stop', () => {
     await sim.settle(cluster.actors.spawn('last'));
     const stopped = cluster.stop();
     await sim.advance(100);
-    expect(await sim.settle(ask('k1', 'add'))).toBe('NO_SHARD_SUBSCRIBER, no');
+    expect(await sim.settle(ask('k1', 'add'))).toBe(1);
     expect(node.status).toBe('running');
     await sim.settle(Promise.all([stopped, node.run()]));
-    expect([...database]).toEqual([['k0', 1]]);
+    expect(Object.fromEntries(database)).toEqual({ k0: 1, k1: 1 });
     await sim.advance(10);
     expect(sim.node('a').timerCount).toBe(0);
   });
@@ -214,4 +214,49 @@ describe('a node that returns from a partition', () => {
     expect(await askAll('add')).toEqual(forAll(2));
     expect(loads).toHaveLength(12);
   });
+});
+
+test('a slow close neither fails a request with a short timeout, nor resets the next handler', async () => {
+  const { sim, join, ask, askAll } = await rooms(counters({ closeMs: 3_000 }).handlerOf);
+  const { node } = await join('a');
+  await askAll('add');
+  void node.stop();
+  await join('b');
+  expect(await sim.settle(ask('k0', 'add', 0, 1_000))).toBe(1);
+  await sim.advance(3_000);
+  expect(await sim.settle(ask('k0', 'add', 0, 1_000))).toBe(2);
+});
+
+test('a slow request does not delay the close of the other keys of its shard', async () => {
+  const { handlerOf, database } = counters({ closeMs: 600 });
+  const { sim, join, ask, askAll } = await rooms(handlerOf);
+  const { node } = await join('a');
+  await askAll('add');
+  for (const key of KEYS) void ask(`slow ${key}`, 'add', 3_000);
+  await sim.advance(50);
+  void node.stop();
+  await sim.advance(700);
+  expect(KEYS.map((key) => database.get(key))).toEqual(forAll(1));
+});
+
+test('nodes that stop together serve the requests of their terminate functions', async () => {
+  const { sim, join, clientOn } = await rooms(counters().handlerOf);
+  const replies: unknown[] = [];
+  for (const name of ['a', 'b']) {
+    await join(name);
+    const [node, client] = [sim.node(name), clientOn(name)];
+    const add = (key: string) => client.key(name + key).request(message('add'), {});
+    node.cluster.actors.behaviors.register('flusher', {
+      init: () => 0,
+      handleCall: () => [0, 0],
+      handleCast: () => 0,
+      terminate: async () => {
+        await sleep(node, 20);
+        replies.push(await Promise.all(KEYS.map(add)));
+      },
+    });
+    await sim.settle(node.cluster.actors.spawn('flusher'));
+  }
+  await sim.settle(Promise.all(['a', 'b'].map((name) => sim.node(name).cluster.stop())));
+  expect(replies).toEqual([forAll(1), forAll(1)]);
 });

@@ -13,13 +13,14 @@ await Cluster.start({
   clusterSecret: CLUSTER_SECRET,
 });
 
+Cluster.actors.behaviors.register('scheduler', scheduler);
+await Cluster.actors.singleton('scheduler', { minNodes: 2, handOver: true });
+
+// Start the Node last: it takes over live rooms, which a later error at startup would lose.
 const transport = meshTransport(Cluster);
 const handler = actorHandler(() => room, { handOver: true, cacheSize: 10_000, idleMs: 3_600_000 });
 const node = new Node({ transport, numShards: 256, handler });
 node.run().catch(console.error);
 await node.started;
-
-Cluster.actors.behaviors.register('scheduler', scheduler);
-await Cluster.actors.singleton('scheduler', { minNodes: 2, handOver: true });
 
 export const rooms = new Client({ transport, numShards: 256 });

@@ -739,9 +739,9 @@ export const MUTANTS = [
     name: 'shards: a node that has left keeps its shards',
     edits: [
       edit(
-        'src/sharding/node/live-shards.ts',
-        'if (!nodeIds.has(nodeId)) table.leave(nodeId);',
-        'if (!nodeId) table.leave(nodeId);',
+        'src/sharding/shards/ownership.ts',
+        'if (!nodeIds.includes(nodeId)) this.leave(nodeId);',
+        'if (!nodeId) this.leave(nodeId);',
       ),
     ],
   },

@@ -18,6 +18,7 @@ export const room = setup({
   actions: {
     publish: ({ context }, message: object) => gateways.send({ room: context.name, message }),
   },
+  delays: { silence: 30_000 },
 }).createMachine({
   id: 'room',
   context: ({ input }) => ({ name: input.key, count: 0, recent: [] }),
@@ -26,7 +27,7 @@ export const room = setup({
     quiet: {},
     chatting: {
       after: {
-        30000: { target: 'quiet', actions: { type: 'publish', params: { type: 'quiet' } } },
+        silence: { target: 'quiet', actions: { type: 'publish', params: { type: 'quiet' } } },
       },
     },
   },

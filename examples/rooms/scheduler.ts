@@ -1,14 +1,17 @@
-import { assign, createMachine } from 'xstate';
+import { assign, setup } from 'xstate';
 import { gateways } from './broadcast.ts';
 
-export const scheduler = createMachine({
+export const scheduler = setup({
+  types: { context: {} as { round: number } },
+  delays: { round: 5_000 },
+}).createMachine({
   id: 'scheduler',
   context: { round: 0 },
   initial: 'waiting',
   states: {
     waiting: {
       after: {
-        5000: {
+        round: {
           target: 'waiting',
           reenter: true,
           actions: [

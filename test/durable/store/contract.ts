@@ -996,6 +996,11 @@ export function storeContract(
       const refused = (await read('a')).inbox.map(({ id }) => refusal(id));
       await write('a', { ranOnce, refused });
       expect(await left()).toEqual(['3', '4', '5', '6', '=x']);
+      const once = [{ id: '=x', print: '', answer: text('yes'), until: Date.now() + HOUR_MS }];
+      expect(await on.write(newRecord(life, 'a', { was: newId(), ranOnce, once }))).toBe(false);
+      expect(await left()).toHaveLength(5);
+      await write('a', { ranOnce, once });
+      expect(await left()).toEqual(['3', '4', '5', '=x']);
     });
 
     test('are discarded by their cursors or by their key', async () => {

@@ -11,12 +11,34 @@ import type {
 import { postgresStore } from '../../../../src/durable/store/postgres/postgres-store.ts';
 import { systemClock } from '../../../../src/system/clock.ts';
 import { PostgresServer } from '../../../support/postgres-server.ts';
+import { newRecord } from '../contract.ts';
 
 export const LIFE = 7;
 export const SHARD = { kind: 'orders', shard: 3 };
 
 export function read(session: StoreSession, key: string, more: Partial<ReadRequest> = {}) {
   return session.read({ ...SHARD, key, life: LIFE, was: null, ...more });
+}
+
+/**
+ * Adds a write without a lease to each tick's writes, so that they take the statement for batches.
+ */
+export function batching(store: EntityStore): EntityStore {
+  const open: EntityStore['open'] = async (...given) => {
+    const session = await store.open(...given);
+    const write = session.write.bind(session);
+    let hasCompany = false;
+    session.write = (request) => {
+      if (!hasCompany) write(newRecord(-1, 'company')).catch(() => {});
+      hasCompany = true;
+      process.nextTick(() => {
+        hasCompany = false;
+      });
+      return write(request);
+    };
+    return session;
+  };
+  return { name: store.name, open };
 }
 
 /** An address whose server can change, like a DNS name. Open connections keep their server. */

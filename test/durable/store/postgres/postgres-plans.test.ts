@@ -79,6 +79,12 @@ describePostgres('the frequent statements read few rows', () => {
       return session.write(newRecord(LIFE, keys[index] ?? '', changes));
     });
     expect(await Promise.all(written)).toEqual(keys.map(() => true));
+    const lone = {
+      was: 2_001,
+      ranOnce: ['=next'],
+      once: [{ id: '=next', print: '', answer: Buffer.of(1), until: NOW + 9 }],
+    };
+    expect(await session.write(newRecord(LIFE, 'o2001', lone))).toBe(true);
     const due = await session.due([SHARD], NOW, 10);
     const late = { ...SHARD, key: 'o9000', due: 9_000, isUnreadable: false };
     expect([...due, ...(await session.due([SHARD], NOW, 10, late))]).toHaveLength(20);
@@ -120,7 +126,9 @@ describePostgres('the frequent statements read few rows', () => {
       const once = [{ id: 'next', print: '', answer: Buffer.of(1), until: NOW }];
       const sent = [{ ...SHARD, key: 'busy', once: null, body: Buffer.of(1) }];
       const ran = [inbox[0]?.id ?? 0];
-      return session.write(newRecord(LIFE, key, { was, once, sent, ran }));
+      const general = newRecord(LIFE, key, { was, once, sent, ran });
+      await session.write(general);
+      return session.write(newRecord(LIFE, key, { was: general.tag, once }));
     };
     expect(await change('first')).toBe(true);
     await lab.sql(database, fill('shop'));

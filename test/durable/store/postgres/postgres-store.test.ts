@@ -7,7 +7,7 @@ import { systemClock } from '../../../../src/system/clock.ts';
 import { describePgBouncer, describePostgres } from '../../../support/postgres-server.ts';
 import { newRecord, storeContract } from '../contract.ts';
 import { LATE_POSTS, STRAY_POSTS } from '../stray-posts.ts';
-import { LIFE, read, SHARD, usePostgres } from './lab.ts';
+import { batching, LIFE, read, SHARD, usePostgres } from './lab.ts';
 
 test.each([
   ['nothing', undefined],
@@ -24,6 +24,10 @@ describePostgres('the store in PostgreSQL', () => {
   const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
 
   storeContract(async () => storeOf({}), ['full']);
+
+  describe('with each write in a batch', { tags: ['full'] }, () => {
+    storeContract(async () => batching(storeOf({})), ['full']);
+  });
 
   test('a post to a cluster without shards counts as late in a cluster that has its kind', async () => {
     const database = await lab.database();
@@ -162,6 +166,10 @@ describePostgres('the store in PostgreSQL', () => {
     });
 
     storeContract(async () => postgresStore(new pg.Pool(options)), ['full']);
+
+    describe('with each write in a batch', { tags: ['full'] }, () => {
+      storeContract(async () => batching(postgresStore(new pg.Pool(options))), ['full']);
+    });
 
     test('still has a statement timeout, which does not leak to other connections', async () => {
       const session = await postgresStore(new pg.Pool(options)).open('shop', systemClock);

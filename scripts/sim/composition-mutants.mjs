@@ -3,7 +3,7 @@ import { edit } from './bundle.mjs';
 
 const EXECUTION = 'src/durable/executor/execution.ts';
 const CHILDREN = 'src/durable/executor/child-entities.ts';
-const DISPATCHER = 'src/durable/entity/dispatcher.ts';
+const DISPATCHER = 'src/durable/entity/batch/dispatcher.ts';
 const NEXT = 'src/durable/entity/next-action.ts';
 
 /** `seed` is a random seed known to find the bug. */
@@ -22,7 +22,11 @@ const MUTANTS = [
     name: 'forget does not cancel the children',
     seed: 1,
     edits: [
-      edit('src/durable/entity/removal.ts', 'cancellationsOf(record.life, record.root)', '[]'),
+      edit(
+        'src/durable/entity/storage/deletion-rows.ts',
+        'cancellationsOf(record.life, record.root)',
+        '[]',
+      ),
     ],
   },
   {
@@ -61,7 +65,7 @@ const MUTANTS = [
     seed: 1,
     edits: [
       edit(
-        'src/durable/entity/intervening.ts',
+        'src/durable/entity/commands/intervening.ts',
         'execution?.asks.get(id) ?? record.answerTo(id)',
         'false',
       ),
@@ -77,7 +81,7 @@ const MUTANTS = [
     seed: 1,
     edits: [
       edit(
-        'src/durable/entity/note-taking.ts',
+        'src/durable/entity/commands/note-taking.ts',
         "[{ type: 'resolved', at, by, step: given.step, ...error }]",
         '[]',
       ),
@@ -98,7 +102,7 @@ const MUTANTS = [
     seed: 22,
     edits: [
       edit(
-        'src/durable/entity/incoming.ts',
+        'src/durable/entity/state/incoming.ts',
         'fromParent: null,\n    id,',
         'fromParent: null, id: isReplacement(request) ? id + Math.random() : id,',
       ),

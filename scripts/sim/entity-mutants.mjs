@@ -3,8 +3,8 @@ import { edit } from './bundle.mjs';
 
 const TABLES = 'src/durable/store/memory/memory-tables.ts';
 const SESSION = 'src/durable/store/memory/memory-session.ts';
-const RECORD = 'src/durable/entity/stored-entity.ts';
-const DISPATCHER = 'src/durable/entity/dispatcher.ts';
+const RECORD = 'src/durable/entity/storage/stored-entity.ts';
+const DISPATCHER = 'src/durable/entity/batch/dispatcher.ts';
 const REACH = 'src/durable/ownership/reach-watch.ts';
 const SCOPE = 'src/durable/executor/logic/holding-scope.ts';
 const ACTORS = 'src/durable/executor/entity-actors.ts';

@@ -5,7 +5,7 @@ const STEP = 'src/durable/executor/logic/step-logic.ts';
 const SCOPE = 'src/durable/executor/logic/holding-scope.ts';
 const HALTS = 'src/durable/executor/logic/halt-watch.ts';
 const GUARD = 'src/durable/machine/no-attempt.ts';
-const REFUSED = 'src/durable/entity/refused-creations.ts';
+const REFUSED = 'src/durable/entity/batch/refused-creations.ts';
 
 /** `seed` is a random seed known to find the bug. `test` is for a bug that no seed can reach. */
 const MUTANTS = [
@@ -57,7 +57,7 @@ const MUTANTS = [
   {
     name: 'resolving one step repeats the other',
     seed: 2,
-    edits: [edit('src/durable/entity/intervening.ts', 'unknown.length === 0', 'true')],
+    edits: [edit('src/durable/entity/commands/intervening.ts', 'unknown.length === 0', 'true')],
   },
   {
     name: 'resolve ends a later call of the step',
@@ -89,7 +89,7 @@ const MUTANTS = [
     seed: 1,
     edits: [
       edit(
-        'src/durable/entity/dispatcher.ts',
+        'src/durable/entity/batch/dispatcher.ts',
         '!this.execution?.children.createAgain(id, reply.answer)',
         'true',
       ),

@@ -1,28 +1,28 @@
 /** The commands of the program. */
 
-import { adopt } from './adopt.ts';
-import { backfill } from './backfill.ts';
-import type { Command, Examination, StoreCommand } from './call.ts';
-import { copy } from './copy.ts';
-import { doctor } from './doctor.ts';
-import { drain } from './drain.ts';
-import { dropFeed } from './drop-feed.ts';
-import { NotFoundError } from './failures.ts';
-import { history } from './history.ts';
-import { discard, resend } from './letters.ts';
-import { pause, resume } from './limits.ts';
-import { ls } from './ls.ts';
-import { forget, retry } from './manage.ts';
-import { members } from './members.ts';
-import { move } from './move.ts';
-import { page } from './page.ts';
-import { repair } from './repair.ts';
-import { resolve } from './resolve.ts';
-import { ask, post, send } from './send.ts';
-import { show } from './show.ts';
-import { findTarget } from './targets.ts';
-import { check, migrate } from './versions.ts';
-import { watch } from './watch.ts';
+import type { Command, Examination, StoreCommand } from './call/call.ts';
+import { findTarget } from './call/targets.ts';
+import { doctor } from './inspect/doctor.ts';
+import { history } from './inspect/history.ts';
+import { discard, resend } from './inspect/letters.ts';
+import { pause, resume } from './inspect/limits.ts';
+import { ls } from './inspect/ls.ts';
+import { members } from './inspect/members.ts';
+import { show } from './inspect/show.ts';
+import { watch } from './inspect/watch.ts';
+import { backfill } from './operate/backfill.ts';
+import { drain } from './operate/drain.ts';
+import { dropFeed } from './operate/drop-feed.ts';
+import { forget, retry } from './operate/manage.ts';
+import { repair } from './operate/repair.ts';
+import { resolve } from './operate/resolve.ts';
+import { ask, post, send } from './operate/send.ts';
+import { page } from './page/page.ts';
+import { adopt } from './stores/adopt.ts';
+import { copy } from './stores/copy.ts';
+import { move } from './stores/move.ts';
+import { check, migrate } from './stores/versions.ts';
+import { NotFoundError } from './terminal/failures.ts';
 
 const snapshot: Command = {
   takes: ['TARGET'],

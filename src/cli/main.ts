@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-/** The program `chartmesh`, for a terminal and for scripts. */
-import type { Output } from './printer.ts';
 import { run } from './run.ts';
+/** The program `chartmesh`, for a terminal and for scripts. */
+import type { Output } from './terminal/printer.ts';
 
 /**
  * A reader that has seen enough, such as `head`, closes the pipe. The command then ends with its

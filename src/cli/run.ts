@@ -11,18 +11,18 @@ import {
   readSeconds,
   readWayIn,
   repeatedFilter,
-} from './arguments.ts';
-import type { BaseCall, Command, Examination, Surroundings } from './call.ts';
+} from './call/arguments.ts';
+import type { BaseCall, Command, Examination, Surroundings } from './call/call.ts';
+import { hidingOfError } from './call/entity-secrets.ts';
+import { hiding } from './call/secrets.ts';
+import { visit } from './call/visit.ts';
 import { COMMANDS } from './commands.ts';
-import { hidingOfError } from './entity-secrets.ts';
-import { readEvent, readJson, textFor } from './events.ts';
-import { exitCodeOf, failureText, NotFoundError, UsageError } from './failures.ts';
 import { HELP, helpFor } from './help.ts';
-import { openStore } from './open-store.ts';
-import { Printer } from './printer.ts';
-import { hiding } from './secrets.ts';
-import { visit } from './visit.ts';
-import { withoutNodes } from './without-nodes.ts';
+import { openStore } from './stores/open-store.ts';
+import { withoutNodes } from './stores/without-nodes.ts';
+import { readEvent, readJson, textFor } from './terminal/events.ts';
+import { exitCodeOf, failureText, NotFoundError, UsageError } from './terminal/failures.ts';
+import { Printer } from './terminal/printer.ts';
 
 /** A failure is reported soon, also while a node is silent. */
 const NAMES_WAIT = { timeoutMs: 2_000 };

@@ -1,6 +1,6 @@
 /** The error of `repair()`. */
 import { type Cause, ReasonError } from '../errors.ts';
-import type { RepairPlan } from './entity/repair.ts';
+import type { RepairPlan } from './entity/repair/plan.ts';
 
 const REPAIR_ADVICE = {
   hints: {

@@ -6,7 +6,7 @@
 import { EntityError } from '../errors/durable.ts';
 import { namedSteps } from '../errors/steps.ts';
 import { fieldsOf } from '../fields.ts';
-import type { StepIntervention } from './entity/intervention.ts';
+import type { StepIntervention } from './entity/requests/intervention.ts';
 import { otherKeyError } from './executor/resolvable.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 

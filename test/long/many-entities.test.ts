@@ -2,7 +2,7 @@
 /** What the store reads for the program `chartmesh`. */
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { shardOf } from '../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../src/durable/entity/kind/shard-of.ts';
 import { callProgram } from '../support/call-program.ts';
 import { describePostgres, PostgresServer } from '../support/postgres-server.ts';
 import { Shop } from './shop.ts';

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fromPromise, setup } from 'xstate';
-import { shardOf } from '../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { createCluster } from '../../src/index.ts';
 import { systemClock } from '../../src/system/clock.ts';

@@ -1,5 +1,5 @@
 import { run } from '../../src/cli/run.ts';
-import type { Input } from '../../src/cli/typed-text.ts';
+import type { Input } from '../../src/cli/terminal/typed-text.ts';
 
 export interface Called {
   readonly code: number;

@@ -1,8 +1,8 @@
 /** The actions on one entity. Each is a call of the public API. */
 import * as v from 'valibot';
 import { CONFIRMED } from '../../durable/admin.ts';
-import type { RepairPlan } from '../../durable/entity/repair.ts';
-import { isStillHalted } from '../../durable/entity/still-halted.ts';
+import { isStillHalted } from '../../durable/entity/commands/still-halted.ts';
+import type { RepairPlan } from '../../durable/entity/repair/plan.ts';
 import type { OpenWork } from '../../durable/executor/shown-work.ts';
 import { areConfirmed } from '../../durable/record/halted-calls.ts';
 import { RepairError } from '../../durable/repair-error.ts';

@@ -1,6 +1,6 @@
 /** Finds the feeds whose handlers fail for one entity, for `show` and the console. */
 import type { Holder } from '../../inventory/holder.ts';
-import type { EntityKind } from '../entity/kind.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import { failuresOf } from '../feed/retry-note.ts';
 import { feedKindOf } from '../record/transition-entry.ts';
 import type { FeedSession } from '../store/feed-session.ts';

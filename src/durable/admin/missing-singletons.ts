@@ -5,8 +5,8 @@
  */
 import type { StoredTrouble } from '../../inventory/stored.ts';
 import type { Clock } from '../../ports.ts';
-import type { EntityKind } from '../entity/kind.ts';
-import { readOf } from '../entity/read-of.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
+import { readOf } from '../entity/kind/read-of.ts';
 import type { StoreSession, Tag } from '../store/entity-store.ts';
 import { CachedResult } from '../support/cached-result.ts';
 import { LATE_MS } from './kind-health.ts';

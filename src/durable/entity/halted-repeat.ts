@@ -3,10 +3,10 @@
  * refusal with `delivered: 'no'` would tell the caller that, say, a payment never began.
  */
 import { isOnce } from '../record/request-id.ts';
-import type { EntityParts } from './entity-parts.ts';
-import { answered, failed, type Outcome } from './outcome.ts';
-import type { Entry } from './queue.ts';
-import { needsRead } from './receipt-lookup.ts';
+import { answered, failed, type Outcome } from './requests/outcome.ts';
+import type { Entry } from './requests/queue.ts';
+import type { EntityParts } from './state/entity-parts.ts';
+import { needsRead } from './state/receipt-lookup.ts';
 
 /** Null if the entry is no repeat of a stored event. `refusal` is what other requests get. */
 export function outcomeOfRepeat(

@@ -2,7 +2,7 @@
  * `nextAction` is the pure function that decides what a running entity does next. `Runner` collects
  * its inputs (`RunFacts`), and carries out the chosen action.
  */
-import type { Request } from './queue.ts';
+import type { Request } from './requests/queue.ts';
 
 export interface RunFacts {
   /** The shard is moving to another node. */

@@ -1,6 +1,6 @@
 /** Builds the feed entry `chartmesh.snapshot` from a stored record, without running its machine. */
-import type { EntityHost } from '../entity/entity-host.ts';
-import type { EntityKind } from '../entity/kind.ts';
+import type { EntityHost } from '../entity/host/entity-host.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import { withActors } from '../executor/logic/placeholders.ts';
 import { halts, unreadable } from '../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../executor/migration/reconcile.ts';

@@ -6,7 +6,7 @@
  * posts.
  */
 import type { Clock } from '../../ports.ts';
-import { shardOf } from '../entity/shard-of.ts';
+import { shardOf } from '../entity/kind/shard-of.ts';
 import type { EntityMesh } from '../routing/entity-mesh.ts';
 import { Alarm } from '../support/timers.ts';
 

@@ -5,7 +5,7 @@ import { preview } from '../../errors.ts';
 import { fieldsOf } from '../../fields.ts';
 import { type IsSecret, redactedError, shown } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
-import { checkKey } from '../entity/checked-strings.ts';
+import { checkKey } from '../entity/kind/checked-strings.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { unwrapped } from '../record/child-message.ts';
 import { readMessage } from '../record/message.ts';

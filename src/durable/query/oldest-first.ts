@@ -5,7 +5,7 @@ import type { Chart } from '../../inventory/chart.ts';
 import { type InstanceFilter, isMeant } from '../../inventory/instances.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { idsByPath, isIn, pathsOf, pathTest } from '../../inventory/state-values.ts';
-import { readOf } from '../entity/read-of.ts';
+import { readOf } from '../entity/kind/read-of.ts';
 import type { FoundRow, SinceSearch } from '../store/search.ts';
 import { type ListHost, signaturesOf, stateOf } from './listing.ts';
 import { search as searchKeys } from './search-plan.ts';

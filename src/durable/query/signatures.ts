@@ -20,7 +20,7 @@ import { EntityError } from '../../errors/durable.ts';
 import { preview } from '../../errors.ts';
 import { LISTS } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
-import { readOf } from '../entity/read-of.ts';
+import { readOf } from '../entity/kind/read-of.ts';
 import type { StoreSession } from '../store/entity-store.ts';
 import { type SignatureNote, type SignatureNotes, schemaSignature } from '../store/search.ts';
 import { pause } from '../support/timers.ts';

@@ -6,7 +6,7 @@ import type { AnyActorLogic, StateValue } from 'xstate';
 import { pathsOf } from '../../inventory/state-values.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../xstate/machines.ts';
-import type { EntityKind } from '../entity/kind.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import { IncompatibilityError } from '../executor/migration/incompatibilities.ts';
 import { migratedState, type Stage, stagesOf } from '../executor/migration/migrations.ts';
 import { chartOf, pathString } from '../executor/migration/reconcile-states.ts';

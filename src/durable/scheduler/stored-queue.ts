@@ -5,8 +5,8 @@
 import type { AnyActorLogic } from 'xstate';
 import { PERMITS } from '../../limits/steps.ts';
 import { coreOf, isMachine, logicIn } from '../../xstate/machines.ts';
-import type { EntityKind } from '../entity/kind.ts';
-import type { StoredEntity } from '../entity/stored-entity.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
+import type { StoredEntity } from '../entity/storage/stored-entity.ts';
 import { hasOnlyQueuedSteps } from '../executor/queued-work.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import { type AttemptRules, isLimited } from '../machine/attempts.ts';

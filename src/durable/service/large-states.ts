@@ -3,7 +3,7 @@ import { largestPartOf } from '../../codec/size-fault.ts';
 import { preview } from '../../errors.ts';
 import { FIXED } from '../../limits.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
-import type { StoredEntity } from '../entity/stored-entity.ts';
+import type { StoredEntity } from '../entity/storage/stored-entity.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 
 /** The share of a message's limits that leaves time to change the machine. */

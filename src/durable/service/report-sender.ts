@@ -5,8 +5,8 @@
  */
 import { patchOf } from '../../codec/patch.ts';
 import type { Clock, Timer } from '../../ports.ts';
-import type { Outcome } from '../entity/outcome.ts';
-import type { ShownState } from '../entity/shown-state.ts';
+import type { Outcome } from '../entity/requests/outcome.ts';
+import type { ShownState } from '../entity/storage/shown-state.ts';
 import type { OpenWork } from '../executor/shown-work.ts';
 import {
   decodedReport,

@@ -1,5 +1,5 @@
 /** Detects a new `forgetAfterMs` that is so short that it was probably meant in another unit. */
-import type { EntityKind } from '../entity/kind.ts';
+import type { EntityKind } from '../entity/kind/kind.ts';
 import type { Placed } from '../executor/migration/incompatibilities.ts';
 import type { Envelope } from '../record/envelope.ts';
 import { hasDeadlineWithin } from '../retention/oldest-finished.ts';

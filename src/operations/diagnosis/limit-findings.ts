@@ -1,6 +1,6 @@
 /**
  * Decides what is a problem in the limits of steps. `doctor` words these findings in
- * `cli/doctor.ts`, and the console in `console/problems/pauses.ts`.
+ * `cli/inspect/doctor.ts`, and the console in `console/problems/pauses.ts`.
  */
 import { fieldsOf } from '../../fields.ts';
 import { PERMITS } from '../../limits/steps.ts';

@@ -1,6 +1,6 @@
 /**
  * Decides what is a problem in a kind or another machine. The commands word these findings in
- * `cli/troubles.ts`, and the console in `console/problems/broken.ts`.
+ * `cli/selection/troubles.ts`, and the console in `console/problems/broken.ts`.
  */
 import type { Cause } from '../../inventory/causes.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';

@@ -1,7 +1,7 @@
 /** A shard that should move to a new node, while one of its entities runs a long attempt. */
 // @module-tag slow
 import { expect, test } from 'vitest';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { limit } from '../../../src/machine.ts';
 import { keysUpTo, repeated, startJobs } from './jobs.ts';
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { createMachine, setup, spawnChild, stopChild } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { Service } from './service.ts';
 import { Site } from './site.ts';
 

@@ -9,7 +9,7 @@ import {
   setup,
 } from 'xstate';
 import { unservedIn } from '../../../src/durable/admin/unserved.ts';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { defineKind, entities, migrateAll } from '../../../src/durable/index.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';

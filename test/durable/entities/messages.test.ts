@@ -1,7 +1,7 @@
 /** Messages from entity to entity: what becomes of them, and what the receiver remembers. */
 import { expect, test } from 'vitest';
 import { assign, sendTo, setup } from 'xstate';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { type EntityRef, entities } from '../../../src/durable/index.ts';
 import { Service } from './service.ts';
 

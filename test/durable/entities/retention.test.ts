@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { createMachine, sendTo } from 'xstate';
 import { reply } from '../../../src/actors/refs/reply.ts';
-import { readOf } from '../../../src/durable/entity/read-of.ts';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { readOf } from '../../../src/durable/entity/kind/read-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import { check, defineKind, type EntityOptions, entities } from '../../../src/durable/index.ts';
 import { EnvelopeCodec } from '../../../src/durable/record/envelope.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';

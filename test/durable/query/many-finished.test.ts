@@ -1,8 +1,8 @@
 /** What operators and lists read in real databases that have mostly finished entities. */
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
-import { ls } from '../../../src/cli/ls.ts';
-import { Printer } from '../../../src/cli/printer.ts';
+import { ls } from '../../../src/cli/inspect/ls.ts';
+import { Printer } from '../../../src/cli/terminal/printer.ts';
 import { consoleHandler } from '../../../src/console/index.ts';
 import {
   check,

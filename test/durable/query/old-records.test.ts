@@ -1,7 +1,7 @@
 /** Lists never silently miss records that another version or release has written. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import type { WriteRequest } from '../../../src/durable/store/entity-store.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { kindWith, type OrderKind, orderWith, Shop } from './shop.ts';

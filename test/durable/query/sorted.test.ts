@@ -1,7 +1,7 @@
 /** Sorted and descending lists on simulated nodes. */
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { sortable } from '../../../src/durable/entity/sorted-fields.ts';
+import { sortable } from '../../../src/durable/entity/kind/sorted-fields.ts';
 import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
 import { MemorySession } from '../../../src/durable/store/memory/memory-session.ts';
 import { kindWith, Shop } from './shop.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import pg from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
-import { shardOf } from '../../../src/durable/entity/shard-of.ts';
+import { shardOf } from '../../../src/durable/entity/kind/shard-of.ts';
 import {
   type EntityStore,
   entities,

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { noState, type ShownState } from '../../../src/durable/entity/shown-state.ts';
+import { noState, type ShownState } from '../../../src/durable/entity/storage/shown-state.ts';
 import { Followers } from '../../../src/durable/routing/followers.ts';
 import { systemClock } from '../../../src/system/clock.ts';
 

@@ -1,7 +1,7 @@
 /** What `EntityTable.inspect` names as the holder of an entity that has work. */
 import { expect, onTestFinished, test } from 'vitest';
 import { type AnyStateMachine, createMachine, fromCallback, setup } from 'xstate';
-import { viewLines } from '../../../src/cli/view-lines.ts';
+import { viewLines } from '../../../src/cli/inspect/view-lines.ts';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
 import { step } from '../../../src/machine.ts';
 import { InventoryReader } from '../../../src/operations/inventory/reader.ts';

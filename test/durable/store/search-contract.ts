@@ -1,6 +1,6 @@
 /** What every store does for `list` and `count`. */
 import { describe, expect, test } from 'vitest';
-import { indexChanges } from '../../../src/durable/entity/indexed-fields.ts';
+import { indexChanges } from '../../../src/durable/entity/kind/indexed-fields.ts';
 import type {
   LeaseId,
   RecordColumns,

@@ -9,7 +9,7 @@ import type { AnyStateMachine } from 'xstate';
 import { isPlain } from '../../../fields.ts';
 import { coreOf, machineAt, statesOf } from '../../../xstate/machines.ts';
 import type { StoredActor, StoredChild } from '../../record/entity-record.ts';
-import type { Repair } from './request.ts';
+import type { Repair } from '../requests/repair-request.ts';
 
 /**
  * Why a repair cannot work out a new value by itself, so that the operator must decide.

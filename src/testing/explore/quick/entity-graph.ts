@@ -3,7 +3,7 @@
  * and later runs look it up. Times are relative, so an edge is valid at any date unless the machine
  * reads the date.
  */
-import type { EntityKind } from '../../../durable/entity/kind.ts';
+import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
 import { AT_ONCE } from '../../../durable/record/due-times.ts';
 import type { Write } from '../core/changes.ts';
 import { recordOf } from '../core/decode.ts';

@@ -5,8 +5,8 @@
 import type { EventObject } from 'xstate';
 import { timeLimitMs } from '../../../actors/association/deadlines.ts';
 import { EntityRef, type EntityRouter } from '../../../actors/refs/entity-ref.ts';
-import { checkBy, checkKey, idOfOnce } from '../../../durable/entity/checked-strings.ts';
-import { checkEvent } from '../../../durable/entity/event-checks.ts';
+import { checkBy, checkKey, idOfOnce } from '../../../durable/entity/kind/checked-strings.ts';
+import { checkEvent } from '../../../durable/entity/kind/event-checks.ts';
 import type { EntitiesOf } from '../../../durable/entity-types.ts';
 import type { AnyKind } from '../../../durable/kind.ts';
 import { writeMessage } from '../../../durable/record/message.ts';

@@ -1,10 +1,11 @@
 /** Creates a real `Entity` that has no node around it. */
-import { CrashIsolation } from '../../../durable/entity/crash-isolation.ts';
+
 import { Entity } from '../../../durable/entity/entity.ts';
-import type { EntityHost } from '../../../durable/entity/entity-host.ts';
-import { IdleCache } from '../../../durable/entity/idle-cache.ts';
-import type { EntityKind } from '../../../durable/entity/kind.ts';
-import { Refusals } from '../../../durable/entity/refusals.ts';
+import { CrashIsolation } from '../../../durable/entity/host/crash-isolation.ts';
+import type { EntityHost } from '../../../durable/entity/host/entity-host.ts';
+import { IdleCache } from '../../../durable/entity/host/idle-cache.ts';
+import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
+import { Refusals } from '../../../durable/entity/requests/refusal-cache.ts';
 import { AttemptGate } from '../../../durable/machine/attempt-gate.ts';
 import type { PermitSource } from '../../../durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../durable/machine/running-attempts.ts';

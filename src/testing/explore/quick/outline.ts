@@ -2,7 +2,7 @@
  * Reduces an idle entity to what decides its future. Entities with equal outlines are treated as
  * one, so a field is left out only by name, and only if it records the past.
  */
-import type { EntityKind } from '../../../durable/entity/kind.ts';
+import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
 import type { EntityRecord } from '../../../durable/record/entity-record.ts';
 import { envelopeOf, recordOf } from '../core/decode.ts';
 import { keyOf } from '../core/keys.ts';

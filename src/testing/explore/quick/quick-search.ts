@@ -1,5 +1,5 @@
 /** Tries the search on the quick engine, and has the full simulation confirm each failure. */
-import { MAX_ATTEMPTS } from '../../../durable/entity/crash-isolation.ts';
+import { MAX_ATTEMPTS } from '../../../durable/entity/host/crash-isolation.ts';
 import type { Scope } from '../core/choices.ts';
 import { formatError } from '../core/format.ts';
 import type { Run, RunRules } from '../core/run.ts';

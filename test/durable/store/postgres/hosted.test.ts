@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream';
 import { connect as connectTls, TLSSocket } from 'node:tls';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { openStore } from '../../../../src/cli/open-store.ts';
+import { openStore } from '../../../../src/cli/stores/open-store.ts';
 import { entities, postgresStore } from '../../../../src/durable/index.ts';
 import { createGuest } from '../../../../src/index.ts';
 import { systemClock } from '../../../../src/system/clock.ts';

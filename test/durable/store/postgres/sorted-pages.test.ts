@@ -3,7 +3,7 @@
 import pg from 'pg';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createMachine } from 'xstate';
-import { sortable } from '../../../../src/durable/entity/sorted-fields.ts';
+import { sortable } from '../../../../src/durable/entity/kind/sorted-fields.ts';
 import { defineKind, definitionOf } from '../../../../src/durable/kind.ts';
 import { checkFilter } from '../../../../src/durable/query/filter.ts';
 import { orderOf } from '../../../../src/durable/query/order.ts';

@@ -1,0 +1,27 @@
+/** Asks before a change that cannot be taken back. */
+import { ClusterError } from '../../errors.ts';
+import { UsageError } from '../terminal/failures.ts';
+import { printable } from '../terminal/printer.ts';
+import { readLine } from '../terminal/typed-text.ts';
+import type { BaseCall } from './call.ts';
+
+class DeclinedError extends ClusterError {
+  readonly code = 'DECLINED';
+  readonly hint = 'Answer y to continue.';
+}
+
+/** Shows what is about to happen, also with `--yes`. @throws UsageError, DeclinedError */
+export async function confirm(call: BaseCall, lines: readonly string[]): Promise<void> {
+  const { flags, around } = call;
+  // With --json standard error is for JSON, unless a person has to answer.
+  if (!(flags.json && flags.yes)) {
+    around.stderr.write(lines.map((line) => `${printable(line)}\n`).join(''));
+  }
+  if (flags.yes) return;
+  const { stdin } = around;
+  if (!stdin?.isTTY) {
+    throw new UsageError('nothing was done, since there is no terminal to ask', 'Add --yes.');
+  }
+  around.stderr.write('Go on? [y/N] ');
+  if (!/^y(es)?$/i.test(await readLine(stdin))) throw new DeclinedError('nothing was done');
+}

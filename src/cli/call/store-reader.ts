@@ -1,0 +1,185 @@
+/** Answers `ls` and `show` from the store alone, while no node runs. It has no machines. */
+
+import { KindHealth } from '../../durable/admin/kind-health.ts';
+import { deferredIn, delayIn, invocationsIn, linksIn } from '../../durable/admin/stored-kind.ts';
+import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
+import { readOf } from '../../durable/entity/kind/read-of.ts';
+import { RecordForm } from '../../durable/executor/record-form.ts';
+import { listOldestFirst } from '../../durable/query/oldest-first.ts';
+import { isCut, valueIn } from '../../durable/query/stored-states.ts';
+import { EnvelopeCodec } from '../../durable/record/envelope.ts';
+import type { StoreSession } from '../../durable/store/entity-store.ts';
+import { thrownText } from '../../errors/short-text.ts';
+import { MAX_ROWS } from '../../inventory/instances.ts';
+import { positionText } from '../../inventory/machine-record.ts';
+import { secretsOfActor } from '../../inventory/quoted-secrets.ts';
+import {
+  redactedRow,
+  redactedTrouble,
+  redactedView,
+  unquotedView,
+} from '../../inventory/redacted-errors.ts';
+import { isSecretName, shown } from '../../inventory/redaction.ts';
+import { LONG_STATE } from '../../inventory/stored.ts';
+import type {
+  ClusterCounts,
+  FindOptions,
+  FoundView,
+  InstanceQuery,
+} from '../../operations/inventory/reader.ts';
+import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import { systemClock } from '../../system/clock.ts';
+import type { ListFilter } from './arguments.ts';
+import type { Reader } from './reader.ts';
+
+const PREFIX = 'entity:';
+const NO_NODES = { chart: '', running: 0, ended: 0, edges: {}, shards: {}, nodes: [] };
+
+/** People see a reference by its parts, such as `orders/o-17`. */
+const form = new RecordForm({
+  toParts: () => null,
+  fromParts: (parts) => ({ id: parts.join('/') }),
+});
+
+const envelopes = new EnvelopeCodec();
+
+export class StoreReader implements Reader {
+  readonly #store: StoreSession;
+  readonly #kinds: readonly string[];
+
+  constructor(store: StoreSession, kinds: readonly string[]) {
+    this.#store = store;
+    this.#kinds = kinds;
+  }
+
+  async running(): Promise<ClusterCounts> {
+    const empty = { ...NO_NODES, total: 0, halted: 0, states: {} };
+    return {
+      nodes: [],
+      machines: this.#kinds.map((kind) => ({ ...empty, machine: PREFIX + kind })),
+    };
+  }
+
+  async counts(): Promise<ClusterCounts> {
+    const machines: MachineTotal[] = [];
+    for (const name of this.#kinds) {
+      const { states: rows, halted } = await this.#store.count(name);
+      // Only a machine knows its present version. With version 1, none counts as old.
+      const kind = { name, version: 1, feeds: [] };
+      const trouble = await new KindHealth(kind, this.#store, systemClock).get();
+      const states: Record<string, MachineTotal['states'][string]> = {};
+      for (const { state, count, since, isCapped } of rows) {
+        const id = isCut(state) ? LONG_STATE : `${name}.${textOf(state)}`;
+        const { count: others = 0, oldest: at = since } = states[id] ?? {};
+        states[id] = {
+          ...states[id],
+          ...(isCapped && { isCapped }),
+          count: others + count,
+          oldest: Math.min(at, since),
+          usualMs: null,
+          stuck: 0,
+        };
+      }
+      machines.push({
+        ...NO_NODES,
+        machine: PREFIX + name,
+        total: rows.reduce((sum, { count }) => sum + count, 0),
+        halted,
+        states,
+        trouble: redactedTrouble(trouble, isSecretName),
+      });
+    }
+    return { nodes: [], machines };
+  }
+
+  async chart(): Promise<undefined> {
+    return undefined;
+  }
+
+  async list(query: InstanceQuery & Pick<ListFilter, 'keyPrefix'>) {
+    const { machine, state, olderThanMs = 0, isHalted = false, keyPrefix, after } = query;
+    const kind = machine.slice(PREFIX.length);
+    const host = { kind, chart: null, store: this.#store, clock: systemClock, form, envelopes };
+    const { rows: found, last } = await listOldestFirst(host, {
+      state: state ?? null,
+      olderThanMs,
+      isHalted,
+      keyPrefix,
+      text: null,
+      after: after === undefined ? null : JSON.parse(after),
+      limit: MAX_ROWS,
+    });
+    const rows = found.map(({ key, since, due, halted, state: text }) => {
+      const row = {
+        machine,
+        key,
+        since,
+        halted,
+        due: delayIn(due),
+        node: null,
+        state: textOf(text),
+      };
+      return redactedRow(row, isSecretName);
+    });
+    return { rows, next: last ? JSON.stringify({ since: last.since, key: last.key }) : null };
+  }
+
+  async find(key: string, { machines = [] }: FindOptions = {}): Promise<readonly FoundView[]> {
+    const kind = this.#kinds.find((each) => machines.includes(PREFIX + each));
+    if (kind === undefined) return [];
+    const { body, columns } = await this.#store.read(readOf(kind, checkKey(key)));
+    if (body === null || columns === null) return [];
+    const { root, delays, deferred, links, problem } = recordIn(body);
+    const halted = columns.halted ?? problem;
+    const machine = PREFIX + kind;
+    const secrets = secretsOfActor(root, isSecretName);
+    const view = {
+      key,
+      node: null,
+      state: textOf(columns.state),
+      since: columns.since,
+      due: delayIn(columns.due),
+      halted,
+      isUnreadable: problem !== null || columns.status === 'unreadable',
+      status: root.status,
+      isAwake: false,
+      states: {},
+      context: shown(root.context, isSecretName, secrets),
+      delays: delays.map(({ event, due }) => ({ event: event.type, due })),
+      ...deferredIn(deferred),
+      invocations: invocationsIn(root, machine, key, halted !== null),
+      ...links,
+      events: [],
+      steps: [],
+      hasAllSteps: false,
+    };
+    return [{ ...redactedView(unquotedView(view, secrets), isSecretName), machine }];
+  }
+}
+
+/** The stored root actor of an entity. Undefined if the entity is missing. */
+export async function storedRoot(store: StoreSession, kind: string, key: string): Promise<unknown> {
+  const { body } = await store.read(readOf(kind, checkKey(key)));
+  return body === null ? undefined : recordIn(body).root;
+}
+
+function recordIn(body: Uint8Array) {
+  try {
+    const envelope = envelopes.read(body);
+    const record = form.read(envelope.record);
+    const { root, delays, deferred } = record;
+    return { root, delays, deferred, links: linksIn(record, envelope), problem: null };
+  } catch (error) {
+    return {
+      root: { status: 'error', context: undefined },
+      delays: [],
+      deferred: undefined,
+      links: {},
+      problem: thrownText(error),
+    };
+  }
+}
+
+function textOf(stored: string): string {
+  return positionText(valueIn(stored));
+}

@@ -1,0 +1,75 @@
+/** `ls limits`, `pause` and `resume`. */
+import { limits, surveyLimits } from '../../durable/limits.ts';
+import type { Rate } from '../../durable/machine/limit.ts';
+import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
+import { ClusterError } from '../../errors.ts';
+import { systemClock } from '../../system/clock.ts';
+import type { Call, Command } from '../call/call.ts';
+import { operatorOf } from '../call/targets.ts';
+import { durationText, readDuration } from '../terminal/durations.ts';
+
+class UnlistedLimitsError extends ClusterError {
+  readonly code = 'UNLISTED_LIMITS';
+  readonly hint = 'The function `limit` of those steps shows which other limits they can use.';
+}
+
+export async function listLimits({ guest, kind, options, printer, note }: Call): Promise<void> {
+  const { limits: all, gaps } = await surveyLimits(guest, options);
+  const rateText = ({ count, perMs }: Rate) => `${count} per ${perMs / 1_000} s`;
+  printer.list(
+    all.filter(({ kinds }) => kind === '' || kinds.includes(kind)),
+    {
+      limit: ({ name }) => name,
+      running: ({ running, concurrency }) =>
+        concurrency === null ? (running ?? '') : `${running} of ${concurrency}`,
+      queued: ({ queued }) => queued,
+      rate: ({ rates }) => rates.map((each) => `${each.used} of ${rateText(each)}`).join(', '),
+      paused: ({ paused }) => (paused ? pauseText(paused) : ''),
+      kinds: ({ kinds }) => kinds.join(', '),
+    },
+    ['limit'],
+  );
+  for (const gap of gaps) {
+    if (kind === '' || kind === gap.kind) note(new UnlistedLimitsError(gap.text));
+  }
+}
+
+function pauseText({ until, by }: NonNullable<LimitStatus['paused']>): string {
+  const end = until
+    ? `for ${durationText(until.getTime() - systemClock.wallNow())}`
+    : 'until resumed';
+  return by === null ? end : `${end}, by ${by}`;
+}
+
+/** The lines with which `doctor` reports a limit; none unless it is paused. */
+export function pauseLines({ name, queued, paused }: LimitStatus): readonly string[] {
+  if (paused === null) return [];
+  return [
+    `the limit ${name} is paused ${pauseText(paused)}; waiting steps: ${queued}`,
+    `  To end the pause, run: chartmesh resume ${name}`,
+  ];
+}
+
+export const pause: Command = {
+  takes: ['LIMIT'],
+  own: ['duration'],
+  read: async ({ flags }) => (flags.for === undefined ? undefined : readDuration('for', flags.for)),
+  run: async (call) => {
+    const { guest, target: name, options, printer } = call;
+    const ms = call.event as number | undefined;
+    const earlier = (await limits(guest).list(options)).find((each) => each.name === name)?.paused;
+    await limits(guest).pause(name, { ...options, ms, by: operatorOf(call) });
+    const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
+    const lines = [`the limit ${name} is paused ${end}`];
+    if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
+    printer.say(lines, { limit: name, ms: ms ?? null });
+  },
+};
+
+export const resume: Command = {
+  takes: ['LIMIT'],
+  run: async ({ guest, target: name, options, printer }) => {
+    await limits(guest).resume(name, options);
+    printer.say([`the limit ${name} is resumed`], { limit: name });
+  },
+};

@@ -1,0 +1,43 @@
+/** `members` and `ls nodes`: the nodes of the cluster. */
+
+import { metadataText } from '../../codec/metadata.ts';
+import type { Diagnosis } from '../../inspect/diagnosis.ts';
+import type { NodeInfo } from '../../membership/node-info.ts';
+import { storeLinksIn } from '../../operations/inventory/examined.ts';
+import type { Command } from '../call/call.ts';
+import { askNode } from '../call/nodes.ts';
+import { durationText } from '../terminal/durations.ts';
+
+export const members: Command = {
+  takes: [],
+  run: async ({ guest, options, printer }) => {
+    // Each node reports its numbers itself.
+    const missing = guest.getNodeIds().filter((id) => !guest.isNodeConnected(id));
+    await Promise.allSettled(missing.map((id) => guest.connect(id, options)));
+    const nodes = await Promise.all(
+      guest.getNodes().map(async (node): Promise<NodeInfo & Pick<Diagnosis, 'storeLinks'>> => {
+        const isAsked = node.status === 'connected';
+        const asked = isAsked ? askNode(guest, node.id, ['diagnose'], options) : null;
+        // A node that does not answer is still listed.
+        const storeLinks = storeLinksIn(await asked?.catch(() => null));
+        return storeLinks.length > 0 ? { ...node, storeLinks } : node;
+      }),
+    );
+    printer.list(
+      nodes,
+      {
+        node: ({ id }) => id,
+        status: ({ status }) => status,
+        actors: ({ processCount, status }) => (status === 'connected' ? processCount : ''),
+        uptime: ({ uptimeMs, status }) => (status === 'connected' ? durationText(uptimeMs) : ''),
+        ...(nodes.some(({ storeLinks }) => storeLinks) && {
+          'store links': ({ storeLinks = [] }) => storeLinks.length,
+        }),
+        ...(nodes.some(({ metadata }) => Object.keys(metadata).length > 0) && {
+          metadata: ({ metadata }) => metadataText(metadata),
+        }),
+      },
+      ['node'],
+    );
+  },
+};

@@ -1,0 +1,76 @@
+/** Finds out that a command has done nothing, and why. Such a command warns, and ends with 0. */
+import { existsSync } from 'node:fs';
+import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import type { EntityError } from '../../errors/durable.ts';
+import { thrownText } from '../../errors/short-text.ts';
+import { preview } from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { InventoryReader } from '../../operations/inventory/reader.ts';
+import { covers } from '../../xstate/machines.ts';
+import type { Call } from '../call/call.ts';
+import { NoEffectError } from '../terminal/failures.ts';
+import { findViews } from './show.ts';
+
+/** A look for the sake of a warning must not hold the command up for long. */
+const GLANCE = { timeoutMs: 2_000 };
+
+/** Null when the state cannot be read now; the command itself then meets the cause. */
+export function glance(ref: EntityRef): Promise<'missing' | 'finished' | 'active' | null> {
+  return ref.snapshot(GLANCE).then(
+    (state) => {
+      if (state === undefined) return 'missing';
+      return fieldsOf(state).status === 'done' ? 'finished' : 'active';
+    },
+    () => null,
+  );
+}
+
+export function missingEntity(id: string): NoEffectError {
+  const hint = /[*?]/.test(id)
+    ? 'A key is not a pattern. Name the kind and a filter, such as: orders --halted'
+    : 'Run `chartmesh ls entities` for the keys.';
+  return new NoEffectError(`there is no entity ${JSON.stringify(id)}`, hint);
+}
+
+export function finishedEntity(id: string): NoEffectError {
+  return new NoEffectError(`${id} has finished, and takes no events`, 'Use another key.');
+}
+
+export function droppedBy(call: Call, { reason, cause, entity }: EntityError): NoEffectError {
+  if (reason === 'finished') return finishedEntity(entity);
+  return notTaken(call, `${entity} has dropped the event`, cause && thrownText(cause));
+}
+
+function notTaken({ second, target }: Call, message: string, cause?: unknown): NoEffectError {
+  const hint = existsSync(second)
+    ? `To send the content of the file, write '@${second}'.`
+    : `Run \`chartmesh show\` for the events that ${target} waits for.`;
+  return new NoEffectError(message, hint, typeof cause === 'string' ? cause : undefined);
+}
+
+/** To be asked before the event is sent. An actor says nothing of an event that it drops. */
+export async function untakenByActor(call: Call): Promise<NoEffectError | null> {
+  const { type } = fieldsOf(call.event);
+  const reader = new InventoryReader(call.guest);
+  const [view] = await findViews({ ...call, options: GLANCE }, reader).catch(() => []);
+  if (!view || typeof type !== 'string' || view.events.some((each) => covers(each, type)))
+    return null;
+  return notTaken(
+    call,
+    `${call.target} takes no event ${preview(type)} in the state ${view.state}`,
+  );
+}
+
+/** Any first event begins an entity, also one that its machine does not know. */
+export async function unknownToKind(call: Call, kind: string): Promise<NoEffectError | null> {
+  const { type } = fieldsOf(call.event);
+  const reader = new InventoryReader(call.guest);
+  const { machines } = await reader.running(GLANCE);
+  const total = machines.find(({ machine }) => machine === `entity:${kind}`);
+  const types = (total && (await reader.chart(total, GLANCE)))?.edges.map(({ event }) => event);
+  // Logic without states has no edges, and takes any event.
+  if (!types?.length || typeof type !== 'string' || types.some((each) => covers(each, type)))
+    return null;
+  const message = `${call.target} was created, but its machine has no event ${preview(type)}`;
+  return notTaken(call, message);
+}

@@ -1,0 +1,173 @@
+/** `show`: one node, actor or entity as a whole. */
+
+import type { AskOptions } from '../../actors/association/association.ts';
+import { isActorName } from '../../actors/names/entry.ts';
+import { entities } from '../../durable/entities.ts';
+import { limits } from '../../durable/limits.ts';
+import { storedHistory } from '../../durable/query/history.ts';
+import { fieldsOf } from '../../fields.ts';
+import { blockersIn, followAwaited, type ReadEntity } from '../../inventory/awaited.ts';
+import type { NodeId } from '../../membership/node-id.ts';
+import { readNumbered } from '../../operations/inventory/ids.ts';
+import { NotKnownError } from '../../operations/inventory/not-known.ts';
+import {
+  type ClusterCounts,
+  type FoundView,
+  InventoryReader,
+} from '../../operations/inventory/reader.ts';
+import { systemClock } from '../../system/clock.ts';
+import type { BaseCall, Call, Command } from '../call/call.ts';
+import { isServed, kindOfMachine } from '../call/kind-names.ts';
+import { lookForNode } from '../call/nodes.ts';
+import type { Reader } from '../call/reader.ts';
+import { unservedErrors } from '../selection/selection.ts';
+import { durationText } from '../terminal/durations.ts';
+import { NotFoundError, quoted } from '../terminal/failures.ts';
+import { type Shown, viewLines } from './view-lines.ts';
+
+/** Enough to distinguish a few dead letters from many. */
+const MAX_LETTERS = 20;
+
+type Found = Omit<Shown, 'id' | 'now'>;
+
+export const show: Command = {
+  takes: ['KEY|NODE'],
+  run: async (call) => {
+    const { guest, target, options } = call;
+    const node = lookForNode(guest, target);
+    if (node) return showNode(call, node);
+    const reader = new InventoryReader(guest);
+    const found = await findViews(call, reader).catch((error: unknown) => {
+      throw error instanceof NotKnownError ? new NotKnownError(target, error.nodes) : error;
+    });
+    const { machines } = await reader.running(options);
+    if (found.length === 0) {
+      const [, kind] = /^([^/]+)\//.exec(target) ?? [];
+      const [unserved] =
+        kind && !isServed(machines, kind) ? await unservedErrors(reader, kind, options) : [];
+      throw unserved ?? notFound(target);
+    }
+    for (const view of found) {
+      const total = machines.find(({ machine }) => machine === view.machine);
+      const chart = total && (await reader.chart(total, options));
+      const work = await followAwaited(target, view, entityReader(reader, machines, options));
+      const hasHistory = view.history !== undefined;
+      const letters = await lettersTo(call, view);
+      const pausedLimits = view.holder?.type === 'permit' ? await pausedIn(call) : [];
+      print(call, { view, work, chart, hasHistory, pausedLimits, isFromStore: false }, letters);
+    }
+  },
+  fromStore: async (call) => {
+    const { target, reader, session, options } = call;
+    const [, kind = '', key = ''] = /^([^/]+)\/(.+)$/s.exec(target) ?? [];
+    const [view] = await reader.find(key, { machines: [`entity:${kind}`] });
+    if (view === undefined) throw notFound(target);
+    const { machines } = await reader.running();
+    const work = await followAwaited(target, view, entityReader(reader, machines, options));
+    // An entry that cannot be decoded is for `history` to report.
+    const hasHistory = await storedHistory(session, kind, key, { limit: 1 }).then(
+      ({ length }) => length > 0,
+      () => true,
+    );
+    const letters = await session.deadLetters(kind, MAX_LETTERS, { key });
+    print(call, { view, work, chart: undefined, hasHistory, isFromStore: true }, letters.length);
+  },
+};
+
+function notFound(target: string): NotFoundError {
+  const hint =
+    'Check the spelling. An entity may have been deleted, by `forget` or `forgetAfterMs`, and an actor may have ended. ' +
+    '`chartmesh ls entities` and `chartmesh ls actors` list what exists.';
+  return new NotFoundError(`there is no ${target} with states`, hint);
+}
+
+/** Without an answer, `show` names the limit and says nothing of a pause. */
+async function pausedIn({ guest, options }: Call): Promise<readonly string[]> {
+  const all = await limits(guest)
+    .list(options)
+    .catch(() => []);
+  return all.flatMap(({ name, paused }) => (paused ? name : []));
+}
+
+/** 0 from nodes of earlier releases, whose stores keep none. */
+async function lettersTo(
+  { guest, options, warn }: Call,
+  { machine, key }: FoundView,
+): Promise<number> {
+  const kind = kindOfMachine(machine);
+  if (kind === undefined) return 0;
+  const handle = entities(guest, { name: kind });
+  await handle.started;
+  const page = handle.deadLetters({ key, limit: MAX_LETTERS }, options);
+  return page.then(
+    ({ length }) => length,
+    (error: unknown) => {
+      if (fieldsOf(error).reason !== 'not_served') warn(new NotKnownError(null, [], [machine]));
+      return 0;
+    },
+  );
+}
+
+function print({ target, printer }: BaseCall, found: Found, deadLetters: number) {
+  const { view, work } = found;
+  const lines = viewLines({ ...found, id: target, now: systemClock.wallNow() });
+  const isAwaiting = work.some(({ awaited }) => awaited !== undefined);
+  const facts = { ...view, ...(isAwaiting && { work, blockers: blockersIn(work) }) };
+  if (deadLetters === 0) return printer.say(lines, facts);
+  const count = `${deadLetters}${deadLetters === MAX_LETTERS ? ' or more' : ''}`;
+  const letters = `dead letters: ${count}; see them with: chartmesh ls dead-letters ${quoted(target)}`;
+  printer.say([...lines, letters], { ...facts, deadLetters });
+}
+
+/** Reads the entities that the shown one waits for. */
+function entityReader(
+  reader: Reader,
+  machines: ClusterCounts['machines'],
+  options: AskOptions,
+): ReadEntity {
+  return async (kind, key) => {
+    const [view] = await reader.find(key, { ...options, machines: [`entity:${kind}`] });
+    return view ?? (isServed(machines, kind) ? 'missing' : 'unserved');
+  };
+}
+
+/** Several nodes may have an actor with that number. `only`: the node to ask, if it is known. */
+export async function findViews(
+  { guest, target, options }: Call,
+  reader: InventoryReader,
+  only?: NodeId,
+): Promise<readonly FoundView[]> {
+  const named = isActorName(target) ? guest.actors.whereis(target) : undefined;
+  if (named) {
+    const views = await reader.find(String(named.number), { ...options, node: named.nodeId });
+    return views.filter(({ machine }) => machine.startsWith('actor:'));
+  }
+  const numbered = readNumbered(target);
+  const node = numbered?.at && lookForNode(guest, numbered.at);
+  if (node) {
+    const machines = [`actor:${numbered.kind}`];
+    const views = await reader.find(numbered.number, { ...options, machines, node });
+    // Otherwise the whole may be the key of an entity.
+    if (views.length > 0) return views;
+  }
+  const slash = target.indexOf('/');
+  if (slash < 1) return [];
+  const kind = target.slice(0, slash);
+  const machines = [`entity:${kind}`, `actor:${kind}`, `keyed:${kind}`];
+  return reader.find(target.slice(slash + 1), { ...options, machines, node: only });
+}
+
+async function showNode({ guest, options, printer }: Call, id: NodeId): Promise<void> {
+  const { nodes } = await new InventoryReader(guest).running(options);
+  // A connected node reports its numbers itself.
+  const { status = 'disconnected', uptimeMs = 0, processCount = 0 } = guest.getNode(id) ?? {};
+  const { machines = null, problem } = nodes.find(({ node }) => node === id) ?? {};
+  const vitals = ` for ${durationText(uptimeMs)}, ${processCount} actors`;
+  const lines = [`${id}  ${status}${status === 'connected' ? vitals : ''}`];
+  if (problem !== undefined) lines.push(`no answer: ${problem}`);
+  for (const { machine, running, states } of machines ?? []) {
+    const parts = Object.entries(states).map(([state, { count }]) => `${count} ${state}`);
+    if (running > 0) lines.push(`${machine}: ${parts.join(', ')}`);
+  }
+  printer.say(lines, { id, status, uptimeMs, processCount, machines, problem });
+}

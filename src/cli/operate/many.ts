@@ -1,0 +1,173 @@
+/** Acts on all entities that the filters select: counts them, asks, and reports what came of it. */
+import { ClusterError } from '../../errors.ts';
+import { hasFinished } from '../../inventory/finished-states.ts';
+import { Bulk } from '../../operations/bulk.ts';
+import type { FailureGroup } from '../../operations/failure-tally.ts';
+import { type Handle, handleOf } from '../../operations/handles.ts';
+import type { Call } from '../call/call.ts';
+import { confirm } from '../call/confirm.ts';
+import { hidingOfError } from '../call/entity-secrets.ts';
+import { hiding } from '../call/secrets.ts';
+import { type Listing, MAX_SELECTED, type Page, pagesOf } from '../selection/selection.ts';
+import { TroubleError } from '../selection/troubles.ts';
+import { readerFor } from '../selection/where.ts';
+import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
+import { counted, ProgressLine } from '../terminal/progress.ts';
+
+export interface Action {
+  /** Completes "522 entities will ...". */
+  readonly will: string;
+  /** Why an entity may be left as it was. */
+  readonly idle: string;
+  /** What to do about those, if it is not to narrow the filters. */
+  readonly idleHint?: string | undefined;
+  /** Says what "done" means, where it is not the end of the work. */
+  readonly done?: string | undefined;
+  /** How the command is repeated safely, if it takes more than running it again. */
+  readonly again?: string;
+  /** Leaves out the halted entities that the filters select. */
+  readonly sparesHalted?: boolean;
+  /** The question says how many of the entities have not finished. */
+  readonly warnsOfUnfinished?: boolean;
+  /** Resolves to whether it had an effect. */
+  on(handle: Handle, key: string): Promise<boolean>;
+}
+
+/** The selected entities, by kind and by state. */
+type StateCounts = Map<string, Map<string, number>>;
+
+class SomeFailedError extends ClusterError {
+  readonly code = 'SOME_FAILED';
+  readonly hint: string;
+
+  constructor(failed: number, action: Action) {
+    super(`it has failed for ${entities(failed)}`);
+    this.hint = `Remove the cause, then ${repetition(action)}.`;
+  }
+}
+
+function repetition({ again }: Action): string {
+  return again ? `run the command again, ${again}` : 'run the command again';
+}
+
+export function isMany({ filter }: Call): boolean {
+  return Object.values(filter).some((each) => each !== undefined);
+}
+
+export async function actOnMany(call: Call, action: Action): Promise<void> {
+  const { guest, target: kind, printer, warn } = call;
+  if (kind.includes('/')) throw new UsageError('with a filter, name a kind instead of an entity');
+  const listing = { ...call, kind, reader: await readerFor(call, kind) };
+  const { ids: selected, hasQueued, states } = await idsOf(pagesFor(listing, action));
+  const hide = await hiding(call);
+  const bulk = new Bulk(selected, async (text, error) =>
+    (await hidingOfError(call, hide, error))(text),
+  );
+  if (selected.size === 0) {
+    const spared = action.sparesHalted ? ' Halted entities are left out without --halted.' : '';
+    const hint = `Run \`chartmesh ls entities\` with the same filters.${spared}`;
+    return warn(new NoEffectError('no entity matches the filters', hint));
+  }
+  const kinds = new Set([...selected].map((id) => id.slice(0, id.indexOf('/'))));
+  await confirm(call, [
+    `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
+    ...(action.warnsOfUnfinished ? await unfinishedLines(listing, states) : []),
+  ]);
+  const line = new ProgressLine(call.around.stderr, call.flags.json);
+  const onProgress = () => line.show(tallyText(bulk.counts, action));
+  try {
+    for (const kind of kinds) {
+      const handle = handleOf(guest, kind);
+      await handle.started;
+      const pages = () => pagesAgain({ ...listing, kind }, action);
+      const acting = { kind, act: (key: string) => action.on(handle, key), onProgress };
+      // Cancelling a running entity frees its permit, which would start the next queued one.
+      if (hasQueued) await bulk.run({ ...acting, pages: onlyQueued(pages()) });
+      await bulk.run({ ...acting, pages: pages() });
+    }
+    bulk.finish();
+  } finally {
+    line.clear();
+    const result = bulk.result();
+    const meaning = result.done > 0 && action.done ? [action.done] : [];
+    printer.say([tallyText(result, action), ...result.causes.map(causeLine), ...meaning], result);
+  }
+  const { failed, noEffect } = bulk.counts;
+  if (failed > 0) throw new SomeFailedError(failed, action);
+  if (noEffect > 0) {
+    const { idle, idleHint = 'Narrow the filters.' } = action;
+    warn(new NoEffectError(`${entities(noEffect)} ${idle}`, idleHint));
+  }
+}
+
+function entities(count: number): string {
+  return counted(count, 'entity', 'entities');
+}
+
+async function* pagesFor(listing: Listing, { sparesHalted }: Action): AsyncGenerator<Page> {
+  for await (const { kind, rows } of pagesOf(listing, 'entity')) {
+    yield { kind, rows: rows.filter(({ halted }) => !sparesHalted || halted === null) };
+  }
+}
+
+/** A kind whose nodes have gone has no rows, though its entities still match. */
+async function* pagesAgain(listing: Listing, action: Action): AsyncGenerator<Page> {
+  try {
+    yield* pagesFor({ ...listing, warn: () => {}, note: () => {} }, action);
+  } catch (error) {
+    if (!(error instanceof NotFoundError || error instanceof TroubleError)) throw error;
+    const hint = `Start its nodes, and ${repetition(action)}.`;
+    throw new NotFoundError(`no node that serves ${listing.kind} answers any more`, hint);
+  }
+}
+
+async function* onlyQueued(pages: AsyncIterable<Page>): AsyncGenerator<Page> {
+  for await (const { kind, rows } of pages)
+    yield { kind, rows: rows.filter((row) => row.isQueued) };
+}
+
+async function idsOf(pages: AsyncIterable<Page>) {
+  const ids = new Set<string>();
+  const states: StateCounts = new Map();
+  let hasQueued = false;
+  for await (const { kind, rows } of pages) {
+    for (const { key } of rows) ids.add(`${kind}/${key}`);
+    const own = states.get(kind) ?? new Map<string, number>();
+    for (const { state } of rows) own.set(state, (own.get(state) ?? 0) + 1);
+    states.set(kind, own);
+    hasQueued ||= rows.some(({ isQueued }) => isQueued);
+    if (ids.size > MAX_SELECTED) {
+      throw new UsageError(
+        `more than ${entities(MAX_SELECTED)} match`,
+        'Select fewer with --older.',
+      );
+    }
+  }
+  return { ids, hasQueued, states };
+}
+
+async function unfinishedLines({ reader, options }: Listing, states: StateCounts) {
+  const { machines } = await reader.running(options);
+  let unfinished = 0;
+  for (const [kind, counts] of states) {
+    const total = machines.find(({ machine }) => machine === `entity:${kind}`);
+    const chart = total && (await reader.chart(total, options));
+    if (!chart) return ['it is not known how many of them are unfinished'];
+    for (const [state, count] of counts) unfinished += hasFinished(chart, state) ? 0 : count;
+  }
+  return unfinished > 0
+    ? [counted(unfinished, 'of them is unfinished', 'of them are unfinished')]
+    : [];
+}
+
+function tallyText(counts: Bulk['counts'], { idle }: Action): string {
+  const { matched, done, noEffect, failed, unmatched } = counts;
+  const others = { [idle]: noEffect, failed, 'no longer matched': unmatched };
+  const parts = Object.entries(others).filter(([, count]) => count > 0);
+  const first = `${done.toLocaleString('en')} of ${entities(matched)} done`;
+  return [first, ...parts.map(([what, count]) => counted(count, what, what))].join(', ');
+}
+
+function causeLine({ cause, count, ids }: FailureGroup): string {
+  return `  ${counted(count, 'failed', 'failed')}: ${cause} (such as ${ids.join(', ')})`;
+}

@@ -1,0 +1,196 @@
+/** `repair`: changes the context of a halted entity, and lets it go on. */
+import type { Difference, PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
+import { hasPlaceholder } from '../../durable/repair.ts';
+import { RepairError } from '../../durable/repair-error.ts';
+import { ClusterError, preview } from '../../errors.ts';
+import { isPlain } from '../../fields.ts';
+import { HIDDEN } from '../../inventory/redaction.ts';
+import { systemClock } from '../../system/clock.ts';
+import type { Call, Command } from '../call/call.ts';
+import { confirm } from '../call/confirm.ts';
+import { findEntity, operatorOf } from '../call/targets.ts';
+import { missingEntity } from '../inspect/no-effect.ts';
+import { dueText } from '../terminal/durations.ts';
+import { readJson, textFor } from '../terminal/events.ts';
+import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
+import { oneLine, printable } from '../terminal/printer.ts';
+import { counted } from '../terminal/progress.ts';
+
+/** A `RepairError` with a hint that names commands and flags. */
+class NotRepairedError extends ClusterError {
+  readonly code = 'NOT_REPAIRED';
+  readonly hint: string;
+
+  constructor({ message, cause }: RepairError, hint: string) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.hint = hint;
+  }
+}
+
+const DOUBTS = {
+  event: 'its input is made with an event, which is not stored',
+  differs: 'the context does not reproduce its current input',
+  unknown: 'it was spawned, or no single `invoke` has made its input',
+  computed: 'that was computed before the repair',
+  copy: 'this copy from the time of its step has other values in the changed fields',
+  type: 'an event stays an object, and keeps its type',
+} as const;
+
+const MIGRATES = 'Before anything runs, its migration changes these values again:';
+
+const STAYS =
+  'What the entity has computed or sent stays as it is, and so does its state: an `always` sees the change only with the next event.';
+
+export const repair: Command = {
+  takes: ['ENTITY', 'CHANGES'],
+  own: ['input'],
+  run: async (call) => {
+    const { guest, target, event: changes, options, printer } = call;
+    if (!isPlain(changes)) throw new UsageError('CHANGES is an object with the fields to set');
+    const inputs = await inputsOf(call);
+    if (hasPlaceholder([changes, inputs])) {
+      const hint = '`chartmesh snapshot` prints the real values.';
+      throw new UsageError(
+        `${HIDDEN} is only a placeholder for a value, and would replace it`,
+        hint,
+      );
+    }
+    const { ref, handle } = await findEntity(guest, target);
+    const { applied, plan } = await handle
+      .repair(ref.key, changes, {
+        ...options,
+        inputs,
+        newKeys: call.flags['new-key'],
+        reveal: call.flags.reveal,
+        by: operatorOf(call),
+        confirm: async (shown) => {
+          const head = `${target} will be changed, and then resumed:`;
+          await confirm(call, [head, ...linesOf(call, shown), STAYS]);
+          return true;
+        },
+      })
+      .catch((error: unknown) => {
+        throw error instanceof RepairError ? explain(call, error) : error;
+      });
+    if (!applied) {
+      printPlan(call, plan);
+      const hint =
+        'To change the input of an invocation, add --input NAME=JSON. ' +
+        'To resume it unchanged, use `chartmesh retry`.';
+      return call.warn(new NoEffectError(`${target} has these values already`, hint));
+    }
+    const { differences, migration = [], invocations, moreEvents } = plan;
+    // An invocation fails only later, so nothing is known yet of how the work ends.
+    printer.say(
+      [
+        `${target} is changed, and its work has restarted`,
+        `It may halt again: see \`chartmesh show ${quoted(target)}\`.`,
+      ],
+      {
+        id: target,
+        differences,
+        ...(migration.length > 0 && { migration }),
+        invocations,
+        moreEvents,
+      },
+    );
+  },
+};
+
+function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
+  const { differences, migration = [], invocations, moreEvents } = plan;
+  const lines = [
+    ...differences.map(lineOf),
+    ...invocations.map(workLineOf),
+    ...(moreEvents > 0 ? [`  and ${counted(moreEvents, 'more event')}`] : []),
+    ...(migration.length > 0 ? [MIGRATES, ...migration.map(lineOf)] : []),
+    ...invocations.flatMap(keyLinesOf),
+  ];
+  const hasHidden = !flags.reveal && lines.some((line) => line.includes(HIDDEN));
+  return hasHidden ? [...lines, 'Add --reveal to see the hidden values.'] : lines;
+}
+
+/** Prints a plan that is not applied. */
+function printPlan(call: Call, plan: RepairPlan): void {
+  const lines = linesOf(call, plan);
+  if (call.flags.json || lines.length === 0) return;
+  const text = [`The plan for ${call.target}:`, ...lines].map((line) => `${printable(line)}\n`);
+  call.around.stderr.write(text.join(''));
+}
+
+/** The values of `--input`, by name. @throws UsageError */
+async function inputsOf({ flags, around }: Call): Promise<Readonly<Record<string, unknown>>> {
+  const inputs = new Map<string, unknown>();
+  for (const given of flags.input ?? []) {
+    // The id of a spawned actor may end with `=`.
+    const [, name, json] = /^(.+?)=([^=].*)$/s.exec(given) ?? [];
+    if (name === undefined || json === undefined) {
+      throw new UsageError(`--input takes NAME=JSON, got ${preview(given)}`);
+    }
+    if (inputs.has(name)) throw new UsageError(`--input has ${preview(name)} twice`);
+    inputs.set(name, readJson(await textFor(json, around), 'the input', '{"cents":10}'));
+  }
+  return Object.fromEntries(inputs);
+}
+
+/** Prints a refused plan, and returns the error with a remedy for the command line. */
+function explain(call: Call, error: RepairError): ClusterError {
+  const { reason, plan } = error;
+  if (reason === 'not_found') return missingEntity(call.target);
+  if (reason === 'unconfirmed') {
+    const hint = `Look at \`chartmesh show ${quoted(call.target)}\` before you repeat it.`;
+    return new NotRepairedError(error, hint);
+  }
+  if (plan === undefined || (reason !== 'undecided' && reason !== 'unknown_invocation')) {
+    return new NotRepairedError(error, 'Run `chartmesh show` for its current state.');
+  }
+  printPlan(call, plan);
+  if (reason === 'undecided') return new NotRepairedError(error, decisionHint(plan));
+  const names = plan.invocations.map(({ name }) => name).join(', ');
+  return new UsageError(error.message, `It has ${names || 'none'}.`);
+}
+
+function decisionHint({ invocations }: RepairPlan): string {
+  const sent = invocations.find(({ doubt }) => doubt === 'sent');
+  const name = quoted((sent ?? invocations.find(({ doubt }) => doubt))?.name ?? '');
+  return sent
+    ? `Decide: --new-key ${name} asks again with the new input, and --input ${name}='{}' takes the answer to the old one.`
+    : `Decide for each: --input ${name}='{"FIELD":VALUE}' sets fields of it, and --input ${name}='{}' accepts it as the plan shows it.`;
+}
+
+function workLineOf({ name, part, value, doubt, event, due, receiver }: PlannedWork): string {
+  const given = [
+    value === undefined ? `no ${part}` : `the ${part} ${oneLine(value)}`,
+    ...(event === undefined ? [] : [`for the event ${oneLine(event)}`]),
+    ...(receiver === undefined ? [] : [`still goes to ${String(receiver)}`]),
+    ...(due === undefined ? [] : [`and keeps its time (${dueText(due, systemClock.wallNow())})`]),
+  ].join(', ');
+  const [subject, verb] = part === 'output' ? ['the entity', 'end'] : [name, 'run'];
+  if (doubt === null) return `  ${subject} ${verb}s with ${given}`;
+  if (doubt === 'sent') return `  ${name} has already asked with ${given}`;
+  const isMachine = part === 'context' && doubt === 'differs';
+  const cause = isMachine ? 'it started with an input from the old context' : DOUBTS[doubt];
+  return `  ${subject} would ${verb} with ${given}, but ${cause}`;
+}
+
+/** A call that has failed here may have succeeded at the provider, with the old input. */
+function keyLinesOf({ name, key, isChanged }: PlannedWork): readonly string[] {
+  if (key?.isNew) {
+    return [
+      `${name} gets the new key ${key.value}. If an earlier attempt has reached its provider, the work is then done twice.`,
+    ];
+  }
+  if (key === null || !isChanged) return [];
+  return [
+    `${name} keeps its key ${key.value}. If an earlier attempt has reached its provider, the old input may have taken effect, and the provider may repeat that answer or refuse the call.`,
+    `Look the key up there first. For a new call, add --new-key ${quoted(name)}.`,
+  ];
+}
+
+function lineOf({ path, from, to, lostTypes }: Difference): string {
+  const text = (value: unknown) => (value === undefined ? 'missing' : oneLine(value));
+  const isOtherType = from != null && to != null && typeof from !== typeof to;
+  const note = from === undefined ? ' (a new field)' : isOtherType ? ' (another type)' : '';
+  const loss = lostTypes && ` (loses the type ${lostTypes.join(', ')})`;
+  return `  ${path}: ${text(from)} -> ${text(to)}${loss ?? note}`;
+}

@@ -1,0 +1,185 @@
+/** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
+
+import { ClusterError } from '../../errors.ts';
+import { describeShortening } from '../../inventory/shortening.ts';
+import type { Unserved } from '../../inventory/stored.ts';
+import { DURABLE } from '../../limits/durable.ts';
+import {
+  type MachineFinding,
+  machineFindingsIn,
+} from '../../operations/diagnosis/machine-findings.ts';
+import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import { kindOfMachine } from '../call/kind-names.ts';
+import { durationText } from '../terminal/durations.ts';
+import { quoted } from '../terminal/failures.ts';
+
+/** Each command reports a store that does not answer in its own way. */
+type Worded = Exclude<MachineFinding, { type: 'uncounted' }>;
+
+export interface KindTrouble {
+  readonly trouble: Worded['type'];
+  readonly kind: string;
+  readonly count: number;
+  /** Set if there are more than `count`. */
+  readonly isCapped?: boolean;
+  readonly says: string;
+  /** For halted and unreadable entities, the most frequent first. */
+  readonly causes: readonly {
+    readonly text: string;
+    readonly count: number;
+    readonly keys: readonly string[];
+  }[];
+  readonly remedy: string;
+}
+
+/** Kind by kind, and of each the worst first. `unserved`: what the caller has read in a store. */
+export function troublesIn(
+  machines: readonly MachineTotal[],
+  now: number,
+  unserved: readonly Unserved[] = [],
+): readonly KindTrouble[] {
+  return machineFindingsIn(machines, now, unserved).flatMap((finding) =>
+    finding.type === 'uncounted' ? [] : troubleOf(finding, now),
+  );
+}
+
+function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
+  const [says, remedy] =
+    count > 0
+      ? [
+          `${kind}: ${count.toLocaleString('en')}${isCapped ? '+' : ''} in the store, and no node serves them`,
+          'Their delays and messages wait. Start a node with this kind.',
+        ]
+      : [
+          `${kind}: messages wait for this kind, and no node serves it`,
+          'Start a node with this kind, after a `move` with its new store. If the name is misspelt, correct the sender, and serve that name with a machine that passes the messages on.',
+        ];
+  return {
+    trouble: 'unserved',
+    kind,
+    count,
+    ...(isCapped && { isCapped }),
+    says,
+    causes: [],
+    remedy,
+  };
+}
+
+function troubleOf(finding: Worded, now: number): KindTrouble {
+  const { type: trouble, machine } = finding;
+  const kind = kindOfMachine(machine) ?? machine;
+  const name = quoted(kind);
+  const one = (count: number, what: string, remedy: string): KindTrouble => {
+    const causes = 'causes' in finding ? finding.causes : [];
+    const says = `${kind}: ${count.toLocaleString('en')} ${what}`;
+    return { trouble, kind, count, says, causes, remedy };
+  };
+  switch (finding.type) {
+    case 'unserved':
+      return unservedTrouble(finding);
+    case 'retention': {
+      const { problem, remedy } = describeShortening(finding);
+      return { trouble, kind, count: 1, says: `${kind}: ${problem}`, causes: [], remedy };
+    }
+    case 'halted':
+      return one(
+        finding.count,
+        'halted',
+        `Remove the cause, then run: chartmesh retry ${name} --halted`,
+      );
+    case 'unreadable':
+      return one(
+        finding.count,
+        'unreadable',
+        'Deploy a migration for these records, or use `chartmesh repair`.',
+      );
+    case 'dead_letters':
+      return one(
+        finding.count,
+        'in the dead letters',
+        `See them with: chartmesh ls dead-letters ${name}`,
+      );
+    case 'failed_attempts': {
+      const { step, attempts, since, at, key, error } = finding;
+      const what = `failed ${attempts === 1 ? 'attempt' : 'attempts'} of the step ${step} in the last ${durationText(now - since)}`;
+      const latest = `the latest, ${durationText(now - at)} ago: ${error} (${kind}/${key})`;
+      // The entity may have used up its retries since, and halted.
+      const remedy = `Fix the cause if it lasts. See whether another attempt follows with: chartmesh show ${quoted(`${kind}/${key}`)}`;
+      return one(attempts, `${what}; ${latest}`, remedy);
+    }
+    case 'late':
+      return one(
+        finding.count,
+        `with a delay or message that is overdue, by up to ${durationText(now - (finding.since ?? now))}`,
+        'Look at the load of the nodes and of the store, at `maxAwake`, at open transactions, and at the `cluster` of posts from plain SQL.',
+      );
+    case 'stuck': {
+      const { count, state, declaredMs } = finding;
+      const filters = `--state ${quoted(state)} --older ${Math.floor(declaredMs / 1_000)}s`;
+      const remedy =
+        kind === machine
+          ? 'See them in the console: chartmesh page'
+          : `If their work hangs, run: chartmesh retry ${name} ${filters} --restart`;
+      return one(count, `in ${state} for more than ${durationText(declaredMs)}`, remedy);
+    }
+    case 'feed': {
+      const { name: feed, waiting, heldUp, since, keys = [], failure } = finding;
+      const what = `entries wait for the feed ${feed}, the oldest for ${durationText(now - (since ?? now))}`;
+      const ids = keys.map((key) => `${kind}/${key}`).join(', ');
+      const examples = ids && ` for ${ids}${heldUp > keys.length ? ' and others' : ''}`;
+      const latest = failure
+        ? `The latest error, ${durationText(now - failure.at)} ago: ${failure.error} (${kind}/${failure.key})`
+        : 'The nodes that consume the feed log the error.';
+      const drop = `chartmesh drop-feed ${name} ${quoted(feed)}`;
+      const remedy =
+        heldUp > 0
+          ? `Its handler fails${examples}. ${latest}`
+          : `Check its consumer. If the feed is no longer used, run: ${drop}`;
+      return one(waiting, what, remedy);
+    }
+    case 'long_states':
+      return one(
+        finding.count,
+        `have a state of more than ${DURABLE.maxStateBytes.toLocaleString('en')} bytes, and never count as stuck`,
+        'Find those that wait by `ls entities --state S --older TIME`, or shorten the names of states.',
+      );
+    case 'old_versions':
+      return one(
+        finding.count,
+        'of old versions',
+        'Run `chartmesh migrate` before you remove their migration.',
+      );
+  }
+}
+
+/** For `doctor`, which has room for more than the usual remedy. */
+export function remedyLines({ trouble, remedy }: KindTrouble): readonly string[] {
+  const otherwise =
+    'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
+  return trouble === 'halted' ? [remedy, otherwise] : [remedy];
+}
+
+export function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {
+  const lines = causes.map(({ text, count, keys: [key] }) => {
+    return `${count.toLocaleString('en')} by: ${text} (${count > 1 ? 'such as ' : ''}${kind}/${key})`;
+  });
+  // The nodes group a limited number of errors, and the rest may have quite another cause.
+  const rest = all - causes.reduce((sum, { count }) => sum + count, 0);
+  if (lines.length === 0 || rest <= 0) return lines;
+  const list = `chartmesh ls entities ${quoted(kind)} --halted`;
+  return [...lines, `${rest.toLocaleString('en')} not grouped; see their errors with: ${list}`];
+}
+
+/** The same as a warning, with the most frequent cause. */
+export class TroubleError extends ClusterError {
+  readonly code = 'ENTITIES_IN_TROUBLE';
+  readonly reason: KindTrouble['trouble'];
+  readonly hint: string;
+
+  constructor({ trouble, says, causes: [first, ...others], remedy }: KindTrouble) {
+    const more = others.length > 0 ? ', and other causes that `chartmesh doctor` lists' : '';
+    super(first ? `${says}: ${first.text}${more}` : says);
+    this.reason = trouble;
+    this.hint = remedy;
+  }
+}

@@ -1,0 +1,122 @@
+/** What the program says when a call fails, and its exit codes. */
+
+import { isFromOlderNode } from '../../durable/routing/older-node.ts';
+import { EntityError, InvalidEntityOptionError } from '../../errors/durable.ts';
+import { textOf } from '../../errors/short-text.ts';
+import {
+  ClusterError,
+  ClusterStartError,
+  ConnectError,
+  type ConnectReason,
+  InvalidClusterConfigError,
+} from '../../errors.ts';
+import { fieldsOf } from '../../fields.ts';
+import { redactedText } from '../../inventory/redacted-text.ts';
+import { isSecretName } from '../../inventory/redaction.ts';
+import { jsonText, printable } from './printer.ts';
+
+const SEE_HELP = 'See chartmesh --help.';
+
+export class UsageError extends ClusterError {
+  readonly code = 'WRONG_USAGE';
+  readonly hint: string;
+
+  constructor(message: string, advice?: string) {
+    super(message);
+    this.hint = advice === undefined ? SEE_HELP : `${advice} ${SEE_HELP}`;
+  }
+}
+
+/** There is no such actor or entity. */
+export class NotFoundError extends ClusterError {
+  readonly code = 'NOT_FOUND';
+  readonly hint: string;
+
+  constructor(message: string, hint: string) {
+    super(message);
+    this.hint = hint;
+  }
+}
+
+/** A warning: the command has done nothing, or less than it was meant to. */
+export class NoEffectError extends ClusterError {
+  readonly code = 'NO_EFFECT';
+  readonly hint: string;
+
+  constructor(message: string, hint: string, cause?: string) {
+    super(message, cause === undefined ? undefined : { cause });
+    this.hint = hint;
+  }
+}
+
+const WRONG_CALLS = [UsageError, InvalidClusterConfigError, InvalidEntityOptionError];
+const MAX_CAUSES = 8;
+
+/** Where the hint of the error names an option of `Cluster.start`. */
+const REMEDIES: { readonly [R in ConnectReason]?: string } = {
+  auth: 'Set CHARTMESH_SECRET to the clusterSecret of the nodes, or pass --secret-file.',
+  plaintext: 'Nodes with `tls: true` need --tls, nodes with certificates --cert, --key and --ca.',
+  cluster_name: 'Pass the clusterName of the nodes with --cluster-name.',
+};
+
+export function exitCodeOf(error: unknown): number {
+  if (WRONG_CALLS.some((wrong) => error instanceof wrong)) return 2;
+  return error instanceof ConnectError || isStoreFailure(error) ? 3 : 1;
+}
+
+/** The message of this error has the text and the hint of its cause. */
+function isStoreFailure(error: unknown): boolean {
+  return error instanceof ClusterStartError && error.reason === 'store';
+}
+
+/** Several lines, or one of JSON. */
+export function failureText(
+  error: unknown,
+  isJson: boolean,
+  hide = (text: string) => redactedText(text, isSecretName),
+): string {
+  const { code, reason, delivered } = fieldsOf(error);
+  const hasCauseInMessage =
+    isStoreFailure(error) || reason === 'outdated' || reason === 'unexpected';
+  const texts = hasCauseInMessage ? [] : causesOf(error).map(textOf);
+  const causes = texts.map(hide);
+  const message = error instanceof ClusterError ? error.message : textOf(error);
+  const hint = hintOf(error);
+  if (isJson) return `${jsonText({ code, reason, delivered, message, hint, causes })}\n`;
+  const lines = [`chartmesh: ${message}`, ...causes.map((cause) => `cause: ${cause}`)];
+  if (hint && !message.includes(hint)) lines.push(hint);
+  return lines.map((line) => `${printable(line)}\n`).join('');
+}
+
+function hintOf(error: unknown): string | undefined {
+  if (error instanceof ConnectError) return REMEDIES[error.reason] ?? error.hint;
+  if (error instanceof EntityError && error.reason === 'halted') {
+    // Only `show` knows whether an `atMostOnce` step needs `resolve` instead of a retry.
+    return `For the ways to resume it, run: chartmesh show ${quoted(error.entity)}`;
+  }
+  if (error instanceof EntityError && error.reason === 'timeout' && error.cause === undefined) {
+    return 'Run `chartmesh doctor`, or raise --timeout. Only an event with --once is safe to repeat.';
+  }
+  if (error instanceof EntityError && error.reason === 'unexpected') {
+    return `See what it waits for with: chartmesh show ${quoted(error.entity)}`;
+  }
+  if (isFromOlderNode(error)) return 'Update the nodes of this kind, and run the command again.';
+  if (isStoreFailure(error)) return 'Start the store, or correct --store or CHARTMESH_STORE.';
+  if (exitCodeOf(error) === 2 && !(error instanceof UsageError)) return SEE_HELP;
+  return error instanceof ClusterError ? error.hint : undefined;
+}
+
+/** Keys come from the users of a service, and must not become commands of a POSIX shell. */
+export function quoted(word: string): string {
+  return /^[\w@:./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
+}
+
+function causesOf(error: unknown): readonly unknown[] {
+  const causes: unknown[] = [];
+  let cause: unknown = fieldsOf(error).cause;
+  while (cause !== undefined && causes.length < MAX_CAUSES) {
+    causes.push(cause);
+    cause = fieldsOf(cause).cause;
+  }
+  return causes;
+}

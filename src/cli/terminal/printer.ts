@@ -1,0 +1,147 @@
+/** Results as text: for people, or as lines of JSON. */
+import { inspect } from 'node:util';
+import { ActorRefBase } from '../../actors/association/actor-ref-base.ts';
+
+export interface Output {
+  write(text: string): unknown;
+  readonly isTTY?: boolean | undefined;
+  readonly columns?: number | undefined;
+  /** Aborted when the reader has closed its end. */
+  readonly unread?: AbortSignal | undefined;
+}
+
+type Columns<T> = Readonly<Record<string, (item: T) => string | number>>;
+
+const MAX_WIDTH = 100;
+const GAP = '  ';
+/** A terminal that has no room for it wraps the lines. */
+const MIN_COLUMN = 10;
+
+export class Printer {
+  readonly #output: Output;
+  readonly #isJson: boolean;
+  /** Of the columns of the table so far. */
+  readonly #widths: number[] = [];
+
+  constructor(output: Output, isJson: boolean) {
+    this.#output = output;
+    this.#isJson = isJson;
+  }
+
+  /** A command that only prints may end when this is aborted. */
+  get unread(): AbortSignal | undefined {
+    return this.#output.unread;
+  }
+
+  /** Prints nothing for `undefined`, which JSON has as null. */
+  value(value: unknown): void {
+    if (this.#isJson) this.#line(jsonText(value));
+    else if (value !== undefined)
+      this.#line(inspected(value, Math.min(this.#width ?? MAX_WIDTH, MAX_WIDTH)));
+  }
+
+  /** A single line, which a terminal shows as far as it has room. */
+  change(value: unknown): void {
+    if (this.#isJson) return this.#line(jsonText(value));
+    const text = oneLine(value);
+    this.#line(clipped(text, this.#width ?? text.length));
+  }
+
+  /** Lines for people, or the facts behind them. */
+  say(lines: readonly string[], facts: unknown): void {
+    if (this.#isJson) this.#line(jsonText(facts));
+    else for (const line of lines) this.#line(printable(line));
+  }
+
+  /**
+   * Rows of a table. The first call prints its head, further calls go on with the table. The
+   * columns in `whole` have names for the next command, and are never cut.
+   */
+  list<T>(items: readonly T[], columns: Columns<T>, whole: readonly string[] = []): void {
+    if (this.#isJson) {
+      for (const item of items) this.#line(jsonText(item));
+      return;
+    }
+    const cells = Object.values(columns);
+    const rows = items.map((item) => cells.map((cell) => printable(String(cell(item)))));
+    if (this.#widths.length === 0) rows.unshift(Object.keys(columns));
+    for (const row of rows) {
+      for (const [at, { length }] of row.entries()) {
+        this.#widths[at] = Math.max(this.#widths[at] ?? 0, length);
+      }
+    }
+    const kept = Object.keys(columns).map((name) => whole.includes(name));
+    const widths = fitted(this.#widths, kept, this.#width);
+    const lines = rows.map((row) =>
+      row.map((cell, at) => clipped(cell, widths[at] ?? 0).padEnd(widths[at] ?? 0)).join(GAP),
+    );
+    if (lines.length > 0) this.#line(lines.map((line) => line.trimEnd()).join('\n'));
+  }
+
+  /** Undefined in a pipe or a file, where nothing is shortened. */
+  get #width(): number | undefined {
+    const { isTTY, columns = MAX_WIDTH } = this.#output;
+    return isTTY ? columns || MAX_WIDTH : undefined;
+  }
+
+  #line(text: string): void {
+    this.#output.write(`${text}\n`);
+  }
+}
+
+/** Without the characters that control the terminal, or turn the rest of the line around. */
+export function printable(text: string): string {
+  return text.replace(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, '\ufffd');
+}
+
+export function oneLine(value: unknown): string {
+  return inspected(value, Number.POSITIVE_INFINITY).replace(/\s*\n\s*/g, ' ');
+}
+
+function inspected(value: unknown, breakLength: number): string {
+  const whole = { depth: null, maxArrayLength: null, maxStringLength: null };
+  const compact = breakLength === Number.POSITIVE_INFINITY ? true : 3;
+  // The text of an error is printed as it is.
+  const text = inspect(value, { ...whole, breakLength, compact });
+  return text.replace(/[^\P{Cc}\n]/gu, '\ufffd');
+}
+
+/** Shortens the widest columns first. */
+function fitted(
+  wanted: readonly number[],
+  kept: readonly boolean[],
+  width = Number.POSITIVE_INFINITY,
+): readonly number[] {
+  const widths = [...wanted];
+  let excess = widths.reduce((sum, each) => sum + each + GAP.length, -GAP.length) - width;
+  for (const [at, present] of [...wanted.entries()].sort(([, a], [, b]) => b - a)) {
+    const cut = kept[at] ? 0 : Math.max(0, Math.min(excess, present - MIN_COLUMN));
+    widths[at] = present - cut;
+    excess -= cut;
+  }
+  return widths;
+}
+
+/** Unlike in a message, the ellipsis counts for the width. */
+function clipped(text: string, width: number): string {
+  return text.length > width ? `${text.slice(0, width - 1)}…` : text;
+}
+
+export function jsonText(value: unknown): string {
+  return JSON.stringify(plain(value)) ?? 'null';
+}
+
+/** What JSON lacks, as its nearest value: bytes in base64, maps as lists of pairs. */
+function plain(value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value);
+  if (typeof value === 'number') return Number.isFinite(value) ? value : String(value);
+  if (typeof value !== 'object' || value === null || value instanceof Date) return value;
+  if (value instanceof ActorRefBase) return value.id;
+  if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
+  if (value instanceof Map || value instanceof Set) return [...value].map(plain);
+  if (Array.isArray(value)) return value.map(plain);
+  const fields = Object.entries(value).map(([name, each]) => [name, plain(each)]);
+  if (!(value instanceof Error)) return Object.fromEntries(fields);
+  const { name, message, cause } = value;
+  return { name, message, cause: plain(cause), ...Object.fromEntries(fields) };
+}

@@ -1,0 +1,284 @@
+/**
+ * Lets an operator change the context of a halted or unreadable entity. A repair is a `retry`
+ * command that restores the machine from a changed copy of the record, instead of the stored
+ * record. The entity's next ordinary write then stores the change atomically.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { EntityRef } from '../../../actors/refs/entity-ref.ts';
+import { isPlain } from '../../../fields.ts';
+import { isSecretName, shown, shownPart } from '../../../inventory/redaction.ts';
+import { isMachine } from '../../../xstate/machines.ts';
+import type { Execution } from '../../executor/execution.ts';
+import { halts } from '../../executor/migration/incompatibilities.ts';
+import { type Reconciliation, reconcileRecord } from '../../executor/migration/reconcile.ts';
+import type { EntityRecord } from '../../record/entity-record.ts';
+import { eventHash } from '../../record/event-hash.ts';
+import type { EntityHost } from '../host/entity-host.ts';
+import type { EntityKind } from '../kind/kind.ts';
+import { failed, type Outcome } from '../requests/outcome.ts';
+import type { Repair } from '../requests/repair-request.ts';
+import type { StoredEntity } from '../storage/stored-entity.ts';
+import { merged, type RepairItem, withContext } from './inputs.ts';
+import { withWaiting } from './waiting.ts';
+
+/** The event type of a repair in the history and in feeds. No machine receives it. */
+const REPAIR_EVENT = 'chartmesh.repair';
+
+/**
+ * Maximum number of undelivered events, such as delayed ones, that a repair plan lists. An entity
+ * may have thousands, and the plan must fit in one message between nodes.
+ */
+const MAX_EVENTS = 100;
+
+/** A value that a repair changes. */
+export interface Difference {
+  /** The value's path, such as `context.address.zip` or `input of charge.currency`. */
+  readonly path: string;
+  /**
+   * The value before the repair, shortened for display. Its secrets are redacted, unless the repair
+   * sets `reveals`.
+   */
+  readonly from: unknown;
+  /** The value after the repair, shortened and redacted like `from`. */
+  readonly to: unknown;
+  /**
+   * The types, such as `BigInt` and `Date`, that occur in `from` but not in `to`. They are listed
+   * because the JSON of the two values may look the same.
+   */
+  readonly lostTypes?: readonly string[];
+}
+
+/**
+ * One item of an entity's unfinished work, as it would be after the repair. The item is an
+ * invocation, a pending action, an undelivered event or the entity's output.
+ */
+export interface PlannedWork
+  extends Pick<
+    RepairItem,
+    'name' | 'part' | 'key' | 'isChanged' | 'doubt' | 'event' | 'due' | 'receiver'
+  > {
+  /**
+   * The item's value after the repair, shortened and redacted for display. `part` says which value
+   * this is, such as the `input` of an invocation or the `params` of an action.
+   */
+  readonly value: unknown;
+}
+
+/** What a repair would change. Its values are shortened and redacted for display. */
+export interface RepairPlan {
+  /**
+   * A hash of the stored record and of the kind's machine version. The repair is applied only if
+   * both are still the same as when this plan was made.
+   */
+  readonly stamp: string;
+  readonly differences: readonly Difference[];
+  /**
+   * For an entity whose migration fails without the repair: the changes that the migration makes
+   * once the repair is applied.
+   */
+  readonly migration?: readonly Difference[];
+  /**
+   * All work that the repair may affect: unfinished invocations, pending actions, undelivered
+   * events and the entity's output.
+   */
+  readonly invocations: readonly PlannedWork[];
+  /**
+   * The number of undelivered events that the list `invocations` omits because there are too many.
+   * Events that the operator must confirm or correct are the last to be omitted.
+   */
+  readonly moreEvents: number;
+  /**
+   * The names in the repair's options `inputs` and `newKeys` that match no unfinished work, such as
+   * misspelled ones. `newKeys` asks for new idempotency keys, so a name in it is also listed if
+   * that work has no such key.
+   */
+  readonly unknownNames: readonly string[];
+}
+
+/**
+ * Hashes the stored record and the kind's machine version, to detect a change between planning a
+ * repair and applying it. The version matters because a repair applies to the migrated context.
+ *
+ * The row's compare-and-swap tag cannot serve for this, because it also changes in writes that
+ * leave the record as it is.
+ */
+export function stampOf(
+  { row }: Pick<StoredEntity, 'row'>,
+  { version }: Pick<EntityKind, 'version'>,
+  { form }: Pick<EntityHost, 'form'>,
+): string {
+  return eventHash({ body: row?.body, version }, form.outside);
+}
+
+/**
+ * Returns the reply to a repair request, or null if the caller should apply the repair. A repair
+ * takes two requests:
+ * - The first asks for a preview (`RepairPlan`), which includes a hash of the record (`stamp`).
+ * - The second sends that hash back. If it still matches, this returns null. Otherwise the reply is
+ *   `changed`.
+ */
+export function answerTo(
+  repair: Repair,
+  stored: StoredEntity,
+  kind: EntityKind,
+  host: Pick<EntityHost, 'form' | 'inventory'>,
+): Outcome | null {
+  try {
+    const { stamp: seen, reveals } = repair;
+    const { envelope } = stored;
+    const stamp = stampOf(stored, kind, host);
+    if (seen === stamp) return null;
+    if (seen !== null || envelope === null) return { type: 'answer', value: 'changed' };
+    const change = repaired(host.form.read(envelope.record), envelope.version, kind, repair);
+    const isSecret = reveals ? () => false : (host.inventory?.isSecret ?? isSecretName);
+    const known = new Set(change.work.flatMap(({ names }) => names));
+    const keyed = new Set(change.work.flatMap(({ names, key }) => (key ? names : [])));
+    const unknownNames = [
+      ...Object.keys(repair.inputs).filter((name) => !known.has(name)),
+      ...repair.newKeys.filter((name) => !keyed.has(name)),
+    ];
+    const plan = { stamp, ...compared(change, isSecret, reveals === true), unknownNames };
+    return { type: 'answer', value: plan satisfies RepairPlan };
+  } catch (error) {
+    return failed('unreadable', 'no', error);
+  }
+}
+
+/**
+ * Applies a repair to a record. Normally the record is migrated first, so that the changes apply to
+ * the context that the operator sees in `snapshot()`. If the migration fails, the changes apply to
+ * the stored context, and the migration is tried again. So a repair can supply a value that a
+ * migration needs.
+ */
+export function repaired(
+  record: EntityRecord,
+  version: number,
+  kind: EntityKind,
+  { changes, inputs, newKeys }: Repair,
+) {
+  const first = reconcileRecord(record, version, kind);
+  const isCompatible = !first.incompatibilities.some(halts);
+  const before = isCompatible ? first.record : record;
+  const { source } = kind.machine;
+  const context = merged(before.root.context, changes);
+  const counter = before.counter + Math.min(1, newKeys.length);
+  const decisions = { inputs, newKeys, number: counter };
+  const actors = withContext(before.root, context, isMachine(source) ? source : null, decisions);
+  const waiting = withWaiting(before, actors, kind.name, decisions);
+  const after = { ...waiting.record, counter };
+  const work = [...actors.work, ...waiting.work];
+  const reconciliation: Reconciliation = isCompatible
+    ? { ...first, record: after }
+    : reconcileRecord(after, version, kind);
+  const migrated =
+    isCompatible || reconciliation.incompatibilities.some(halts)
+      ? null
+      : valuesOf(reconciliation.record, kind);
+  return { reconciliation, from: before.root.context, to: context, work, migrated };
+}
+
+/**
+ * Returns a record's context and its unfinished work, such as the inputs of invocations.
+ * `withContext` and `withWaiting` list that work while they apply a repair, so this calls them with
+ * an empty repair (`none`).
+ */
+function valuesOf(record: EntityRecord, { name }: EntityKind) {
+  const { context } = record.root;
+  const none = { inputs: {}, newKeys: [], number: 0 };
+  const actors = withContext(record.root, context, null, none);
+  return { context, work: [...actors.work, ...withWaiting(record, actors, name, none).work] };
+}
+
+/** Adds the repair to the history and the feeds, as a transition that keeps the state. */
+export function noteRepair({ transitions, root }: Execution, repair: Repair): void {
+  const { changes, inputs, newKeys, by } = repair;
+  const event = {
+    type: REPAIR_EVENT,
+    changes,
+    ...(Object.keys(inputs).length > 0 && { inputs }),
+    ...(newKeys.length > 0 && { newKeys }),
+  };
+  transitions?.begin(null);
+  transitions?.expect(event, by);
+  transitions?.end(event, root.getSnapshot(), root.getSnapshot(), false);
+}
+
+function compared(
+  change: ReturnType<typeof repaired>,
+  isSecret: (name: string) => boolean,
+  reveals: boolean,
+) {
+  const between = (
+    path: string,
+    from: unknown,
+    to: unknown,
+    names: readonly string[] = [],
+  ): Difference[] => {
+    if (isDeepStrictEqual(from, to)) return [];
+    if (isPlain(from) && isPlain(to)) {
+      return Object.keys({ ...from, ...to }).flatMap((name) =>
+        between(`${path}.${name}`, from[name], to[name], [...names, name]),
+      );
+    }
+    // Compare arrays item by item. If whole arrays were shown, redaction or truncation could hide
+    // the item that differs.
+    if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
+      return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], names));
+    }
+    const show = (value: unknown) => shownPart(reveals ? [] : names, value, isSecret);
+    const kept = new Set(typesIn(to));
+    const lostTypes = to == null ? [] : [...new Set(typesIn(from))].filter((t) => !kept.has(t));
+    const areLists = Array.isArray(from) && Array.isArray(to);
+    return [
+      { path, from: show(from), to: show(to), ...(lostTypes.length > 0 && { lostTypes }) },
+      ...(areLists ? between(`${path}.length`, from.length, to.length, names) : []),
+    ];
+  };
+  const events = change.work.filter(({ part }) => part === 'fields');
+  const rank = ({ doubt, isChanged }: RepairItem) => (doubt ? 0 : isChanged ? 1 : 2);
+  const unlisted = new Set(events.sort((a, b) => rank(a) - rank(b)).slice(MAX_EVENTS));
+  const work = change.work.filter((each) => !unlisted.has(each));
+  const differences = [
+    ...between('context', change.from, change.to),
+    ...work.flatMap(({ name, part, from, to }) => between(`${part} of ${name}`, from, to)),
+  ];
+  const planned = new Map(change.work.map(({ name, to }) => [name, to]));
+  const migration = change.migrated && [
+    ...between('context', change.to, change.migrated.context),
+    ...change.migrated.work
+      // Skip undelivered events, whose `part` is `fields`. Migrations never change the fields of an
+      // event.
+      .filter(({ part }) => part !== 'fields')
+      .flatMap(({ name, part, to }) => between(`${part} of ${name}`, planned.get(name), to)),
+  ];
+  const invocations = work.map(
+    ({ name, part, key, isChanged, to, doubt, event, due, receiver }) => ({
+      name,
+      part,
+      key,
+      isChanged,
+      value: shown(to, isSecret),
+      doubt,
+      ...(event !== undefined && { event: shown(event, isSecret) }),
+      ...(due !== undefined && { due }),
+      ...(receiver !== undefined && {
+        receiver:
+          receiver instanceof EntityRef
+            ? `${receiver.kind}/${receiver.key}`
+            : shown(receiver, isSecret),
+      }),
+    }),
+  );
+  return { differences, ...(migration && { migration }), invocations, moreEvents: unlisted.size };
+}
+
+/**
+ * Lists the types in a value, at any depth, that JSON cannot represent, such as `Date` or `BigInt`.
+ * An instance of a custom class, such as an entity reference, is listed as `reference`.
+ */
+function typesIn(value: unknown): readonly string[] {
+  if (isPlain(value) || Array.isArray(value)) return Object.values(value).flatMap(typesIn);
+  if (value === null || !['object', 'bigint'].includes(typeof value)) return [];
+  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
+  return [tag === 'Object' ? 'reference' : tag];
+}

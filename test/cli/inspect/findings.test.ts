@@ -1,0 +1,39 @@
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { nodeFinding } from '../../../src/cli/inspect/findings.ts';
+import { RELEASE } from '../../../src/inspect/diagnosis.ts';
+import { nodeFindingsIn } from '../../../src/operations/diagnosis/node-findings.ts';
+
+const found = (...nodes: { id: string; release: string; aheadMs: number; errorMs?: number }[]) =>
+  nodeFindingsIn(nodes.map((node) => ({ errorMs: 0, troubles: [], storeLinks: [], ...node })))
+    .flatMap((each) => nodeFinding(each) ?? [])
+    .map(({ mistake, at, cause }) => [mistake, at, cause]);
+
+test('a slow answer is not a wrong clock', () => {
+  const slow = { id: 'a@h:1', release: '1.0.0', aheadMs: 2_500, errorMs: 2_500 };
+  expect(found(slow)).toEqual([]);
+  expect(found({ ...slow, aheadMs: 5_000 })).toHaveLength(1);
+});
+
+test('clocks may be two seconds apart', () => {
+  const a = { id: 'a@h:1', release: '1.0.0', aheadMs: -1_000 };
+  const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 900 };
+  expect(found(a, b)).toEqual([]);
+  expect(found({ ...a, aheadMs: -60_000 }, b)).toEqual([
+    ['clock', 'b@h:1', 'its clock is 61 s ahead of that of a@h:1'],
+  ]);
+  expect(found({ ...a, aheadMs: -5_000 })).toEqual([
+    ['clock', 'this machine', 'its clock is 5 s ahead of that of a@h:1'],
+  ]);
+});
+
+test('all nodes should run the same release', () => {
+  const a = { id: 'a@h:1', release: '1.1.0', aheadMs: 0 };
+  const b = { id: 'b@h:1', release: '1.0.0', aheadMs: 0 };
+  expect(found(a, b)).toEqual([['release', '1.0.0 and 1.1.0', 'a@h:1 has 1.1.0, b@h:1 has 1.0.0']]);
+});
+
+test('a node reports its package version', () => {
+  const text = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
+  expect(JSON.parse(text).version).toBe(RELEASE);
+});

@@ -1,0 +1,58 @@
+/** A command that does nothing says so, and keeps its exit code unless it is `--strict`. */
+import { expect, test } from 'vitest';
+import { entities, memoryStore } from '../../../src/durable/index.ts';
+import { openShop } from '../shop.ts';
+
+test.each([
+  [['send', 'orders/open', 'shipp'], 'orders/open has dropped the event'],
+  [['send', 'orders/open', 'package.json'], "write '@package.json'"],
+  [['send', 'orders/sent', 'pay'], 'orders/sent has finished, and takes no events'],
+  [['ask', 'orders/sent', 'pay'], 'orders/sent has finished, and takes no events'],
+  [['send', 'clerk', 'ship'], 'clerk takes no event "ship" in the state open'],
+  [['ls', 'entities', '--state', 'payed'], 'The states are open, charging, paid, sent.'],
+])('%j warns', async (args, warning) => {
+  const { cli, orders, stateOf, node, provider } = await openShop();
+  node.cluster.actors.behaviors.register('order', provider.machine);
+  await node.cluster.actors.register('clerk', await node.cluster.actors.spawn('order'));
+  await orders.get('open').ask({ type: 'order:note' });
+  await orders.get('sent').ask({ type: 'pay' });
+  await expect.poll(() => stateOf('sent')).toMatchObject({ value: 'paid' });
+  await orders.get('sent').ask({ type: 'ship' });
+
+  const stderr = expect.stringContaining(warning);
+  expect(await cli(...args)).toMatchObject({ code: 0, stderr });
+  expect(await cli(...args, '--strict')).toMatchObject({ code: 1, stderr });
+});
+
+test('an event that only creates an entity warns, and one that is handled does not', async () => {
+  const { cli } = await openShop();
+  expect((await cli('send', 'orders/o-1', 'shipp')).stderr).toContain(
+    'orders/o-1 was created, but its machine has no event "shipp"',
+  );
+  const quiet = { code: 0, stdout: '', stderr: '' };
+  expect(await cli('send', 'orders/o-2', 'order:note', '--strict')).toEqual(quiet);
+  expect(await cli('ls', 'entities', '--state', 'sent', '--strict', '--json')).toEqual(quiet);
+});
+
+test('a halted entity has its error in the `halted` column, and is not shown as running', {
+  tags: 'slow',
+}, async () => {
+  const { cli, orders, stateOf, node, provider } = await openShop();
+  const { machine } = provider;
+  await entities(node.cluster, { name: 'claims', machine, store: memoryStore() }).started;
+  provider.error = '503 for token=abc123';
+  await orders.get('o-1').ask({ type: 'pay' });
+  await expect.poll(() => stateOf('o-1')).toHaveProperty('halted');
+
+  const [head = '', row = ''] = (await cli('ls', 'entities', '--halted')).stdout.split('\n');
+  expect(row.slice(head.indexOf('halted'))).toBe('503 for token=[hidden]');
+  expect((await cli('doctor')).stdout).toContain('1 by: 503 for token=[hidden]');
+  const lines = (await cli('show', 'orders/o-1')).stdout.split('\n');
+  expect(lines.slice(1, 3)).toEqual([
+    'halted: 503 for token=[hidden]',
+    'runs after a retry: charge',
+  ]);
+  expect(lines[3]).toMatch(/^context/);
+  expect((await cli('ask', 'orders/o-1', 'cancel')).stderr).toContain('token=[hidden]');
+  expect((await cli('ask', 'orders/o-1', 'cancel', '--reveal')).stderr).toContain('token=abc123');
+});

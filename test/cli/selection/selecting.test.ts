@@ -1,0 +1,241 @@
+/** A command acts on the entities that its filters name, and on no others. */
+import { expect, test } from 'vitest';
+import { createMachine, sendTo } from 'xstate';
+import { defineKind, entities, memoryStore, sqliteStore } from '../../../src/durable/index.ts';
+import type { EntityStore } from '../../../src/durable/store/entity-store.ts';
+import { entity } from '../../../src/machine.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { describeSqlite, newFile } from '../../support/sqlite.ts';
+import { openShop, typed } from '../shop.ts';
+
+const machine = createMachine({
+  id: 'claim',
+  initial: 'open',
+  states: {
+    open: { on: { fail: 'failed', refund: 'refund', review: 'review' } },
+    failed: {},
+    refund: { initial: 'failed', states: { failed: {} } },
+    review: { id: 'byHand' },
+  },
+});
+
+/** Each claim has received the event that its key names. */
+async function claimsOn(store: EntityStore) {
+  const node = await LocalNode.start({ nodeName: 'a', store });
+  const kind = defineKind({ name: 'claims', machine, index: { year: () => 2026 } });
+  const claims = entities(node.cluster, kind);
+  for (const type of ['fail', 'refund', 'review']) await (await claims.create(type)).ask({ type });
+  return { node, claims };
+}
+
+async function listed(...args: readonly string[]) {
+  const { stdout } = await callProgram(['ls', 'entities', 'claims', ...args]);
+  return [...stdout.matchAll(/^claims\/(\w+)/gm)].map(([, key]) => key).sort();
+}
+
+async function shopWithHalts(errors: readonly string[]) {
+  const shop = await openShop();
+  for (const [at, error] of errors.entries()) {
+    shop.provider.error = error;
+    await shop.orders.get(`o-${at}`).ask({ type: 'pay' });
+    await expect.poll(() => shop.stateOf(`o-${at}`)).toHaveProperty('halted');
+  }
+  shop.provider.error = null;
+  return shop;
+}
+
+test.each([
+  ['refund.failed', ['refund']],
+  ['claim.failed', ['fail']],
+  ['failed', ['fail', 'refund']],
+  ['other.failed', []],
+  ['review', ['review']],
+  ['byHand', ['review']],
+])('`--state %s` selects %j, with and without `--where`', async (state, keys) => {
+  const { node } = await claimsOn(memoryStore());
+  const args = ['--seed', node.id, '--state', state];
+  expect(await listed(...args)).toEqual(keys);
+  expect(await listed(...args, '--where', 'year=2026')).toEqual(keys);
+});
+
+test('a name that selects several states is reported with their full names', async () => {
+  const { node } = await claimsOn(memoryStore());
+  const list = (state: string) =>
+    callProgram(['ls', 'entities', '--seed', node.id, '--strict', '--state', state]);
+  const stderr = expect.stringContaining('selects claim.failed and claim.refund.failed');
+  expect(await list('failed')).toMatchObject({ code: 0, stderr });
+  expect(await list('claim.failed')).toMatchObject({ code: 0, stderr: '' });
+});
+
+test('an empty state with its own `id` is not treated as unknown', async () => {
+  const { node, claims } = await claimsOn(memoryStore());
+  await claims.forget('review');
+  const args = ['ls', 'entities', '--seed', node.id, '--state', 'review'];
+  expect(await callProgram(args)).toMatchObject({ code: 0, stderr: '' });
+});
+
+test.each([
+  [['--state', 'paid', '--state', 'charging'], '--state is given more than once'],
+  [['--older', '1w', '--older=0s'], '--older is given more than once'],
+  [['--cause', '401', '--cause', '503'], '--cause is given more than once'],
+  [['--cause', ''], '--cause is empty'],
+])('`forget` with %j is refused', async (filters, message) => {
+  const { cli, stateOf } = await shopWithHalts(['503']);
+  const stderr = expect.stringContaining(message);
+  expect(await cli('forget', 'orders', ...filters, '--yes')).toMatchObject({ code: 2, stderr });
+  expect(await stateOf('o-0')).toBeDefined();
+});
+
+test('`ls` with a repeated filter warns, and keeps its exit code', async () => {
+  const { cli } = await openShop();
+  expect(await cli('ls', 'entities', '--state', 'paid', '--state', 'open')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('--state is given more than once'),
+  });
+});
+
+test('the parts of a cause match only in order', async () => {
+  const { cli, stateOf } = await shopWithHalts([
+    'charge 18 failed',
+    'mail failed after charge 17 ',
+  ]);
+  const { stdout } = await cli('forget', 'orders', '--cause', 'charge … failed', '--yes');
+  expect(stdout).toBe('1 of 1 entity done\n');
+  expect(await stateOf('o-1')).toBeDefined();
+});
+
+test('a restart of hanging work retries no halted entity in that state', async () => {
+  const { cli, orders, provider, stateOf } = await shopWithHalts(['declined']);
+  provider.hangs = true;
+  await orders.get('hung').ask({ type: 'pay' });
+  provider.hangs = false;
+  const args = ['retry', 'orders', '--state', 'charging', '--restart', '--yes'];
+  expect((await cli(...args)).stdout).toBe('1 of 1 entity done\n');
+  await expect.poll(() => stateOf('hung')).toMatchObject({ value: 'paid' });
+  expect(await stateOf('o-0')).toMatchObject({ halted: 'declined' });
+  expect((await cli(...args, '--halted')).stdout).toBe('1 of 1 entity done\n');
+});
+
+test('a command for all kinds fails when the nodes of a counted kind have gone', async () => {
+  const { env, node } = await shopWithHalts(['503']);
+  const yes = typed('y\n', true, () => node.cluster.stop());
+  expect(await callProgram(['retry', '--halted'], env, yes)).toMatchObject({
+    code: 1,
+    stdout: '0 of 1 entity done\n',
+    stderr: expect.stringContaining('no node that serves orders answers any more'),
+  });
+});
+
+test('`ls` and `doctor` learn of an unserved kind from the other kinds of its store', async () => {
+  const { node, claims } = await claimsOn(memoryStore());
+  for (const name of ['bills', 'carts']) {
+    await entities(node.cluster, defineKind({ name, machine })).started;
+  }
+  const cli = (...args: readonly string[]) => callProgram([...args, '--seed', node.id]);
+  await claims.stop();
+  const says = 'claims: 3 in the store, and no node serves them\n';
+  const remedy = 'Their delays and messages wait. Start a node with this kind.\n';
+  expect(await cli('ls')).toMatchObject({ code: 0, stderr: `chartmesh: ${says}${remedy}` });
+  expect(await cli('doctor', '--strict')).toMatchObject({
+    code: 1,
+    stdout: `${says}  ${remedy}no problem in the nodes; nodes that answer: ${node.id}\n`,
+  });
+});
+
+test('`doctor` reports messages for a misspelt kind', async () => {
+  const { node } = await claimsOn(memoryStore());
+  const sender = createMachine({ entry: sendTo(entity('claim', 'c'), { type: 'fail' }) });
+  await entities(node.cluster, defineKind({ name: 'bills', machine: sender })).create('b');
+  expect(await callProgram(['doctor', '--strict', '--seed', node.id])).toMatchObject({
+    code: 1,
+    stdout: expect.stringContaining('claim: messages wait for this kind, and no node serves it\n'),
+  });
+});
+
+test('transitions that wait for a feed count as messages of their kind, served or not', {
+  tags: 'slow',
+}, async () => {
+  const { node } = await claimsOn(memoryStore());
+  const kind = defineKind({ name: 'bills', machine: createMachine({}), feeds: ['ledger'] });
+  const bills = entities(node.cluster, kind);
+  await bills.create('b');
+  await bills.forget('b');
+  const doctor = () => callProgram(['doctor', '--strict', '--seed', node.id]);
+  expect(await doctor()).toMatchObject({ code: 0 });
+  await bills.stop();
+  await expect.poll(doctor).toMatchObject({
+    code: 1,
+    stdout: expect.stringMatching(/^bills: messages wait for this kind, and no node serves it\n/),
+  });
+});
+
+test.each([
+  [['ls', 'entities'], 0],
+  [['ls', 'entities', '--strict'], 1],
+  [['ls', 'letters'], 0],
+  [['retry', '--halted', '--yes'], 0],
+  [['ls', 'entities', 'claims'], 1],
+  [['retry', 'claims', '--halted', '--yes'], 1],
+  [['show', 'claims/fail'], 1],
+])('%j names a kind that it skips because no node serves it', async (args, code) => {
+  const { node, claims } = await claimsOn(memoryStore());
+  await entities(node.cluster, defineKind({ name: 'bills', machine })).started;
+  await claims.stop();
+  expect(await callProgram([...args, '--seed', node.id])).toMatchObject({
+    code,
+    stderr: expect.stringContaining('chartmesh: claims: 3 in the store, and no node serves them\n'),
+  });
+});
+
+test('`drain` warns of the kinds that only its node has served', { tags: 'slow' }, async () => {
+  const store = memoryStore();
+  const first = await LocalNode.start({ nodeName: 'a', guestsMayManage: true });
+  const second = await LocalNode.start({ nodeName: 'b', seeds: first.id });
+  await entities(first.cluster, { name: 'claims', machine, store }).started;
+  for (const { cluster } of [first, second]) {
+    await entities(cluster, { name: 'bills', machine, store }).started;
+  }
+  await expect.poll(() => second.cluster.isNodeConnected(first.id)).toBe(true);
+  expect(await callProgram(['drain', 'a', '--seed', second.id])).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('chartmesh: no other node that answers serves claims\n'),
+  });
+});
+
+test.each([
+  [['discard', 'orders', ''], 'ID'],
+  [['resend', 'orders', ''], 'ID'],
+  [['retry', '', '--halted'], 'ENTITY|KIND'],
+  [['retry', ''], 'ENTITY|KIND'],
+  [['copy', 'shop.db', ''], 'URL'],
+])('the empty argument in %j does not mean all, or a default', async (args, name) => {
+  expect(await callProgram([...args, '--yes'], { CHARTMESH_STORE: 'shop.db' })).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`chartmesh: ${name} is empty\n`),
+  });
+});
+
+describeSqlite('with `--store`', () => {
+  test('an outer state is not mistaken for the machine id while no node runs', {
+    tags: 'slow',
+  }, async () => {
+    const file = newFile();
+    await (await claimsOn(sqliteStore(file))).node.cluster.stop();
+    expect(await listed('--store', file, '--state', 'refund.failed')).toEqual(['refund']);
+    expect(await listed('--store', file, '--state', 'claim.failed')).toEqual(['fail']);
+  });
+
+  test('`doctor` reports a kind that no node serves any more', { tags: 'slow' }, async () => {
+    const file = newFile();
+    const { node } = await claimsOn(sqliteStore(file));
+    await LocalNode.start({ nodeName: 'b', store: sqliteStore(file) });
+    const doctor = (...more: readonly string[]) =>
+      callProgram(['doctor', '--store', file, ...more]);
+    expect((await doctor()).stdout).not.toContain('claims');
+    await node.cluster.stop();
+    const stdout = expect.stringContaining('claims: 3 in the store, and no node serves them');
+    expect(await doctor()).toMatchObject({ code: 0, stdout });
+    expect((await doctor('--strict')).code).toBe(1);
+  });
+});

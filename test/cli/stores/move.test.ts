@@ -1,0 +1,16 @@
+/** What `move` says before it connects. test/long/move.test.ts has real databases. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { callProgram } from '../../support/call-program.ts';
+import { freePort } from '../../support/free-port.ts';
+
+test.each([
+  ['?schema=shop', '', true],
+  ['?schema=shop', '?schema=parcels', false],
+  ['', '', false],
+])('from %j to %j, a missing schema is pointed out: %s', async (source, target, isNoted) => {
+  const server = `postgres://127.0.0.1:${await freePort()}`;
+  const stores = ['--store', `${server}/old${source}`, '--to', `${server}/new${target}`];
+  const { stderr } = await callProgram(['move', 'parcels', ...stores]);
+  expect(stderr.includes('has the schema "shop", but --to has no ?schema=')).toBe(isNoted);
+});

@@ -1,0 +1,60 @@
+import { expect, test } from 'vitest';
+import { durationText, readDuration } from '../../../src/cli/terminal/durations.ts';
+import { jsonText, Printer } from '../../../src/cli/terminal/printer.ts';
+
+function printed(print: (printer: Printer) => void, terminal: { readonly columns?: number } = {}) {
+  let text = '';
+  const write = (more: string) => {
+    text += more;
+  };
+  print(new Printer({ write, isTTY: terminal.columns !== undefined, ...terminal }, false));
+  return text;
+}
+
+const long = 'x'.repeat(90);
+const list = (printer: Printer) =>
+  printer.list([{ name: long, size: 7 }], { name: ({ name }) => name, size: ({ size }) => size });
+
+test('a terminal gets tables that fit, and a pipe gets everything', () => {
+  expect(printed(list)).toBe(`name${' '.repeat(88)}size\n${long}  7\n`);
+  expect(printed(list, { columns: 20 })).toBe(`name            size\n${'x'.repeat(13)}…  7\n`);
+});
+
+test('further rows continue the table', () => {
+  const rows = (printer: Printer) => {
+    for (const page of [['a'], ['long'], []]) {
+      printer.list(page, { name: (name) => name, size: ({ length }) => length });
+    }
+  };
+  expect(printed(rows)).toBe('name  size\na     1\nlong  4\n');
+});
+
+test('a change is one line, truncated to the width of a terminal', () => {
+  const change = (printer: Printer) => printer.change({ value: 'open', context: { long } });
+  expect(printed(change)).toBe(`{ value: 'open', context: { long: '${long}' } }\n`);
+  expect(printed(change, { columns: 24 })).toBe("{ value: 'open', contex…\n");
+});
+
+test('a name cannot inject terminal control sequences', () => {
+  const evil = (printer: Printer) => printer.list(['a\u001b[2J\nb'], { name: (name) => name });
+  expect(printed(evil)).toBe('name\na\ufffd[2J\ufffdb\n');
+});
+
+test('values that JSON lacks are printed as their nearest equivalent', () => {
+  const value = {
+    ...{ big: 5n, not: Number.NaN, bytes: new Uint8Array([1, 2]), at: new Date(0) },
+    ...{ map: new Map([['a', new Set([1])]]), error: new RangeError('far') },
+  };
+  expect(JSON.parse(jsonText(value))).toEqual({
+    ...{ big: '5', not: 'NaN', bytes: 'AQI=', at: '1970-01-01T00:00:00.000Z' },
+    ...{ map: [['a', [1]]], error: { name: 'RangeError', message: 'far' } },
+  });
+  expect(jsonText(undefined)).toBe('null');
+});
+
+test('a duration uses the largest unit that fits twice', () => {
+  const times = [900, 119_000, 120_000, 7_200_000, 172_800_000].map(durationText);
+  expect(times).toEqual(['0 s', '119 s', '2 min', '2 h', '2 d']);
+  const read = ['30s', '1.5h', '2 d'].map((text) => readDuration('older', text));
+  expect(read).toEqual([30_000, 5_400_000, 172_800_000]);
+});

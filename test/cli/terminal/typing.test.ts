@@ -1,0 +1,170 @@
+/** What people type, and what their shells and editors make of it. */
+import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { readSeconds } from '../../../src/cli/call/arguments.ts';
+import { dueText, durationIn } from '../../../src/cli/terminal/durations.ts';
+import { readEvent, textFor } from '../../../src/cli/terminal/events.ts';
+import { Printer } from '../../../src/cli/terminal/printer.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { openShop, typed } from '../shop.ts';
+
+function fileWith(content: string | Uint8Array): string {
+  const folder = mkdtempSync(join(tmpdir(), 'chartmesh-typed-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, 'file'), content);
+  return join(folder, 'file');
+}
+
+const utf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le');
+const PAY = '{"type":"pay","for":"Zoë"}';
+
+test.each([
+  ['a byte order mark', `\ufeff${PAY}\r\n`],
+  ['UTF-16', utf16(PAY)],
+  ['UTF-16 with the high byte first', utf16(PAY).swap16()],
+])('an event with %s comes from a file, or from standard input', async (_, content) => {
+  const file = fileWith(content);
+  for (const argument of [`@${file}`, `'@${file}'`, '-']) {
+    const text = await textFor(argument, { stdin: typed(content) });
+    expect(readEvent(text)).toEqual({ type: 'pay', for: 'Zoë' });
+  }
+});
+
+test('an event in a legacy encoding is refused', async () => {
+  const content = Buffer.from(PAY, 'latin1');
+  for (const argument of [`@${fileWith(content)}`, '-']) {
+    const read = textFor(argument, { stdin: typed(content) });
+    await expect(read).rejects.toThrow('is not encoded as UTF-8');
+  }
+});
+
+test.each([
+  ['{\n  "type": "pay",\n}\n', 'line 3, column 1'],
+  ['\n {"type": pay}', 'line 2, column 11'],
+  ['{"type":"pay","all":tru}', 'line 1, column 24'],
+  ['{"type":"pay"', 'line 1, column 14'],
+  ['{"type":"pay"} {}', 'line 1, column 16'],
+])('the mistake in %j is at %s', (text, place) => {
+  expect(() => readEvent(text)).toThrow(new RegExp(`The error is at ${place}$`));
+});
+
+test('the quotes and backslashes that Windows shells pass on are stripped', async () => {
+  for (const argument of [`'${PAY}'`, PAY.replaceAll('"', '\\"'), `\ufeff${PAY}`]) {
+    expect(readEvent(await textFor(argument, {}))).toEqual({ type: 'pay', for: 'Zoë' });
+  }
+  const { code, stderr } = await callProgram(['send', 'orders/o-1', '{type:pay}']);
+  expect(code).toBe(2);
+  expect(stderr).toContain(
+    "Windows shells remove the double quotes: there, name a file as '@event",
+  );
+});
+
+test('a type alone may have colons, slashes and any letters', () => {
+  const types = ['order:paid', 'cart/add', 'prüfen'];
+  expect(types.map(readEvent)).toEqual(types.map((type) => ({ type })));
+  expect(() => readEvent('events/pay.json')).toThrow('is not valid JSON');
+});
+
+test('a number that would be rounded is refused', () => {
+  expect(() => readEvent('{"type":"set","id":1234567890123456789}')).toThrow(
+    'the event has the number 1234567890123456789, which JavaScript would round to 1234567890123456800',
+  );
+  expect(() => readEvent('[-9007199254740993]')).toThrow('round to -9007199254740992');
+  expect(() => readEvent('[9007199254740993.0]')).toThrow('round to 9007199254740992');
+  expect(() => readEvent('[1e999]')).toThrow('round to Infinity');
+  expect(readEvent('["\\"1234567890123456789",9007199254740991,0.12345678901234567890]')).toEqual([
+    '"1234567890123456789',
+    9007199254740991,
+    0.12345678901234568,
+  ]);
+});
+
+test('a duration may have several units', () => {
+  const times = ['10m', '1h30m', '1h 30min', '1w', '250ms', '', '10', '1h30', '3 months', '-1h'];
+  expect(times.map(durationIn)).toEqual([
+    600_000,
+    5_400_000,
+    5_400_000,
+    604_800_000,
+    250,
+    null,
+    null,
+    null,
+    null,
+    null,
+  ]);
+  expect(['2m', '0.5'].map(readSeconds)).toEqual([120_000, 500]);
+});
+
+test('a delay that is late says by how much', () => {
+  const texts = [15_000, 9_500, 3_000].map((due) => dueText(due, 10_000));
+  expect(texts).toEqual(['in 5 s', 'in 0 s', '7 s overdue']);
+});
+
+const SECRET = '0123456789abcdef0123456789abcdef';
+
+test.each([
+  ['a line break that the node has kept', `${SECRET}\n`, `${SECRET}\n`],
+  ['a byte order mark', `\ufeff${SECRET}\r\n`, SECRET],
+  ['UTF-16', utf16(`${SECRET}\r\n`), SECRET],
+])('a secret file may have %s', async (_, content, clusterSecret) => {
+  const node = await LocalNode.start({ nodeName: 'shop', clusterSecret });
+  const args = ['--seed', node.id, '--secret-file', fileWith(content)];
+  expect(await callProgram(['members', ...args])).toMatchObject({ code: 0, stderr: '' });
+});
+
+test('`--version` prints the package version', async () => {
+  const { version } = JSON.parse(readFileSync('package.json', 'utf8'));
+  expect(await callProgram(['--version'])).toEqual({ code: 0, stdout: `${version}\n`, stderr: '' });
+});
+
+test('a narrow terminal truncates other columns, and never a key', () => {
+  let text = '';
+  const write = (more: string) => {
+    text += more;
+  };
+  const row = { key: 'k'.repeat(36), error: 'e'.repeat(30) };
+  const columns = { key: () => row.key, error: () => row.error };
+  new Printer({ write, isTTY: true, columns: 40 }, false).list([row], columns, ['key']);
+  expect(text.split('\n')[1]).toBe(`${row.key}  eeeeeeeee…`);
+});
+
+test('a key or an error cannot inject lines into the log', async () => {
+  const texts: string[] = [];
+  const log = (_: unknown, text: string) => void texts.push(text);
+  const logger = { debug: () => {}, info: () => {}, warn: () => {}, error: log };
+  const { orders, provider } = await openShop({ logger });
+  provider.error = 'down\r\nforged';
+  orders.get('o-1\nsecond \u001b[31m\u202e').send({ type: 'pay' });
+  await expect
+    .poll(() => texts)
+    .toEqual([
+      'chartmesh entity orders/o-1\\nsecond \\u001b[31m\\u202e is halted: Error: down\\u000d\\nforged. Fix the cause, then call retry(key) or run `chartmesh retry`. If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.',
+    ]);
+});
+
+test('SECURITY.md states what the secret of a guest allows', () => {
+  expect(readFileSync('SECURITY.md', 'utf8')).toContain('secret of a guest is that of a member');
+});
+
+test.each([
+  ['{"a":'.repeat(500_000), 'is nested deeper than the 64 levels of a message'],
+  [`[${'0,'.repeat(1_000_000)}0]`, 'has more than the 65536 values of a message'],
+  ['a:'.repeat(200_000).concat('!'), 'is not valid JSON'],
+])('a file that no message can hold is refused before it is parsed (%#)', (text, problem) => {
+  expect(() => readEvent(text)).toThrow(problem);
+});
+
+test('a long string with escapes and brackets is read', { tags: 'slow' }, () => {
+  const note = '"[\\'.repeat(2_000_000);
+  expect(readEvent(JSON.stringify({ type: 'note', note }))).toEqual({ type: 'note', note });
+});
+
+test('a file of more than 64 MiB is refused without reading it all', { tags: 'slow' }, async () => {
+  const file = fileWith('');
+  truncateSync(file, 2 ** 32);
+  await expect(textFor(`@${file}`, {})).rejects.toThrow('has more than 67108864 bytes');
+});

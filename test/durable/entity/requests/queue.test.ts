@@ -1,0 +1,73 @@
+import { expect, test } from 'vitest';
+import type { Outcome } from '../../../../src/durable/entity/requests/outcome.ts';
+import { Queue } from '../../../../src/durable/entity/requests/queue.ts';
+
+/** A queue whose inbox is read, and the outcomes of its requests by their ids. */
+function begin(givenUpAtById: Readonly<Record<string, number>>) {
+  const queue = new Queue();
+  const outcomes: Record<string, Outcome> = {};
+  queue.putRows([], false, { at: 0, order: 0 });
+  for (const [id, givenUpAt] of Object.entries(givenUpAtById)) {
+    const settle = (outcome: Outcome) => {
+      outcomes[id] = outcome;
+    };
+    const caller = { givenUpAt, isRepeated: false, work: undefined, settle, notify: () => {} };
+    queue.add({ type: 'forget', id }, caller);
+  }
+  return { queue, outcomes };
+}
+
+test('reports correctly whether an abandoned request may have run', () => {
+  const { queue, outcomes } = begin({ tried: 100, never: 100, patient: 101 });
+  const away = new Error('away');
+  queue.inFlight = 1;
+  queue.abort(true);
+  queue.expire(99, away);
+  expect(outcomes).toEqual({});
+  queue.expire(100, away);
+  expect(outcomes).toEqual({
+    tried: { type: 'failed', reason: 'timeout', delivered: 'maybe', error: away },
+    never: { type: 'failed', reason: 'timeout', delivered: 'no', error: away },
+  });
+  expect([queue.at(0)?.request, queue.at(1)]).toEqual([
+    { type: 'forget', id: 'patient' },
+    undefined,
+  ]);
+});
+
+test('a request in the in-flight write does not expire, and may have run if its entity moves', () => {
+  const { queue, outcomes } = begin({ running: 100, patient: 101 });
+  queue.inFlight = 1;
+  queue.expire(100, undefined);
+  expect(outcomes).toEqual({});
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual({
+    running: { type: 'moved', mayHaveRun: true },
+    patient: { type: 'moved' },
+  });
+});
+
+const confirmed = [{ id: 'pay', key: 'pay-1', attempt: 1 }];
+
+test('a retry that has begun may have repeated a step if its entity moves', () => {
+  const queue = new Queue();
+  const outcomes: Outcome[] = [];
+  const settle = (outcome: Outcome) => void outcomes.push(outcome);
+  const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
+  for (const id of ['begun', 'waiting']) queue.add({ type: 'retry', id, confirmed }, caller);
+  Object.assign(queue.firstCall ?? {}, { hasBegun: true });
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
+});
+
+test('a retry that was queued before a halt repeats no step at the next owner either', () => {
+  const queue = new Queue();
+  const outcomes: Outcome[] = [];
+  const settle = (outcome: Outcome) => void outcomes.push(outcome);
+  const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
+  queue.add({ type: 'retry', id: 'before', confirmed }, caller);
+  queue.forbidRepeats();
+  queue.add({ type: 'retry', id: 'after', confirmed }, caller);
+  queue.close({ type: 'moved' });
+  expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
+});

@@ -6,7 +6,7 @@
 import { EntityError } from '../errors/durable.ts';
 import { namedSteps } from '../errors/steps.ts';
 import { fieldsOf } from '../fields.ts';
-import type { StepIntervention } from './entity/requests/intervention.ts';
+import type { StepResolution } from './entity/requests/admin-command.ts';
 import { otherKeyError } from './executor/resolvable.ts';
 import type { OpenWork } from './executor/shown-work.ts';
 
@@ -14,7 +14,7 @@ import type { OpenWork } from './executor/shown-work.ts';
 export function checkForOlderNode(
   entity: string,
   snapshot: unknown,
-  { step, idempotencyKey }: StepIntervention,
+  { step, idempotencyKey }: StepResolution,
 ): void {
   const { steps = [], questions = [] }: OpenWork = fieldsOf(snapshot);
   const all = [...steps, ...questions];

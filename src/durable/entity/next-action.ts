@@ -2,12 +2,12 @@
  * `nextAction` is the pure function that decides what a running entity does next. `Runner` collects
  * its inputs (`RunFacts`), and carries out the chosen action.
  */
-import type { Request } from './requests/queue.ts';
+import type { Command } from './requests/command.ts';
 
 export interface RunFacts {
   /** The shard is moving to another node. */
   readonly isLeaving: boolean;
-  /** The record is marked as halted, and no `retry` is under way. */
+  /** The record is marked as halted, and no command is resuming it. */
   readonly isHalted: boolean;
   /**
    * Whether the entity has a stored record. `expired` means that it has finished, and that its
@@ -30,8 +30,8 @@ export interface RunFacts {
    * event was running during a crash.
    */
   readonly isIsolated: boolean;
-  /** True if a `retry` command with a step's result or an event has begun to resume the entity. */
-  readonly isIntervening: boolean;
+  /** True if a command with `isUrgent` has begun to resume the entity. */
+  readonly hasUrgentCommand: boolean;
   /** Facts about the running machine. Null while it is not in memory. */
   readonly machine: MachineFacts | null;
   /** Facts about the first entry of the queue; null if the queue is empty. */
@@ -68,7 +68,7 @@ export interface MachineFacts {
 }
 
 export interface EntryFacts {
-  readonly type: Request['type'];
+  readonly command: Pick<Command, 'awaits'> | null;
   /**
    * True if the store must be read before the entry can run. Either the entry is a placeholder for
    * unread inbox rows, or a stored reply to it may exist and has not been looked up.
@@ -107,8 +107,9 @@ export type RunAction =
   | 'readInbox'
   /** Read a page of the deferred events that wait in the store. */
   | 'refill'
-  | 'intervene'
-  | 'forget'
+  | 'runUrgentCommand'
+  /** Delete the entity, because its `forgetAfterMs` is over. */
+  | 'expire'
   /** Halt the entity: the machine has failed without a queued event, as when a delay fired. */
   | 'halt'
   | 'restart'
@@ -116,35 +117,31 @@ export type RunAction =
   | 'storeOwnWork'
   /** Store the machine's pending changes now, so that the first entry gets a write of its own. */
   | 'flush'
-  | 'finishRetry'
+  | 'runCommand'
   | 'runOne'
   | 'runBatch';
 
 export function nextAction(facts: RunFacts): RunAction {
   const { record, machine, first } = facts;
   if (facts.isLeaving) return 'leave';
-  // A halted entity runs only for a `retry` command. If `isHalted` is true, that command has been
+  // A halted entity runs only for a command. If `isHalted` is true, that command has been
   // dropped because its caller gave up. The command may already have changed the context in memory
   // (a repair). That change must not take effect, so reload the stored record.
   if (facts.isHalted) return 'reload';
-  if (record === 'expired') return 'forget';
+  if (record === 'expired') return 'expire';
   if (machine === null && record === 'present') return 'restore';
   if (machine === null && facts.startsByItself) return 'start';
   if (machine?.isInvalid) return 'halt';
-  // An intervention precedes the inbox, the delays and the attempts of steps, any of which may halt
-  // the entity again.
-  if (facts.isIntervening) return 'intervene';
+  if (facts.hasUrgentCommand) return 'runUrgentCommand';
   if (machine?.needsRefill) return 'refill';
   if (first?.needsRead) return 'read';
   if (first?.needsInbox) return 'readInbox';
   if (machine !== null && !facts.hasRunDelays) return 'runDelays';
   if (machine?.isRestarting) return 'restart';
   if (first === null || machine?.hasDueDelays) return 'storeOwnWork';
-  const runsAlone =
-    first.type === 'forget' || first.type === 'retry' || first.needsOwnWrite || first.replaces;
+  const runsAlone = first.command !== null || first.needsOwnWrite || first.replaces;
   if (runsAlone && machine?.hasUnstoredWork && mustFlushBefore(first, machine)) return 'flush';
-  if (first.type === 'forget') return 'forget';
-  if (first.type === 'retry') return 'finishRetry';
+  if (first.command) return 'runCommand';
   return runsAlone || facts.isIsolated ? 'runOne' : 'runBatch';
 }
 
@@ -153,14 +150,12 @@ export function nextAction(facts: RunFacts): RunAction {
  * waits for one such write only, since a machine may produce new work without end.
  */
 function mustFlushBefore(
-  { type, hasWaited, replaces }: EntryFacts,
+  { command, hasWaited, replaces }: EntryFacts,
   machine: MachineFacts,
 ): boolean {
   // A finished machine runs out of work, so its replacement can wait for all of it.
   if (!hasWaited || replaces) return true;
-  // One write was attempted before this queue entry, which is enough for most entries. But that
-  // write may have failed, so two commands wait for further writes:
-  // - `retry`, until a write has succeeded. The work that it resumes starts only after a write.
-  // - `forget`, until the record's pending actions have run. Deleting the entity would drop them.
-  return type === 'retry' ? !machine.hasActed : type === 'forget' && machine.hasRecoveredActions;
+  // One write was attempted, which is enough for most entries. But that write may have failed.
+  if (command === null) return false;
+  return command.awaits === 'write' ? !machine.hasActed : machine.hasRecoveredActions;
 }

@@ -11,13 +11,15 @@ const MACHINE = {
   needsRefill: false,
 };
 const EVENT = {
-  type: 'event',
+  command: null,
   needsRead: false,
   needsInbox: false,
   replaces: false,
   needsOwnWrite: false,
   hasWaited: false,
 } as const;
+const FORGET = { awaits: 'actions' };
+const RETRY = { awaits: 'write' };
 /** A loaded, healthy entity with an event at the head of its queue. */
 const FACTS = {
   isLeaving: false,
@@ -26,7 +28,7 @@ const FACTS = {
   startsByItself: false,
   hasRunDelays: true,
   isIsolated: false,
-  isIntervening: false,
+  hasUrgentCommand: false,
   machine: MACHINE,
   first: EVENT,
 } as const;
@@ -41,7 +43,7 @@ test.each<[string, object, string]>([
   ['an empty queue leaves the own work', { first: null }, 'storeOwnWork'],
   ['leaving precedes all else', { isLeaving: true, isHalted: true, machine: null }, 'leave'],
   ['a halted entity is not forgotten by time', { isHalted: true, record: 'expired' }, 'reload'],
-  ['an expired entity is not restored', { record: 'expired', machine: null }, 'forget'],
+  ['an expired entity is not restored', { record: 'expired', machine: null }, 'expire'],
   ['a stored entity is restored', { machine: null, startsByItself: true }, 'restore'],
   ['a singleton starts', { record: 'missing', machine: null, startsByItself: true }, 'start'],
   ['another entity starts with its event', { record: 'missing', machine: null }, 'runBatch'],
@@ -52,13 +54,13 @@ test.each<[string, object, string]>([
   ],
   [
     'the inbox is read before delays run, since its rows may be older',
-    { hasRunDelays: false, ...first({ type: 'inbox', needsRead: true }) },
+    { hasRunDelays: false, ...first({ needsRead: true }) },
     'read',
   ],
   [
     'an intervention precedes the inbox and the delays',
-    { isIntervening: true, hasRunDelays: false, ...first({ type: 'inbox', needsRead: true }) },
-    'intervene',
+    { hasUrgentCommand: true, hasRunDelays: false, ...first({ needsRead: true }) },
+    'runUrgentCommand',
   ],
   [
     'a committed creation precedes a call',
@@ -87,26 +89,26 @@ test.each<[string, object, string]>([
     { ...unstored({ hasActed: false }), ...first({ needsOwnWrite: true, hasWaited: true }) },
     'runOne',
   ],
-  ['a forget without own work runs at once', first({ type: 'forget' }), 'forget'],
-  ['own work is stored before a forget', { ...unstored(), ...first({ type: 'forget' }) }, 'flush'],
+  ['a forget without own work runs at once', first({ command: FORGET }), 'runCommand'],
+  ['own work is stored before a forget', { ...unstored(), ...first({ command: FORGET }) }, 'flush'],
   [
     'a forget waits for one write only',
-    { ...unstored(), ...first({ type: 'forget', hasWaited: true }) },
-    'forget',
+    { ...unstored(), ...first({ command: FORGET, hasWaited: true }) },
+    'runCommand',
   ],
   [
     'a forget waits again while stored actions have not run',
-    { ...unstored({ hasRecoveredActions: true }), ...first({ type: 'forget', hasWaited: true }) },
+    { ...unstored({ hasRecoveredActions: true }), ...first({ command: FORGET, hasWaited: true }) },
     'flush',
   ],
   [
     'a retry is answered once its work has started',
-    { ...unstored(), ...first({ type: 'retry', hasWaited: true }) },
-    'finishRetry',
+    { ...unstored(), ...first({ command: RETRY, hasWaited: true }) },
+    'runCommand',
   ],
   [
     'a retry waits again after a failed write',
-    { ...unstored({ hasActed: false }), ...first({ type: 'retry', hasWaited: true }) },
+    { ...unstored({ hasActed: false }), ...first({ command: RETRY, hasWaited: true }) },
     'flush',
   ],
 ])('%s', (_, changes, action) => {

@@ -1,34 +1,37 @@
 /** Deletes an entity, for a call of `forget` or at the end of its `forgetAfterMs`. */
+
 import type { Execution } from '../../executor/execution.ts';
-import { isPastRetention, isSettled, lacksDeadline } from '../host/expiry.ts';
+import type { CommandRequest } from '../requests/admin-command.ts';
+import type { Command } from '../requests/command.ts';
 import { DONE, failed } from '../requests/outcome.ts';
 import { isGivenUp } from '../requests/queue.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
-import { requestIdOf } from '../state/incoming.ts';
 import type { Result } from '../state/lifecycle.ts';
 import { DUPLICATE_WINDOW_MS, needsRead } from '../state/receipt-lookup.ts';
-import { recordIn, removalOf } from '../storage/deletion-rows.ts';
+import { removalOf } from '../storage/deletion-rows.ts';
 import { purge, purgeDeferred } from '../storage/purge-inbox.ts';
 
-/** Whether a finished entity has reached the end of its `forgetAfterMs`, and must be deleted. */
-export function isExpired(parts: EntityParts): boolean {
-  const { record, assignment, host } = parts;
-  const [envelope, body] = [record.readableEnvelope, record.row?.body];
-  if (!envelope || !body || record.isStopped) return false;
-  if (!isPastRetention(assignment, envelope, host)) return false;
-  // Formats 3 and 4 mark deferred events, in the record or in the inbox, and an owed output or
-  // cancellation. A due time before `since` marks pending effects.
-  if (host.envelopes.formatOf(body) > 2 || (envelope.due ?? Infinity) < envelope.since)
-    return false;
-  const stored = recordIn(record, host.form, new Map());
-  const now = host.clock.wallNow();
-  // A deadline already allows for waiting callers.
-  return stored !== null && ((envelope.due ?? Infinity) <= now || isSettled(stored, now));
-}
+export class ForgetCommand implements Command {
+  readonly isActive = false;
+  readonly isUrgent = false;
+  readonly awaits = 'actions';
+  readonly receiptIds: readonly string[];
 
-/** Whether the entity is too old, and needs a write that gives it a deadline. */
-export function isOverdue({ record, assignment, host }: EntityParts): boolean {
-  return lacksDeadline(assignment, record.readableEnvelope, host);
+  constructor({ id }: CommandRequest<'forget'>) {
+    this.receiptIds = id === null ? [] : [id];
+  }
+
+  whenHalted(): 'delete' {
+    return 'delete';
+  }
+
+  run(): 'delete' {
+    return 'delete';
+  }
+
+  notes(): readonly never[] {
+    return [];
+  }
 }
 
 /** Only a record of format 4 can have deferred events in the store. */
@@ -49,7 +52,7 @@ export async function forget(
   const { queue, record, host, assignment } = parts;
   const first = queue.at(0);
   const isRequested = first?.request.type === 'forget' && !needsRead(first, parts, execution);
-  const id = isRequested ? requestIdOf(first.request) : null;
+  const id = isRequested ? (first.command?.receiptIds[0] ?? null) : null;
   if (id === null || !record.answerTo(id)) {
     // Give the machine no more input, but discard it only after the deletion is stored. Discarding
     // aborts its steps with the reason `cancelled`, which tells them that they will never run

@@ -1,6 +1,6 @@
 /**
- * Lets an operator change the context of a halted or unreadable entity. A repair is a `retry`
- * command that restores the machine from a changed copy of the record, instead of the stored
+ * Lets an operator change the context of a halted or unreadable entity. The command
+ * `repair` restores the machine from a changed copy of the record, instead of the stored
  * record. The entity's next ordinary write then stores the change atomically.
  */
 import { isDeepStrictEqual } from 'node:util';

@@ -43,12 +43,11 @@ export function needsRead(entry: Entry, parts: EntityParts, execution: Execution
 
 /** The ids under which the store may have a receipt for this entry. */
 function receiptIds(
-  { request, isRepeated, delivered }: Entry,
+  { request, command, isRepeated, delivered }: Entry,
   { record, host }: EntityParts,
   execution: Execution | null,
 ): readonly string[] {
-  // Of the `retry` commands, only one with a step's result or an event leaves a receipt.
-  if (request.type === 'retry') return request.intervention && request.id ? [request.id] : NO_IDS;
+  if (command) return command.receiptIds;
   const id = requestIdOf(request);
   if (id === null) return NO_IDS;
   if (request.type !== 'event') return [id];

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { RetryCommand } from '../../../../src/durable/entity/commands/retry.ts';
 import type { Outcome } from '../../../../src/durable/entity/requests/outcome.ts';
-import { Queue } from '../../../../src/durable/entity/requests/queue.ts';
+import { type Caller, Queue } from '../../../../src/durable/entity/requests/queue.ts';
 
 /** A queue whose inbox is read, and the outcomes of its requests by their ids. */
 function begin(givenUpAtById: Readonly<Record<string, number>>) {
@@ -49,13 +50,18 @@ test('a request in the in-flight write does not expire, and may have run if its 
 
 const confirmed = [{ id: 'pay', key: 'pay-1', attempt: 1 }];
 
+function addRetry(queue: Queue, id: string, caller: Caller) {
+  const request = { type: 'retry', id, confirmed } as const;
+  queue.add(request, caller, new RetryCommand(request, { queue } as never, caller));
+}
+
 test('a retry that has begun may have repeated a step if its entity moves', () => {
   const queue = new Queue();
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);
   const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
-  for (const id of ['begun', 'waiting']) queue.add({ type: 'retry', id, confirmed }, caller);
-  Object.assign(queue.firstCall ?? {}, { hasBegun: true });
+  for (const id of ['begun', 'waiting']) addRetry(queue, id, caller);
+  queue.firstCall?.command?.whenHalted();
   queue.close({ type: 'moved' });
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
 });
@@ -65,9 +71,9 @@ test('a retry that was queued before a halt repeats no step at the next owner ei
   const outcomes: Outcome[] = [];
   const settle = (outcome: Outcome) => void outcomes.push(outcome);
   const caller = { givenUpAt: 100, isRepeated: false, work: undefined, settle, notify() {} };
-  queue.add({ type: 'retry', id: 'before', confirmed }, caller);
-  queue.forbidRepeats();
-  queue.add({ type: 'retry', id: 'after', confirmed }, caller);
+  addRetry(queue, 'before', caller);
+  queue.halted();
+  addRetry(queue, 'after', caller);
   queue.close({ type: 'moved' });
   expect(outcomes).toEqual([{ type: 'moved', mayHaveRun: true }, { type: 'moved' }]);
 });

@@ -1,0 +1,84 @@
+import type { Execution, Refusal } from '../../executor/execution.ts';
+import type { StoredNote } from '../../record/notes.ts';
+import type { CommandRequest } from '../requests/admin-command.ts';
+import type { Command, CommandMachine, CommandResult, CommandWrite } from '../requests/command.ts';
+import { answered, failed, type Outcome } from '../requests/outcome.ts';
+import type { Caller } from '../requests/queue.ts';
+import type { EntityParts } from '../state/entity-parts.ts';
+import { unreachable } from '../state/lifecycle.ts';
+import { DUPLICATE_WINDOW_MS } from '../state/receipt-lookup.ts';
+
+/** A change that the machine has accepted. `halt` is called once the deferred events have run. */
+export interface Applied {
+  halt?(): CommandWrite['halt'];
+}
+
+const FINISHED: Refusal = { reason: 'finished', cause: undefined };
+
+/**
+ * A command that changes the machine. It gets a write of its own, together with its receipt, so
+ * that it applies once.
+ */
+export abstract class OnceCommand<TRequest extends CommandRequest> implements Command {
+  isActive = false;
+  readonly isUrgent = true;
+  readonly awaits = 'write';
+  readonly receiptIds: readonly [string];
+  protected readonly request: TRequest;
+  protected readonly parts: EntityParts;
+  /** If true, an entity that is not halted replies `false`. */
+  protected abstract readonly needsHalt: boolean;
+  readonly #givenUpAt: number;
+  #isNoted = false;
+
+  constructor(request: TRequest, parts: EntityParts, { givenUpAt }: Caller) {
+    this.receiptIds = [request.id ?? unreachable()];
+    this.request = request;
+    this.parts = parts;
+    this.#givenUpAt = givenUpAt;
+  }
+
+  protected abstract apply(execution: Execution): Applied | Refusal;
+  protected abstract note(at: number): StoredNote;
+
+  whenHalted(): 'resume' {
+    this.isActive = true;
+    return 'resume';
+  }
+
+  run(machine: CommandMachine): CommandResult {
+    const result = this.#runOnce(machine);
+    if (result.type === 'store') return result;
+    // After a command without effect, a halted entity stays halted.
+    if (machine.execution?.invalidation || this.parts.record.halted !== null) machine.discard();
+    return result;
+  }
+
+  notes(): readonly StoredNote[] {
+    return this.isActive ? this.#unstoredNotes() : [];
+  }
+
+  noted(): void {
+    this.#isNoted = true;
+  }
+
+  #runOnce({ execution, refusal }: CommandMachine): Outcome | CommandWrite {
+    const { record, host } = this.parts;
+    const [id] = this.receiptIds;
+    if (execution?.asks.get(id) ?? record.answerTo(id)) return answered({ value: true });
+    if (this.needsHalt && record.halted === null) return answered({ value: false });
+    if (execution === null) return failed('not_found', 'no', undefined);
+    const applied = refusal ?? (execution.isFinished ? FINISHED : this.apply(execution));
+    if ('reason' in applied) return failed(applied.reason, 'no', applied.cause);
+    const remainingMs = Math.max(0, this.#givenUpAt - host.clock.now());
+    const until = host.clock.wallNow() + remainingMs + DUPLICATE_WINDOW_MS;
+    const ask = execution.asks.begin({ id, print: null, until, back: null });
+    execution.replies.close(ask, host.form.nothing);
+    execution.deferred.release();
+    return { type: 'store', halt: applied.halt?.(), notes: this.#unstoredNotes() };
+  }
+
+  #unstoredNotes(): readonly StoredNote[] {
+    return this.#isNoted ? [] : [this.note(this.parts.host.clock.wallNow())];
+  }
+}

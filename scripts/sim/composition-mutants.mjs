@@ -65,7 +65,7 @@ const MUTANTS = [
     seed: 1,
     edits: [
       edit(
-        'src/durable/entity/commands/intervening.ts',
+        'src/durable/entity/commands/once-command.ts',
         'execution?.asks.get(id) ?? record.answerTo(id)',
         'false',
       ),
@@ -74,15 +74,15 @@ const MUTANTS = [
   {
     name: 'a halted entity resumes before its resolution runs',
     seed: 1,
-    edits: [edit(NEXT, "if (facts.isIntervening) return 'intervene';", '')],
+    edits: [edit(NEXT, "if (facts.hasUrgentCommand) return 'runUrgentCommand';", '')],
   },
   {
     name: 'a resolution leaves no note in the history',
     seed: 1,
     edits: [
       edit(
-        'src/durable/entity/commands/note-taking.ts',
-        "[{ type: 'resolved', at, by, step: given.step, ...error }]",
+        'src/durable/entity/commands/once-command.ts',
+        '[this.note(this.parts.host.clock.wallNow())]',
         '[]',
       ),
     ],

@@ -303,11 +303,11 @@ const MACHINES = [
 const WRITES = [
   {
     name: 'writes: messages for other entities are not inserted into the inbox',
-    edits: [edit(RECORD, 'sent: sent ?? [],', 'sent: [],')],
+    edits: [edit(RECORD, 'sent: rows.sent ?? NONE,', 'sent: [],')],
   },
   {
     name: 'writes: processed messages are not deleted from the inbox',
-    edits: [edit(RECORD, 'ran: ran ?? [],', 'ran: [],')],
+    edits: [edit(RECORD, 'ran: parts.ran ?? NONE,', 'ran: [],')],
   },
   {
     name: 'writes: a failed write whose reply was lost is treated as committed',
@@ -323,7 +323,7 @@ const WRITES = [
     edits: [
       edit(
         RECORD,
-        'if (found === fence || (await this.#send(fence, row, { once: [] }))) break;',
+        'if (found === fence || (await this.#send(fence, row, NO_PARTS, { once: [] }))) break;',
         'return false;',
       ),
     ],

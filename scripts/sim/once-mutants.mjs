@@ -57,7 +57,7 @@ const MUTANTS = [
   {
     name: 'resolving one step repeats the other',
     seed: 2,
-    edits: [edit('src/durable/entity/commands/intervening.ts', 'unknown.length === 0', 'true')],
+    edits: [edit('src/durable/entity/commands/resolve.ts', 'unknown.length === 0', 'true')],
   },
   {
     name: 'resolve ends a later call of the step',

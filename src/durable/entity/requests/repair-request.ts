@@ -1,4 +1,4 @@
-/** An operator's changes to a halted or unreadable entity, which `entity/repair/plan.ts` applies. */
+/** An operator's changes to a halted or unreadable entity, which `repair/plan.ts` applies. */
 export interface Repair {
   /** Changes to the context. Objects are merged, and any other value replaces the current one. */
   readonly changes: Readonly<Record<string, unknown>>;

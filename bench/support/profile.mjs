@@ -42,7 +42,7 @@ export function showCosts({ variant, perSecond, ns, functions }) {
 }
 
 /** The name of a function and of its source file. */
-function nameOf({ functionName, url, lineNumber, columnNumber }) {
+export function nameOf({ functionName, url, lineNumber, columnNumber }) {
   const name = functionName || '(anonymous)';
   if (url === '') return name;
   if (!url.startsWith('file:')) return `${name} ${url}`;

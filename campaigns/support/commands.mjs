@@ -43,6 +43,7 @@ export const COMMANDS = {
     agent: 'bench/agent/run.mjs',
     backlogs: 'bench/backlogs/run.mjs',
     capacity: 'bench/capacity/run.mjs',
+    cost: 'bench/cost/run.mjs',
     durable: 'bench/durable/run.mjs',
     explore: 'bench/explore/run.mjs',
     finished: 'bench/finished/run.mjs',

@@ -4,37 +4,39 @@ import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { median } from '../support/rounds.mjs';
 
 const WARM_UP_MS = 3_000;
-/** Until V8 has compiled all that an event needs. Slow programs are done after three runs. */
-const WARM_UP_EVENTS = 50_000;
-const MAX_WARM_UPS = 3;
+/** Bounds the warm-up on a slow machine. */
+const MAX_WARM_UPS = 20;
 const FIGURES = ['perSecond', 'p50Ms', 'cpuUs'];
 
 /**
  * @param {{ name: string, file: string, options: object }[]} options.programs The first is a node.
  * @param {string[]} [options.more] Further figures that the programs report.
+ * @param {number} [options.warmUpCount] The first program's events until V8 has compiled its code.
  * @returns {Promise<object[]>} For each program and number of callers the medians of all rounds,
  *   and in `rounds` the figures of each.
  */
-export async function measureRates({ server, programs, callers, rounds, ms, more = [] }) {
+export async function measureRates({
+  server,
+  programs,
+  callers,
+  rounds,
+  ms,
+  more = [],
+  warmUpCount = 50_000,
+}) {
   return withProcesses(async (boot) => {
-    const most = Math.max(...callers);
     const running = [];
-    // The bare clients write records of the size that the first program writes.
-    let bodyBytes;
     for (const { name, file, options, before } of programs) {
       const program = boot(name, new URL(file, import.meta.url), before);
       await program.start({ nodeName: 'bench' }, options);
-      for (let events = 0, run = 0; events < WARM_UP_EVENTS && run < MAX_WARM_UPS; run += 1) {
-        events += (await program.ask('run', most, WARM_UP_MS, bodyBytes)).count;
-      }
-      bodyBytes ??= await meanBody(server);
       running.push(program);
     }
+    const bodyBytes = await warmUp(running, Math.max(...callers), warmUpCount, server);
     const found = callers.flatMap((count) =>
       running.map((program) => ({ count, program, all: [] })),
     );
     for (let round = 0; round < rounds; round += 1) {
-      for (const { count, program, all } of found) {
+      for (const { count, program, all } of inTurn(found, round)) {
         // Other numbers of callers take other ways through the code.
         if (round === 0) await program.ask('run', count, ms, bodyBytes);
         all.push(await program.ask('run', count, ms, bodyBytes));
@@ -53,6 +55,25 @@ export async function measureRates({ server, programs, callers, rounds, ms, more
       };
     });
   });
+}
+
+/** Reverses the order in every other round, so that no program always follows the same one. */
+const inTurn = (list, round) => (round % 2 === 0 ? list : list.toReversed());
+
+/**
+ * Warms all programs up in turns: one that waited for minutes would be slower afterwards. Returns
+ * the size of the first program's records, which the bare clients write too.
+ */
+async function warmUp(programs, callers, wanted, server) {
+  let bodyBytes;
+  for (let done = 0, round = 0; done < wanted && round < MAX_WARM_UPS; round += 1) {
+    for (const program of inTurn(programs, round)) {
+      const { count } = await program.ask('run', callers, WARM_UP_MS, bodyBytes);
+      if (program === programs[0]) done += count;
+      bodyBytes ??= await meanBody(server);
+    }
+  }
+  return bodyBytes;
 }
 
 /** The median of the ratios within each round, and their range. Null without either program. */

@@ -1,6 +1,5 @@
 // Single asks and whole workflows of today's build, beside those of a release.
 import { pathToFileURL } from 'node:url';
-import pg from 'pg';
 import {
   buildRelease,
   RELEASES,
@@ -9,52 +8,74 @@ import {
 } from '../../campaigns/support/release.mjs';
 import { judged } from '../durable/goals.mjs';
 import { measureRates, ratioOf } from '../durable/rates.mjs';
-import { onServer } from '../durable/server.mjs';
+import { measureMemory, measureWorkflows, onOwnServers } from './contestants.mjs';
 
 /** The releases that have `defineKind` and `step`. */
 export const COMPARABLE = RELEASES.slice(RELEASES.indexOf('1e0283a1'));
 
-const LOADS = [
-  { what: 'an ask', file: '../durable/chartmesh.mjs', callers: [1] },
-  { what: 'a workflow', file: 'chartmesh.mjs', callers: [1, 100] },
-];
-
-/** Returns a goal for each load: today's build is no slower than the release. */
-export async function besideRelease(release, { rounds, ms }) {
+/** Returns a goal for each load: today's build costs no more than the release. */
+export async function besideRelease(release, { rounds, ms, seconds }) {
   const problem = releaseProblem(release);
   if (problem !== null) {
     console.log(`release: skipped: ${problem}`);
     return [];
   }
   buildRelease(release);
-  const goals = [];
-  for (const { what, file, callers } of LOADS) {
-    const rows = await onServer(async (server) => {
-      const programs = await bothOn(server, release, new URL(file, import.meta.url));
-      return measureRates({ server, programs, callers, rounds, ms });
+  const asks = await onOwnServers(buildsOf('../durable/chartmesh.mjs', release), (programs) =>
+    measureRates({
+      server: programs[0].server,
+      programs,
+      callers: [1],
+      rounds,
+      ms,
+      warmUpCount: 15_000,
+    }),
+  );
+  console.table(asks, ['callers', 'program', 'perSecond', 'p50Ms', 'cpuUs']);
+  const programs = buildsOf('chartmesh.mjs', release);
+  const workflows = await measureWorkflows(programs, { callers: [1, 100], rounds, ms });
+  console.table(workflows, ['callers', 'program', 'perSecond', 'cpuUs', 'serverCpuUs']);
+  const heaps = [];
+  for (const program of programs) {
+    const { count, liveBytes } = await measureMemory(program, 100, seconds);
+    heaps.push({
+      callers: 100,
+      program: program.name,
+      count,
+      liveBytes,
+      rounds: { liveBytes: [liveBytes] },
     });
-    console.table(rows, ['callers', 'program', 'perSecond', 'p50Ms', 'cpuUs']);
-    for (const count of callers) {
-      const ratio = ratioOf(rows, 'perSecond', count, release, 'today');
-      goals.push(judged(`time of ${what}, ${count} callers / ${release}`, ratio, { atMost: 1 }));
-    }
   }
-  return goals;
+  console.table(heaps, ['program', 'count', 'liveBytes']);
+  return [
+    compared('time of an ask', asks, 'p50Ms', 1, release),
+    compared('CPU time of a workflow', workflows, 'totalCpuUs', 1, release),
+    compared('CPU time of a workflow', workflows, 'totalCpuUs', 100, release),
+    compared('live heap', heaps, 'liveBytes', 100, release),
+  ];
 }
 
-/** The release gets its own database, since the two nodes would otherwise form one cluster. */
-async function bothOn({ options: postgres }, release, file) {
-  const client = new pg.Client(postgres);
-  await client.connect();
-  await client.query('create database released').finally(() => client.end());
+/** Today's build runs twice, to show how much two equal processes differ. */
+function buildsOf(path, release) {
+  const file = new URL(path, import.meta.url);
   const dist = pathToFileURL(`${releaseFolder(release)}/dist/`);
   return [
-    { name: 'today', file, options: { postgres } },
-    {
-      name: release,
-      file,
-      options: { postgres: { ...postgres, database: 'released' } },
-      before: ['env', `BENCH_DIST=${dist}`],
-    },
+    { name: 'today', file },
+    { name: release, file, before: ['env', `BENCH_DIST=${dist}`] },
+    { name: 'today again', file },
   ];
+}
+
+function compared(what, rows, figure, callers, release) {
+  const [one, other] = ['today', 'today again'].map((name) =>
+    ratioOf(rows, figure, callers, name, release),
+  );
+  const [mean, noise] = [
+    (one.measured + other.measured) / 2,
+    Math.abs(one.measured - other.measured),
+  ];
+  const isEqual = Math.abs(mean - 1) <= noise;
+  const says = `${what}, ${callers} callers / ${release} (${isEqual ? 'within the ' : ''}noise of ${noise.toFixed(2)})`;
+  const range = { from: Math.min(one.from, other.from), to: Math.max(one.to, other.to) };
+  return judged(says, { measured: isEqual ? 1 : mean, ...range }, { atMost: 1 });
 }

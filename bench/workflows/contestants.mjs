@@ -1,8 +1,11 @@
 // Gives each compared program the same conditions: a new server, whose data is in the system's
 // temporary folder, and a network namespace.
+
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { withProcesses } from '../../campaigns/support/fleet.mjs';
+import { measureRates } from '../durable/rates.mjs';
 import { CONNECTIONS, installed } from '../durable/rivals.mjs';
 import { onServer } from '../durable/server.mjs';
 import { canGoOffline, OFFLINE } from '../support/offline.mjs';
@@ -48,4 +51,24 @@ async function inFolder(use) {
     // The server ends a moment after its parent, and may still write.
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
   }
+}
+
+/** Measures the rate and the CPU time of workflows. V8 still compiles after 6,000 of them. */
+export function measureWorkflows(programs, options) {
+  const more = ['serverCpuUs', 'totalCpuUs'];
+  return onOwnServers(programs, (all) =>
+    measureRates({ server: all[0].server, programs: all, more, warmUpCount: 10_000, ...options }),
+  );
+}
+
+/** Runs a program alone in a new process at full rate, and then reads its memory. */
+export function measureMemory(program, callers, seconds) {
+  return onOwnServers([program], ([{ name, file, before, options }]) =>
+    withProcesses(async (boot) => {
+      const running = boot(name, file, before);
+      await running.start({ nodeName: 'bench' }, options);
+      const figures = await running.ask('run', callers, seconds * 1_000);
+      return { ...figures, ...(await running.ask('memory')) };
+    }),
+  );
 }

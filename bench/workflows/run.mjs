@@ -2,22 +2,21 @@
 // three steps, and its caller awaits the result. The CPU time and memory of servers need Linux.
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
 //     [--beside Restate,DBOS] [--partitions 1] [--release 121bcbef]
-import { withProcesses } from '../../campaigns/support/fleet.mjs';
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
 import { judged, showGoals } from '../durable/goals.mjs';
-import { measureRates, ratioOf } from '../durable/rates.mjs';
+import { ratioOf } from '../durable/rates.mjs';
 import { onServer } from '../durable/server.mjs';
 import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { besideRelease, COMPARABLE } from './beside-release.mjs';
-import { contestants, onOwnServers } from './contestants.mjs';
+import { contestants, measureMemory, measureWorkflows } from './contestants.mjs';
 import { RIVALS } from './rivals.mjs';
 
 const CALLERS = [1, 100];
 const RIVAL_NAMES = RIVALS.map(({ name }) => name);
 const RATE_GOALS = [
-  { callers: 100, base: 'Restate', atLeast: 1 },
+  { callers: 100, base: 'Restate', atLeast: 1.5 },
   { callers: 100, base: 'DBOS', atLeast: 4 },
   { callers: 100, base: 'Graphile Worker', atLeast: 1 },
   { callers: 1, base: 'Restate', atLeast: 1 },
@@ -65,10 +64,7 @@ function cpuColumns({ cpuUs, serverCpuUs, totalCpuUs }) {
 }
 
 async function rates() {
-  const more = ['serverCpuUs', 'totalCpuUs'];
-  const rows = await onOwnServers(programs(), (all) =>
-    measureRates({ server: all[0].server, programs: all, callers: CALLERS, rounds, ms, more }),
-  );
+  const rows = await measureWorkflows(programs(), { callers: CALLERS, rounds, ms });
   console.table(
     rows.map((row) => ({
       callers: row.callers,
@@ -94,14 +90,7 @@ async function memory() {
   const inMiB = (bytes) => Math.round(bytes / 2 ** 20);
   const rows = [];
   for (const program of programs()) {
-    const found = await onOwnServers([program], ([{ name, file, before, options }]) =>
-      withProcesses(async (boot) => {
-        const running = boot(name, file, before);
-        await running.start({ nodeName: 'bench' }, options);
-        const figures = await running.ask('run', Math.max(...CALLERS), seconds * 1_000);
-        return { ...figures, ...(await running.ask('memory')) };
-      }),
-    );
+    const found = await measureMemory(program, Math.max(...CALLERS), seconds);
     rows.push({
       program: program.name,
       'orders/s': short(found.perSecond),
@@ -130,5 +119,5 @@ async function feedCost(what, feeds, atMost) {
 }
 
 function release() {
-  return besideRelease(values.release, { rounds, ms });
+  return besideRelease(values.release, { rounds, ms, seconds });
 }

@@ -7,7 +7,7 @@ const FLAG = /^ {2}(--.+?)(?: {2,}(.+(?:\n {8,}.+)*))?$/gm;
 export function commandTables(source) {
   const declared = (file, name) => source.declaration(`src/cli/${file}.ts`, name);
   const help = source.valueOf(declared('help', 'HELP'));
-  const groups = source.valueOf(declared('arguments', 'OWN_OPTIONS'));
+  const groups = source.valueOf(declared('call/arguments', 'OWN_OPTIONS'));
   const topics = source.valueOf(declared('help-topics', 'HELP_TOPICS'));
   const usages = [...help.matchAll(COMMAND)].map(([, usage, effect]) => [code(usage), effect]);
   const flags = [...help.matchAll(FLAG)].map(([, flag, effect = '']) => [

@@ -15,9 +15,16 @@ const STEP_ID = Symbol.for('chartmesh.hasNoAttempt');
 export const unattempted = new WeakSet<object>();
 
 /**
+ * True on the actor of an entity's step from the count of its first attempt until the next record
+ * is encoded. The call waits for that record, so an event can still prevent it.
+ */
+export const IS_UNWRITTEN = Symbol.for('chartmesh.isUnwritten');
+
+/**
  * A guard that passes while the step with this `id` has never been attempted, as while it waits for
- * its first permit. A state's own transition takes precedence over its deferral. So with this guard
- * a `cancel` stops work that has not begun, and waits for work that has.
+ * its first permit, or for an event that the previous state has deferred. A state's own transition
+ * takes precedence over its deferral. So with this guard a `cancel` stops work that has not begun,
+ * and waits for work that has.
  *
  * `id` is that of an `invoke` or a `spawnChild` of the same machine. The guard does not pass during
  * a backoff, for a step that was stored as a promise, or if no step with this id is active. `check`
@@ -79,6 +86,7 @@ export function withSteps(
 function isUnattempted(actor: AnyActorRef | undefined): boolean {
   const { status, step } = fieldsOf(actor?.getSnapshot());
   if (actor === undefined || status !== 'active') return false;
+  if (step === undefined) return unattempted.has(actor);
   const { attempt, wasPromise } = fieldsOf(step);
-  return step === undefined ? unattempted.has(actor) : attempt === 0 && !wasPromise;
+  return !wasPromise && (attempt === 0 || Reflect.get(actor, IS_UNWRITTEN) === true);
 }

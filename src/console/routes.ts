@@ -1,6 +1,8 @@
 /** Every route below `api/`, with the right that it needs. The handler enforces this table. */
+
 import { pause, resume } from './actions/limits.ts';
 import { forgetMany, keys, letterIds, retryMany, sendMany, takeLetters } from './actions/many.ts';
+import { schedule } from './actions/schedule.ts';
 import { forget, repair, repairPlan, resolve, retry, send } from './actions/single.ts';
 import type { Drawings } from './drawing/drawings.ts';
 import type { ConsoleRight } from './protocol/views.ts';
@@ -50,6 +52,7 @@ export const ROUTES = {
   keys: read(keys),
   'letter-ids': read(letterIds),
   reveal: { ...read(reveal), right: 'reveal' },
+  schedule: action('send', schedule),
   retry: action('retry', retry),
   resolve: action('resolve', resolve),
   'repair-plan': action('repair', repairPlan),

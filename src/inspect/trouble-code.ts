@@ -27,6 +27,8 @@ export type TroubleCode =
   | 'INDEX_VALUE'
   /** A `cron` or `keepAwake` has changed. Add `reschedule` to a migration, or call `forget`. */
   | 'SCHEDULE_CHANGED'
+  /** A kind's `schedule` has skipped times, as after downtime. Send `run` for those that matter. */
+  | 'SCHEDULE_MISSED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
   /** No node takes the messages of a kind. Serve the kind, or fix its name. */

@@ -78,8 +78,8 @@ export async function followAwaited(
 
 /** The halted and unreadable entities in the result of `followAwaited`, each once. */
 export function blockersIn(work: readonly FollowedWork[]): readonly Blocker[] {
-  const all = work.flatMap(({ entity, awaited }): readonly Blocker[] => {
-    if (entity === null || awaited === undefined || !('work' in awaited)) return [];
+  const all = work.flatMap(({ entity, awaited, isUnawaited }): readonly Blocker[] => {
+    if (isUnawaited || entity === null || awaited === undefined || !('work' in awaited)) return [];
     const { status, error } = awaited;
     if (status !== 'halted' && status !== 'unreadable') return blockersIn(awaited.work);
     return [{ entity, status, error: error ?? '' }];

@@ -53,6 +53,27 @@ export function causesOf(failed: readonly Failed[]): readonly Cause[] {
     .sort((a, b) => b.count - a.count);
 }
 
+/** Groups the causes of several kinds by the same rules. */
+export function sharedCauses<T extends { readonly cause: Cause }>(all: readonly T[]) {
+  const byMember = new Map(
+    all.map((each, index) => {
+      const {
+        text,
+        keys: [key = ''],
+        ...counted
+      } = each.cause;
+      // A number of its own makes each `…` a word that varies.
+      return [memberOf({ ...counted, key, halted: text.replaceAll('…', `0${index}`) }), each];
+    }),
+  );
+  return groupsBy([...byMember.keys()], shapeOf)
+    .flatMap(byStatus)
+    .map((group) => ({
+      ...causeOf(group),
+      parts: group.flatMap((member) => byMember.get(member) ?? []),
+    }));
+}
+
 function memberOf(failed: Failed): Member {
   const { halted, key, count } = failed;
   const isAlone = (at: number) =>

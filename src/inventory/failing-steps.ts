@@ -5,6 +5,10 @@ export interface FailingStep {
   readonly step: string;
   /** Failed attempts since `since`. */
   readonly attempts: number;
+  /**
+   * How many of them belong to entities that have halted since. Missing if none, and up to 0.4.0.
+   */
+  readonly haltedAttempts?: number;
   readonly since: number;
   /** When the latest attempt failed. */
   readonly at: number;
@@ -18,9 +22,14 @@ export interface FailingStep {
 const LISTED_MS = 120_000;
 /** Bounds the steps of one kind, since spawned machines may have any number of inline steps. */
 const MAX_STEPS = 32;
+/**
+ * The entities for which each step counts attempts. Those of further ones never count as halted.
+ */
+const MAX_KEYS = 1_000;
 
 interface Listed {
-  readonly failing: FailingStep;
+  failing: FailingStep;
+  readonly attemptsByKey: Map<string, number>;
   readonly until: number;
 }
 
@@ -29,17 +38,29 @@ export class FailingSteps {
   readonly #listed = new Map<string, Listed>();
 
   add(failure: Pick<FailingStep, 'step' | 'at' | 'key' | 'error'>, retryAt: number): void {
-    const { step, at } = failure;
+    const { step, at, key } = failure;
     const last = this.#listed.get(step);
     const earlier = last && last.until > at ? last : undefined;
     this.#listed.delete(step);
     const [oldest] = this.#listed.keys();
     if (this.#listed.size >= MAX_STEPS && oldest !== undefined) this.#listed.delete(oldest);
     const { attempts = 0, since = at } = earlier?.failing ?? {};
+    const attemptsByKey = earlier?.attemptsByKey ?? new Map<string, number>();
+    const own = attemptsByKey.get(key) ?? 0;
+    if (own > 0 || attemptsByKey.size < MAX_KEYS) attemptsByKey.set(key, own + 1);
     this.#listed.set(step, {
-      failing: { ...failure, attempts: attempts + 1, since },
+      attemptsByKey,
+      failing: { ...earlier?.failing, ...failure, attempts: attempts + 1, since },
       until: Math.max(earlier?.until ?? 0, retryAt + LISTED_MS),
     });
+  }
+
+  halted(key: string): void {
+    for (const listed of this.#listed.values()) {
+      const { failing, attemptsByKey } = listed;
+      const haltedAttempts = (failing.haltedAttempts ?? 0) + (attemptsByKey.get(key) ?? 0);
+      if (attemptsByKey.delete(key)) listed.failing = { ...failing, haltedAttempts };
+    }
   }
 
   list(now: number): readonly FailingStep[] {
@@ -52,9 +73,11 @@ export function mergedFailing(all: readonly FailingStep[]): readonly FailingStep
   const merged = new Map<string, FailingStep>();
   for (const each of all) {
     const other = merged.get(each.step);
+    const haltedAttempts = (each.haltedAttempts ?? 0) + (other?.haltedAttempts ?? 0);
     merged.set(each.step, {
       ...(other && other.at > each.at ? other : each),
       attempts: each.attempts + (other?.attempts ?? 0),
+      ...(haltedAttempts > 0 && { haltedAttempts }),
       since: Math.min(each.since, other?.since ?? each.since),
     });
   }

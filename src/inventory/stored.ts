@@ -1,9 +1,11 @@
 /**
  * What the inventory reads from a store about a kind's entities, whether they are loaded or not.
  */
+
 import type { Cause } from './causes.ts';
 import type { Chart } from './chart.ts';
 import type { InstanceFilter, InstanceRows } from './instances.ts';
+import type { ScheduleStatus } from './schedules.ts';
 import type { PendingShortening } from './shortening.ts';
 import type { InstanceView } from './view.ts';
 
@@ -56,6 +58,8 @@ export interface StoredTrouble {
   readonly feeds: readonly FeedLag[];
   /** Missing if there are none, and up to 0.3.0. */
   readonly shortenings?: readonly PendingShortening[] | undefined;
+  /** Only for a kind with a `schedule`, once its scheduler has started. */
+  readonly schedule?: ScheduleStatus | undefined;
   /** Other kinds of the same store. No node of their own is there to report them. */
   readonly unserved?: readonly Unserved[] | undefined;
 }
@@ -112,6 +116,8 @@ export interface StoredState {
 export interface StoredInstances {
   /** The kind's `version` on this node. */
   readonly version: number;
+  /** The pattern and the zone of the kind's `schedule` on this node. */
+  readonly schedule?: string | undefined;
   totals(): Promise<StoredTotals>;
   /** A part of `totals` that needs no count of the healthy entities. */
   trouble(): Promise<StoredTrouble>;

@@ -10,6 +10,7 @@ const OWN_FOLDERS = [
   'durable/store/format-2',
   'durable/store/format-3',
   'durable/store/format-4',
+  'durable/store/jobs-1',
 ];
 
 /**

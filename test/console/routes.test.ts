@@ -1,12 +1,15 @@
 // @module-tag slow
 /** Checks each route against each security rule. A route without a row here does not compile. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { createMachine } from 'xstate';
 import type { ConsoleRight, ConsoleUser } from '../../src/console/index.ts';
 import type { Plan } from '../../src/console/protocol/actions.ts';
 import type { Place } from '../../src/console/protocol/place.ts';
 import { RIGHTS } from '../../src/console/protocol/views.ts';
 import { ROUTES } from '../../src/console/routes.ts';
-import { limits } from '../../src/durable/index.ts';
+import { defineKind, entities, limits } from '../../src/durable/index.ts';
+import { cron } from '../../src/machine.ts';
 import { ADMIN, consoleOf, type Sent } from './client.ts';
 import { openMailRoom } from './mail-room.ts';
 import { openTeaShop, SECRETS, type TeaShop } from './tea-shop.ts';
@@ -108,6 +111,12 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   'forget-many': onOrder('forget', batch),
   resend: onOrder('deadLetters', letter),
   discard: onOrder('deadLetters', letter),
+  schedule: {
+    right: 'send',
+    requests: () => [
+      { place: { machine: 'entity:reports' }, body: { event: { type: 'run' }, once: 'k' } },
+    ],
+  },
   pause: onLimit,
   resume: onLimit,
 };
@@ -115,6 +124,12 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
 beforeAll(async () => {
   shop = await openTeaShop();
   await openMailRoom(shop.cluster);
+  const reports = {
+    name: 'reports',
+    machine: createMachine({}),
+    schedule: cron('0 3 29 2 *', 'UTC'),
+  };
+  await entities(shop.cluster, defineKind(reports)).started;
   blockedCharge = await shop.block('blocked', { provider: 'leaks' });
   await (await shop.place('paid')).ask({ type: 'pay' });
   await shop.reaches('paid', 'shipping');

@@ -12,7 +12,7 @@ import {
   sqliteStore,
 } from '../../src/durable/index.ts';
 import type { EntityStore } from '../../src/durable/store/entity-store.ts';
-import { limit, step } from '../../src/machine.ts';
+import { cron, limit, step } from '../../src/machine.ts';
 import { systemClock } from '../../src/system/clock.ts';
 import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
@@ -90,6 +90,33 @@ describePostgres('move', () => {
       refusal('The `tx` of its posts and of its feed handlers will belong to the new database.', 2),
     );
     expect(await pay(from.store, 7)).toBe(12);
+  });
+
+  test('it takes the paused scheduler of the kind along, also after an interruption', async () => {
+    const [from, to] = [await newDatabase(), await newDatabase()];
+    const kind = defineKind({
+      name: 'orders',
+      machine: createMachine({}),
+      schedule: cron('0 3 29 2 *', 'UTC'),
+    });
+    const tell = async (store: EntityStore, type: string) => {
+      const { cluster } = await LocalNode.start({ nodeName: 'shop', store });
+      await entities(cluster, kind).started;
+      await entities(cluster, { name: 'orders.schedule' }).get('main').ask({ type });
+      await cluster.stop();
+    };
+    await tell(from.store, 'pause');
+    await to.pool.query(spoil('insert on chartmesh_entity', "raise 'full'"));
+    expect(await move(from, to)).toMatchObject(refusal('run the command again'));
+    await to.pool.query('drop trigger spoil on chartmesh_entity');
+    for (const _ of ['finishes', 'repeats'])
+      expect(await move(from, to)).toMatchObject({ code: 0 });
+    const rows = 'select kind, state from chartmesh_entity';
+    expect([await from.rows(rows), await to.rows(rows)]).toEqual([
+      [],
+      [['orders.schedule', 'paused']],
+    ]);
+    await tell(to.store, 'resume');
   });
 
   test('the plan estimates the downtime from the rows of the kind', async () => {

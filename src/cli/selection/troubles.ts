@@ -1,9 +1,11 @@
 /** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
 
 import { ClusterError } from '../../errors.ts';
+import { schedulerIdOf } from '../../inventory/schedules.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { DURABLE } from '../../limits/durable.ts';
+import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import {
   type MachineFinding,
   machineFindingsIn,
@@ -81,6 +83,16 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const { problem, remedy } = describeShortening(finding);
       return { trouble, kind, count: 1, says: `${kind}: ${problem}`, causes: [], remedy };
     }
+    case 'schedule_paused': {
+      const says = `${kind}: its schedule has been paused for ${durationText(now - finding.since)}`;
+      const remedy = `Its times are dropped. To resume it, run: chartmesh send ${quoted(schedulerIdOf(kind))} resume`;
+      return { trouble, kind, count: 1, says, causes: [], remedy };
+    }
+    case 'schedules_differ': {
+      const says = `${kind}: the nodes have different schedules: ${finding.patterns}`;
+      const remedy = "Only that of the scheduler's node applies. Finish the deploy.";
+      return { trouble, kind, count: 1, says, causes: [], remedy };
+    }
     case 'halted':
       return one(
         finding.count,
@@ -152,14 +164,41 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
   }
 }
 
-/** For `doctor`, which has room for more than the usual remedy. */
-export function remedyLines({ trouble, remedy }: KindTrouble): readonly string[] {
-  const otherwise =
-    'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
-  return trouble === 'halted' ? [remedy, otherwise] : [remedy];
+const IF_RETRY_FAILS =
+  'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
+
+/** The text of `doctor`, which names a cause of halts in several kinds once. */
+export function troubleLines(
+  machines: readonly MachineTotal[],
+  now: number,
+  unserved: readonly Unserved[],
+): readonly string[] {
+  const { shared, others } = condensed(machineFindingsIn(machines, now, unserved));
+  const own = others.flatMap((finding) =>
+    finding.type === 'uncounted' ? [] : troubleOf(finding, now),
+  );
+  const blocks = [
+    ...shared.map(sharedLines),
+    ...own.map((each) => [
+      each.says,
+      ...causeLines(each),
+      each.remedy,
+      ...(each.trouble === 'halted' ? [IF_RETRY_FAILS] : []),
+    ]),
+  ];
+  return blocks.flatMap((lines) => lines.map((line, at) => (at === 0 ? line : `  ${line}`)));
 }
 
-export function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {
+function sharedLines({ text, count, parts }: SharedHalt): readonly string[] {
+  const kinds = parts.map(({ machine, cause }) => {
+    const kind = kindOfMachine(machine) ?? machine;
+    return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
+  });
+  const remedy = 'Remove the cause, then run for each kind: chartmesh retry KIND --halted';
+  return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, remedy, IF_RETRY_FAILS];
+}
+
+function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {
   const lines = causes.map(({ text, count, keys: [key] }) => {
     return `${count.toLocaleString('en')} by: ${text} (${count > 1 ? 'such as ' : ''}${kind}/${key})`;
   });

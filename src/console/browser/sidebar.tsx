@@ -61,9 +61,6 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
             hasProblems={problems > 0}
           />
         </ul>
-        {group('Entities', 'entity:')}
-        {group('Actors', 'actor:')}
-        {group('Keyed actors', 'keyed:')}
         <p class="group">System</p>
         <ul aria-label="System">
           <Item
@@ -97,6 +94,9 @@ export function Sidebar({ frame, place, isLive }: { frame: Frame; place: Place; 
             />
           )}
         </ul>
+        {group('Entities', 'entity:')}
+        {group('Actors', 'actor:')}
+        {group('Keyed actors', 'keyed:')}
       </div>
       <div class="account">
         <span>

@@ -4,6 +4,7 @@ import { shortened } from '../../errors/short-text.ts';
 import { spanText } from '../../inventory/labels.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
+import { condensed, type SharedHalt } from '../../operations/diagnosis/condensed.ts';
 import type { MachineFinding } from '../../operations/diagnosis/machine-findings.ts';
 import type { Problem } from '../protocol/views.ts';
 import { instances, several, titleOf } from './sentences.ts';
@@ -22,17 +23,33 @@ type Counted = readonly [count: number, problem: Problem];
 
 /** First unserved kinds, then halted entities: the largest cause first, whatever its kind. */
 export function brokenIn(
-  findings: readonly MachineFinding[],
+  all: readonly MachineFinding[],
   maxCauses = MAX_CAUSES,
 ): readonly Problem[] {
+  const { shared, others: findings } = condensed(all);
   const stopped = findings
     .flatMap((finding) => ('causes' in finding ? byCause(finding, maxCauses) : []))
+    .concat(shared.map(acrossKinds))
     .sort(([a], [b]) => b - a);
   const others = findings.flatMap((finding) => ('causes' in finding ? [] : problemOf(finding)));
   return [
     ...others.filter(({ kind }) => kind === 'unserved'),
     ...stopped.map(([, problem]) => problem),
     ...others.filter(({ kind }) => kind !== 'unserved'),
+  ];
+}
+
+const filterOf = (cause: string) => [...cause].slice(0, MAX_FILTER_LENGTH).join('');
+
+function acrossKinds({ text, count, parts: kinds }: SharedHalt): Counted {
+  const parts = kinds.map(({ machine, cause }) => ({
+    title: instances(cause.count, machine),
+    place: { machine, status: 'halted', cause: filterOf(cause.text) },
+  }));
+  const title = `${count.toLocaleString('en')} entities halted: ${shortened(text, MAX_CAUSE_LENGTH)}`;
+  return [
+    count,
+    { kind: 'halted', title, detail: 'Fix the cause, then retry', since: null, place: {}, parts },
   ];
 }
 
@@ -43,7 +60,7 @@ function byCause({ type: kind, machine, count: all, causes }: Stopped, most: num
   const named = causes.slice(0, most).map(({ count, text }): Counted => {
     const why = shortened(text.replace(PREFACE, ''), MAX_CAUSE_LENGTH);
     const title = `${instances(count, machine)} ${kind}: ${why}`;
-    const cause = [...text].slice(0, MAX_FILTER_LENGTH).join('');
+    const cause = filterOf(text);
     return [count, { kind, title, detail: remedy, since: null, place: { ...place, cause } }];
   });
   const rest = named.reduce((left, [count]) => left - count, all);
@@ -74,6 +91,26 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
         title,
         detail: `${problem} ${remedy}`,
         since: finding.since,
+        place,
+      };
+    }
+    case 'schedule_paused': {
+      const detail = 'Its times are dropped until it is resumed';
+      return {
+        kind: 'paused',
+        title: `The schedule of ${name} is paused`,
+        detail,
+        since: finding.since,
+        place,
+      };
+    }
+    case 'schedules_differ': {
+      const title = `The nodes have different schedules for ${name}`;
+      return {
+        kind: 'note',
+        title,
+        detail: `${finding.patterns}. Finish the deploy`,
+        since: null,
         place,
       };
     }

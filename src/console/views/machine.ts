@@ -43,6 +43,9 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),
     problems: machineFindingsOf(total, scene),
     insight: (state && world.insights.of(total.machine, state.id, scene.counts)) ?? null,
+    ...(total.schedules && {
+      schedule: { patterns: Object.keys(total.schedules), status: total.trouble?.schedule ?? null },
+    }),
     page,
   };
 }

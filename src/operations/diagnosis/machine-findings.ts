@@ -45,6 +45,9 @@ export type MachineFinding = { readonly machine: string } & (
       readonly since: number;
     }
   | ({ readonly type: 'feed' } & FeedStatus)
+  | { readonly type: 'schedule_paused'; readonly since: number }
+  /** `patterns` names each pattern with its nodes. */
+  | { readonly type: 'schedules_differ'; readonly patterns: string }
   | { readonly type: 'long_states' | 'old_versions'; readonly count: number }
 );
 
@@ -86,6 +89,7 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
     ...feedsOf(total)
       .filter((feed) => isLagging(feed, now))
       .map((feed) => ({ type: 'feed', machine, ...feed }) as const),
+    ...scheduleFindingsOf(total),
     { type: 'long_states', machine, count: total.states[LONG_STATE]?.count ?? 0 },
     { type: 'old_versions', machine, count: oldVersions ?? 0 },
   ];
@@ -95,6 +99,28 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
 /** Entities with an old version or a long state work as they should. */
 export function isFault(type: MachineFinding['type']): boolean {
   return type !== 'old_versions' && type !== 'long_states';
+}
+
+/** Whether the finding fails `doctor --strict`. A pause is deliberate, and a deploy passes. */
+export function failsStrictly(type: MachineFinding['type']): boolean {
+  return isFault(type) && type !== 'schedule_paused' && type !== 'schedules_differ';
+}
+
+function scheduleFindingsOf({
+  machine,
+  trouble,
+  schedules = {},
+}: MachineTotal): readonly MachineFinding[] {
+  const since = trouble?.schedule?.pausedSince ?? null;
+  const patterns = Object.entries(schedules).map(
+    ([text, nodes]) => `${text} on ${nodes.join(', ')}`,
+  );
+  return [
+    ...(since === null ? [] : [{ type: 'schedule_paused', machine, since } as const]),
+    ...(patterns.length > 1
+      ? [{ type: 'schedules_differ', machine, patterns: patterns.join('; ') } as const]
+      : []),
+  ];
 }
 
 export interface FeedStatus extends FeedLag {

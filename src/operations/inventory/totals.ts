@@ -46,6 +46,8 @@ export interface MachineTotal extends MachineCounts {
   readonly sorts?: StoredTotals['sorts'];
   /** How many shards of these entities each node serves. */
   readonly shards: Readonly<Record<string, number>>;
+  /** The nodes that have a `schedule` for the kind, by its pattern. Missing if there are none. */
+  readonly schedules?: Readonly<Record<string, readonly NodeId[]>>;
   /** Those with the highest `version` come first. */
   readonly nodes: readonly NodeId[];
 }
@@ -84,7 +86,17 @@ export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] 
     const own = { ...counts, states: Object.fromEntries(states) };
     const sum = present ? sumOf(present, own) : own;
     const all = [...(present?.nodes ?? []), node];
-    totals.set(counts.machine, { ...sum, ...NOT_STORED, total: sum.running, nodes: all });
+    const { schedule } = counts;
+    const scheduled = schedule !== undefined && {
+      schedules: joined(present?.schedules ?? {}, { [schedule]: [node] }, (a, b) => [...a, ...b]),
+    };
+    totals.set(counts.machine, {
+      ...sum,
+      ...NOT_STORED,
+      ...scheduled,
+      total: sum.running,
+      nodes: all,
+    });
   }
   return [...totals.values()].sort((a, b) => (a.machine < b.machine ? -1 : 1));
 }

@@ -13,8 +13,10 @@ type Row = Readonly<Record<string, string | number | Buffer>>;
 
 const stored = (name: string) => readFileSync(new URL(`../store/${name}`, import.meta.url), 'utf8');
 
-function tablesOf(format: number): Readonly<Record<string, readonly Row[]>> {
-  return JSON.parse(stored(`format-${format}/rows.json`), (column, value) =>
+/** `format` is the number of a record format, or the name of another sample's folder. */
+function tablesOf(format: number | string): Readonly<Record<string, readonly Row[]>> {
+  const folder = typeof format === 'number' ? `format-${format}` : format;
+  return JSON.parse(stored(`${folder}/rows.json`), (column, value) =>
     column === 'body' ? Buffer.from(value, 'base64') : value,
   );
 }
@@ -28,7 +30,7 @@ export function entitiesIn(format: number): readonly string[] {
 }
 
 export function testSample(
-  format: number,
+  format: number | string,
   expectToContinue: (store: EntityStore) => Promise<void>,
 ): void {
   const rows = Object.entries(tablesOf(format)).flatMap(([table, own]) =>

@@ -20,7 +20,7 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
   if (problems.length === 0) return null;
   return (
     <ul class="card problems" aria-label="Problems">
-      {problems.map(({ kind, title, detail, since, place }) => (
+      {problems.map(({ kind, title, detail, since, place, parts }) => (
         <li key={`${kind} ${title.replace(/[\d,]+/, '')} ${place.cause}`}>
           <span class={`mark ${SEVERE.includes(kind) ? 'alarm' : 'warn'}`}>
             <Icon name="alert" />
@@ -29,7 +29,17 @@ export function Problems({ problems }: { problems: readonly Problem[] }) {
             <strong>
               {place.machine || place.view ? <a href={href(place)}>{title}</a> : title}
             </strong>
-            <p>{detail}</p>
+            <p>
+              {detail}
+              {parts?.map((part, at) => (
+                <span key={href(part.place)}>
+                  {at === 0 ? ': ' : ', '}
+                  <a class="link" href={href(part.place)}>
+                    {part.title}
+                  </a>
+                </span>
+              ))}
+            </p>
           </div>
           {since !== null && (
             <span class="when">

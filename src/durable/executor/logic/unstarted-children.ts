@@ -45,7 +45,7 @@ export function droppedChild(machine: string, child: AnyActorRef): NotDurableErr
   const wait = 'Let the machine wait for its result before it leaves the state or finishes';
   return new NotDurableError(
     `'${machine}' starts '${child.src}' and stops it in the same transition, so it never runs`,
-    `${wait}. For work that outlives the machine, use runEntity with cancel: null, or sendTo(entity(kind, key), event).`,
+    `${wait}. For work that outlives the machine, use startEntity, runEntity with cancel: null, or sendTo(entity(kind, key), event).`,
   );
 }
 

@@ -63,14 +63,32 @@ export type Fakes<TKinds extends AnyKind, TMore extends unknown[]> = FakesOf<
 type FakesOf<TActors, TMore extends unknown[]> = {
   readonly [TActor in TActors as TActor extends [infer TName extends string, unknown]
     ? TName
-    : never]?: TActor extends [unknown, infer TLogic extends AnyActorLogic]
-    ?
-        | ((
-            args: StepArgs<InputFrom<TLogic>>,
-            ...more: TMore
-          ) => OutputFrom<TLogic> | PromiseLike<OutputFrom<TLogic>>)
-        | TLogic
+    : never]?: TActor extends [infer TName, infer TLogic extends AnyActorLogic]
+    ? FakeOf<TLogic, LogicNamed<TActors, TName>, TMore> | TLogic
     : never;
+};
+
+type LogicNamed<TActors, TName> = TActors extends [TName, infer TLogic extends AnyActorLogic]
+  ? TLogic
+  : never;
+type Returned<TLogic> = OutputFrom<TLogic> | PromiseLike<OutputFrom<TLogic>>;
+type FakeCall<TLogic, TMore extends unknown[]> = (
+  args: StepArgs<InputFrom<TLogic>>,
+  ...more: TMore
+) => Returned<TLogic>;
+
+/** The fake of several steps with one name gets the union of their inputs. */
+type FakeOf<TLogic, TAll, TMore extends unknown[]> = [InputFrom<TAll>] extends [InputFrom<TLogic>]
+  ? FakeCall<TAll, TMore>
+  : FakeCall<TAll, TMore> | AnnotatedFake<TLogic, TMore>;
+
+/**
+ * Admits a fake that is annotated for only one of those steps. TypeScript cannot combine these two
+ * signatures, so it does not use them to type the parameters of other fakes.
+ */
+type AnnotatedFake<TLogic, TMore extends unknown[]> = {
+  (args: StepArgs<InputFrom<TLogic>>, ...more: TMore): Returned<TLogic>;
+  <TArgs extends StepArgs<InputFrom<TLogic>>>(args: TArgs, ...more: TMore): Returned<TLogic>;
 };
 
 /** Conditions by name. Each has to return true. It may also throw a failed assertion. */
@@ -160,7 +178,10 @@ export interface ExploreResult {
   readonly unreachedTransitions: readonly string[];
   /** The actions of `will` that were refused in the run without faults, and so also tried later. */
   readonly refused: readonly string[];
-  /** Where an entity halted in some run, such as `orders/o-1 in charging: no response`. */
+  /**
+   * Where an entity halted in some run, such as `orders/o-1 in charging: no response`. A `sequence`
+   * may stay halted on the unknown outcome of an `atMostOnce` step. Such a run skips `atEnd`.
+   */
   readonly halts: readonly string[];
   /**
    * The events that were refused in some run without their sender learning of it, such as

@@ -1,0 +1,75 @@
+import { expect, test } from 'vitest';
+import { createActor, createMachine, setup } from 'xstate';
+import { defineKind } from '../../../src/durable/index.ts';
+import { sequence, startEntity } from '../../../src/machine.ts';
+import { KindSite } from '../entities/kind-site.ts';
+
+const mails = defineKind({
+  name: 'mails',
+  machine: createMachine({ context: ({ input }) => ({ input }) }),
+});
+const machine = setup({ types: { events: {} as { type: 'start'; starts: object } } }).createMachine(
+  {
+    on: { start: { actions: startEntity('mails', ({ event }) => event.starts) } },
+  },
+);
+const orders = defineKind({ name: 'orders', machine, requireNames: true, input: () => undefined });
+
+async function started() {
+  const site = await KindSite.start([orders, mails]);
+  const keys = async () =>
+    (await site.sim.settle<{ key: string }[]>(site.of(mails).list())).map(({ key }) => key).sort();
+  return { site, keys, start: (starts: unknown) => site.ask(orders, 'o', 'start', { starts }) };
+}
+
+test('each start without a key creates an entity, also after a crash', async () => {
+  const { site, keys, start } = await started();
+  await start([{ input: 1 }, { input: 1 }]);
+  await site.crash();
+  for (const starts of [[], {}]) await start(starts);
+  expect(await keys()).toEqual(
+    [1, 2, 3].map((number) => expect.stringMatching(`^o\\..{8}\\.${number}$`)),
+  );
+});
+
+test('an existing key is ignored with the same input, and is a dead letter with another', async () => {
+  const { site, start } = await started();
+  await site.create(mails, 'm', 1);
+  await start([
+    { key: 'm', input: 1 },
+    { key: 'm', input: 2 },
+  ]);
+  expect(await site.letters()).toEqual(['mails/m exists']);
+  expect(await site.snapshot(orders, 'o')).not.toHaveProperty('halted');
+});
+
+test.for([{ key: '' }, { key: 7 }, { key: 'a\0' }, { to: 'ada' }, null])(
+  'the start %j refuses its whole event',
+  async (wrong) => {
+    const { keys, start } = await started();
+    expect(await start([{}, wrong])).toMatchObject({
+      reason: 'threw',
+      cause: { message: expect.stringContaining('startEntity("mails")') },
+    });
+    expect(await keys()).toEqual([]);
+  },
+);
+
+test('a sequence starts entities, and finishes without them', async () => {
+  const parts = sequence<{ to: string[] }>().start('tell', mails, ({ to }) =>
+    to.map((key) => ({ key, input: key })),
+  );
+  const jobs = defineKind({ name: 'jobs', machine: parts.done() });
+  const site = await KindSite.start([jobs, mails]);
+  await site.create(jobs, 'j', { to: ['ada'] });
+  expect([
+    (await site.snapshot(jobs, 'j')).value,
+    (await site.snapshot(mails, 'ada')).context,
+  ]).toEqual(['done', { input: 'ada' }]);
+});
+
+test('in plain XState, the machine continues', () => {
+  const actor = createActor(machine).start();
+  actor.send({ type: 'start', starts: {} });
+  expect(actor.getSnapshot().status).toBe('active');
+});

@@ -1,0 +1,168 @@
+import { expect, onTestFinished, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { unservedIn } from '../../../src/durable/admin/unserved.ts';
+import { check, defineKind, entities } from '../../../src/durable/index.ts';
+import { cron, sequence } from '../../../src/machine.ts';
+import { createSimulation } from '../../../src/testing/index.ts';
+import { KindSite } from '../entities/kind-site.ts';
+
+const HOUR_MS = 3_600_000;
+
+function reports() {
+  const runs: string[] = [];
+  const machine = sequence<{ scheduledAt: number }>()
+    .step(
+      'run',
+      ({ input }) => {
+        const time = new Date(input.scheduledAt).toISOString().slice(11, 16);
+        runs.push(time);
+        if (time === '02:00') throw new Error('broken');
+      },
+      { retries: 0 },
+    )
+    .done();
+  const kindOf = (pattern?: string, more = {}) =>
+    defineKind({
+      name: 'reports',
+      machine,
+      schedule: pattern === undefined ? undefined : cron(pattern, 'UTC'),
+      ...more,
+    });
+  return { runs, kindOf };
+}
+
+/** The simulation begins at midnight. */
+async function hourly(more = {}) {
+  const { runs, kindOf } = reports();
+  const kind = kindOf('0 * * * *', more);
+  const site = await KindSite.start([kind]);
+  await site.sim.advance(5_000);
+  const runsIn = async (hours: number) => {
+    await site.sim.skip(hours * HOUR_MS);
+    return runs.splice(0);
+  };
+  const tell = (type: string, fields = {}) =>
+    site.ask({ ...kind, name: 'reports.schedule' }, 'main', type, fields);
+  return { site, kind, kindOf, runsIn, tell };
+}
+
+test('each time gets an entity, and a halted run holds up no other', async () => {
+  const { site, kind, runsIn } = await hourly();
+  expect(await runsIn(3)).toEqual(['01:00', '02:00', '03:00']);
+  expect(await site.run(site.of(kind).list({ status: 'halted' }))).toMatchObject([
+    { key: '2026-01-01T02:00:00.000Z' },
+  ]);
+});
+
+test('after downtime only the latest time runs, and the others are reported', async () => {
+  const { site, runsIn } = await hourly();
+  await site.crash(5.5 * HOUR_MS);
+  expect(await runsIn(1)).toEqual(['05:00', '06:00']);
+  expect(site.troubles).toEqual([
+    expect.stringContaining('from 2026-01-01T01:00:00.000Z until before 2026-01-01T05:00:00.000Z'),
+  ]);
+});
+
+test('a deleted run is not repeated on a node whose clock is behind', {
+  tags: 'slow',
+}, async () => {
+  const { site, kind, runsIn, tell } = await hourly({ forgetAfterMs: 1_000 });
+  expect(await runsIn(1.1)).toEqual(['01:00']);
+  expect(await site.run(site.of(kind).count())).toBe(0);
+  site.sim.kill('n1', { power: false });
+  site.sim.start('n1', { wallOffsetMs: -HOUR_MS / 2 });
+  await site.sim.advance(5_000);
+  for (const type of ['pause', 'resume']) await tell(type);
+  expect(await runsIn(1.5)).toEqual(['02:00']);
+});
+
+test('a pause survives a crash, drops its times, and allows manual runs', async () => {
+  const { site, runsIn, tell } = await hourly();
+  await tell('pause');
+  await site.crash();
+  expect(await runsIn(3)).toEqual([]);
+  for (const _ of ['first', 'again']) await tell('run', { at: '2026-01-01T02:00+01:00' });
+  await tell('resume');
+  expect([await runsIn(1), site.troubles]).toEqual([['01:00', '04:00'], []]);
+});
+
+test.for([
+  { at: '2027-01-01T00:00Z' },
+  { at: '2025-01-01T00:00' },
+  { at: 5 },
+  { time: '2025-01-01T00:00Z' },
+])('run with %j is refused, and the schedule continues', async (fields) => {
+  const { runsIn, tell } = await hourly();
+  expect(await tell('run', fields)).toMatchObject({ reason: 'threw' });
+  expect(await runsIn(1)).toEqual(['01:00']);
+});
+
+test('a changed pattern applies with its deploy, and a removed one leaves no finding', async () => {
+  const { site, kindOf, runsIn } = await hourly();
+  site.kinds = [kindOf('20 * * * *')];
+  await site.crash();
+  expect(await runsIn(2)).toEqual(['00:20', '01:20']);
+  site.kinds = [kindOf()];
+  await site.crash();
+  expect([await runsIn(2), site.troubles]).toEqual([[], []]);
+  expect(await unservedOf(site)).toEqual([]);
+});
+
+async function unservedOf({ sim }: KindSite) {
+  const session = await sim.settle(sim.store.open('default', sim.node('n1').clock));
+  return sim.settle(unservedIn(session, (name) => name === 'reports'));
+}
+
+test("a kind of the application with a scheduler's name is neither replaced nor hidden", async () => {
+  const own = defineKind({
+    name: 'reports.schedule',
+    machine: createMachine({}),
+    keepAwake: ['main'],
+  });
+  const site = await KindSite.start([own]);
+  await site.sim.advance(3_000);
+  expect(() => entities(site.sim.node('n1').cluster, reports().kindOf('0 * * * *'))).toThrow(
+    'rename one',
+  );
+  expect(await unservedOf(site)).toEqual([{ kind: 'reports.schedule', count: 1 }]);
+});
+
+test('stopping the kind stops its schedule', async () => {
+  const { site, kind, runsIn } = await hourly();
+  await site.run(entities(site.sim.node('n1').cluster, kind).stop());
+  await runsIn(3);
+  await site.crash();
+  expect(await runsIn(0.5)).toEqual(['03:00']);
+});
+
+test.for(['n1', 'n2', 'n3'])(
+  'the pattern of the highest version applies, if %s has it',
+  { tags: 'slow' },
+  async (newest) => {
+    const { runs, kindOf } = reports();
+    const sim = createSimulation({
+      nodes: 3,
+      onStart: ({ cluster, name }) =>
+        void entities(
+          cluster,
+          name === newest ? kindOf('20 * * * *', { version: 2 }) : kindOf('10 * * * *'),
+        ),
+    });
+    onTestFinished(() => sim.dispose());
+    sim.start();
+    await sim.advance(30_000);
+    await sim.skip(HOUR_MS);
+    expect(runs).toEqual(['00:20']);
+  },
+);
+
+test('a bare pattern is refused, and check notes runs that are kept forever', async () => {
+  const { site, kind, kindOf } = await hourly();
+  expect(() => kindOf(undefined, { schedule: '0 * * * *' })).toThrow(
+    'schedule must be a result of cron',
+  );
+  expect(await site.run(check(kind, { store: site.sim.store }))).toMatchObject({
+    ok: true,
+    notes: ['it keeps each scheduled run forever: set forgetAfterMs'],
+  });
+});

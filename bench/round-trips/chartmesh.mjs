@@ -3,7 +3,7 @@ import { EventEmitter, once } from 'node:events';
 import pg from 'pg';
 import { assign, sendTo, setup } from 'xstate';
 import { defineKind, entities, postgresStore } from '../../dist/durable/index.js';
-import { entity, step } from '../../dist/machine.js';
+import { entity, sequence, step } from '../../dist/machine.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 
 const ADD = { type: 'add' };
@@ -41,9 +41,16 @@ export async function startChartmesh(proxy) {
   const counters = await serve('counters');
   const sleepers = await serve('sleepers', { idleMs: 1 });
   const orders = await serve('orders', { machine: workflow, history: { keepMs: 60_000 } });
+  const parts = ['a', 'b', 'c'].reduce((all, name) => all.step(name, () => 1), sequence());
+  const jobs = await serve('jobs', { machine: parts.done(), history: { keepMs: 60_000 } });
   const fed = await serve('fed', { feeds: ['invoices'] });
   const paths = [
     ...callPaths(counters, sleepers, orders),
+    {
+      name: 'sequence of three steps',
+      goal: 5,
+      run: async (key) => (await jobs.create(key)).result(),
+    },
     ...messagePaths(counters, proxy),
     ...feedPaths(fed, proxy),
   ];

@@ -3,5 +3,5 @@ const dist = process.env.BENCH_DIST ?? new URL('../../dist/', import.meta.url);
 const load = (file) => import(new URL(file, dist).href);
 
 export const { defineKind, entities, postgresStore } = await load('durable/index.js');
-export const { reply, step } = await load('machine.js');
+export const { reply, sequence, step } = await load('machine.js');
 export const { LocalCluster, systemPorts } = await load('parts.js');

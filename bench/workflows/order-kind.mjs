@@ -1,6 +1,6 @@
 // An order of three steps, with a history and an index.
 import { assign, setup } from 'xstate';
-import { defineKind, step } from '../support/build.mjs';
+import { defineKind, sequence, step } from '../support/build.mjs';
 import { STEPS, work } from './orders.mjs';
 
 const stage = (id, index) => ({
@@ -31,3 +31,19 @@ export const orderKind = defineKind({
   history: { keepMs: 86_400_000 },
   index: { customer: ({ context }) => context.customer },
 });
+
+/**
+ * The same order as a sequence. It is a function, because releases up to 0.4.0 have no `sequence`.
+ */
+export function sequenceKind() {
+  const parts = STEPS.reduce(
+    (all, name, at) => all.step(name, ({ input }) => work(input[STEPS[at - 1]] ?? 0)),
+    sequence(),
+  );
+  return defineKind({
+    name: 'orders',
+    machine: parts.done((data) => data[STEPS.at(-1)]),
+    history: { keepMs: 86_400_000 },
+    index: { customer: ({ context }) => context.input.customer },
+  });
+}

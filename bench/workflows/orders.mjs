@@ -3,7 +3,7 @@
 import { runCommands } from '../durable/commands.mjs';
 import { cpuMsOf, pssBytesOf } from '../support/process-usage.mjs';
 
-export const STEPS = ['reserve', 'charge', 'ship'];
+export const STEPS = ['reserve', 'charge', 'ship'].slice(0, process.env.BENCH_STEPS);
 
 let orderCount = 0;
 let stepCount = 0;

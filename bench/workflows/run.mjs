@@ -2,6 +2,7 @@
 // three steps, and its caller awaits the result. The CPU time and memory of servers need Linux.
 //   node bench/workflows/run.mjs [--rounds 5] [--ms 2000] [--seconds 60] [--only rates]
 //     [--beside Restate,DBOS] [--partitions 1] [--release 121bcbef]
+
 import { readOptions, text, whole } from '../../campaigns/support/options.mjs';
 import { measureFeedCost } from '../durable/costs.mjs';
 import { judged, showGoals } from '../durable/goals.mjs';
@@ -11,6 +12,7 @@ import { machine } from '../support/machine.mjs';
 import { short } from '../support/rounds.mjs';
 import { besideRelease, COMPARABLE } from './beside-release.mjs';
 import { contestants, measureMemory, measureWorkflows } from './contestants.mjs';
+import { measureJobs } from './jobs.mjs';
 import { RIVALS } from './rivals.mjs';
 
 const CALLERS = [1, 100];
@@ -28,6 +30,7 @@ const MAX_BATCH_RATIO = 2;
 const PARTS = {
   rates,
   memory,
+  jobs: () => measureJobs({ rounds, ms }),
   feed: () => feedCost('a feed', ['feed', 'feed-insert'], MAX_FEED_RATIO),
   batch: () => feedCost('a batch handler that inserts a row', ['feed-batch'], MAX_BATCH_RATIO),
   release,

@@ -18,6 +18,7 @@ export class Attachment<TValue> {
   }
 
   set(owner: object, value: TValue): void {
-    (owner as Record<symbol, TValue>)[this.#key] = value;
+    // An enumerable property would put the whole node into a log of an action's arguments.
+    Object.defineProperty(owner, this.#key, { value, writable: true });
   }
 }

@@ -5,9 +5,9 @@
 
 /**
  * Maximum number of prepared statements per connection. Reads and writes have dozens of variants,
- * 16 of them in `lone-write.ts`, and each plan uses server memory.
+ * 32 of them in `lone-write.ts`, and each plan uses server memory.
  */
-const MAX_PREPARED = 48;
+const MAX_PREPARED = 64;
 
 export interface Prepared {
   readonly name: string;

@@ -12,21 +12,22 @@ const value = { field: 'customer', value: '"O\'Hara"' };
 const PARTS = [
   { history: [entry] },
   { index: { added: [value, { field: 'city', value: '1' }], removed: [] } },
-  { once: [receipt], ranOnce: ['=pay'] },
+  { once: [receipt] },
+  { ranOnce: ['=pay'] },
 ];
 const COMBINATIONS = PARTS.reduce<Partial<WriteRequest>[]>(
   (all, part) => all.flatMap((others) => [others, { ...others, ...part }]),
   [{ due: 1_234.5 }],
 );
 
-test('ordinary writes share 16 texts', () => {
+test('ordinary writes share 32 texts', () => {
   const texts = [null, 1, 2].flatMap((was) =>
     COMBINATIONS.map(
       (parts) => loneStatement('shop', newRecord(LIFE, 'a', { ...parts, was }))?.text,
     ),
   );
   expect(texts).not.toContain(undefined);
-  expect(new Set(texts).size).toBe(16);
+  expect(new Set(texts).size).toBe(32);
 });
 
 test.for<Partial<WriteRequest>>([
@@ -34,7 +35,6 @@ test.for<Partial<WriteRequest>>([
   { ran: [1] },
   { refused: [{ id: 1, at: 1, reason: 'invalid', error: '' }] },
   { consumed: [{ id: 1, at: 1 }] },
-  { ranOnce: ['=pay'] },
   { once: [receipt, receipt] },
   { history: [entry, entry] },
   { index: { added: [], removed: [value] } },
@@ -86,7 +86,7 @@ describePostgres('both write statements', () => {
       ['entity', 'history', 'field', 'once'].map((table) =>
         lab.sql(
           database,
-          `select t::text from chartmesh_${table} t where key ~ '^[a-z]+[0-7]$' order by 1`,
+          `select t::text from chartmesh_${table} t where key ~ '^[a-z]+[0-9]+$' order by 1`,
         ),
       ),
     );
@@ -94,7 +94,7 @@ describePostgres('both write statements', () => {
 
   test('store the same rows, and nothing for a stale writer', async () => {
     const lone = await rowsAfterWrites(false);
-    expect(lone.map(({ length }) => length)).toEqual([24, 8, 16, 8]);
+    expect(lone.map(({ length }) => length)).toEqual([48, 16, 32, 16]);
     expect(await rowsAfterWrites(true)).toEqual(lone);
   });
 });

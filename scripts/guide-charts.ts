@@ -28,6 +28,7 @@ export const GUIDE_CHARTS: Readonly<Record<string, GuideChart>> = {
   'children-shipment.svg': { page: 'docs/entities/children.md', words: '// shipment.ts' },
   'home.svg': { page: 'docs/home.md', words: '// shop.ts' },
   'saga.svg': { page: 'docs/recipes/saga.md', words: 'const machine' },
+  'sequence.svg': { page: 'docs/entities/jobs.md', words: '// removals.ts' },
   'steps-order.svg': { page: 'docs/entities/steps.md', words: '// order.ts' },
   'steps-post.svg': { page: 'docs/entities/steps.md', words: '// post.ts' },
   'timers.svg': { page: 'docs/entities/timers.md', words: '// subscription.ts' },

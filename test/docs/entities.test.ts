@@ -1,6 +1,8 @@
 /** The guide to entities: its programs print what their comments say, and its machines work. */
+
 import { createServer, type RequestListener } from 'node:http';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { defineKind } from '../../src/durable/index.ts';
 import { STEPS } from '../../src/limits/steps.ts';
 import { testEntities } from '../../src/testing/index.ts';
 import { usePostgres } from '../durable/store/postgres/lab.ts';
@@ -18,6 +20,7 @@ const PAGES = {
   concepts: everyBlockOf('docs/start/concepts.md', 'ts'),
   events: everyBlockOf('docs/entities/events.md', 'ts'),
   steps: everyBlockOf('docs/entities/steps.md', 'ts'),
+  jobs: everyBlockOf('docs/entities/jobs.md', 'ts'),
   timers: everyBlockOf('docs/entities/timers.md', 'ts'),
   messages: everyBlockOf('docs/entities/messages.md', 'ts'),
   children: everyBlockOf('docs/entities/children.md', 'ts'),
@@ -57,6 +60,8 @@ test.each([
   ['concepts', 'main.ts'],
   ['events', 'main.ts'],
   ['steps', 'resolve.ts'],
+  ['jobs', 'main.ts'],
+  ['jobs', 'many.ts'],
   ['timers', 'hundred-days.ts'],
   ['messages', 'last-seat.ts'],
   ['messages', 'resend.ts'],
@@ -67,6 +72,38 @@ test.each([
 ] as const)('%s: %s prints what its comments say', (page, main) =>
   expectComments(PAGES[page], main),
 );
+
+test('jobs: the removal ends after a day, the report runs nightly, and the envelope mails', async () => {
+  const all = ['mails', 'removals', 'reports', 'envelope'].map(
+    (name) => `export * from './${name}.ts';`,
+  );
+  const { mailKind, removalKind, reportKind, envelope } = await load({
+    'all.ts': all.join(''),
+    ...filesOf(PAGES.jobs),
+  });
+  const envelopes = defineKind({ name: 'envelopes', machine: envelope });
+  const team = () => ({ members: ['ada', 'bob'] });
+  const steps = { team, tell() {}, remove() {}, report() {}, send: () => 'sent' };
+  const { of, skip } = await started({
+    kinds: [mailKind, removalKind, reportKind, envelopes],
+    steps,
+  });
+  const removal = await of(removalKind).create('r', { id: 'tea' });
+  await (await of(envelopes).create('e')).ask({ type: 'sign' });
+  await skip(DAY_MS + 1_000);
+  expect((await removal.snapshot()).output).toEqual({ outcome: 'done', value: 2 });
+  expect(await of(reportKind).list()).toMatchObject([{ key: '2026-01-01T02:00:00.000Z' }]);
+  expect(await of(mailKind).count({ status: 'done' })).toBe(1);
+});
+
+test('terms: the welcome sequence waits a week', async () => {
+  const { welcomeKind } = await loadBlock(blockOf('docs/start/terms.md', '// welcome.ts'));
+  const { of, skip } = await started({ kinds: [welcomeKind], steps: { welcome() {}, tips() {} } });
+  const welcome = await of(welcomeKind).create('w', { to: 'ada' });
+  await skip(6 * DAY_MS);
+  expect((await welcome.snapshot()).value).toBe('week');
+  expect(await welcome.result()).toEqual({ outcome: 'done' });
+});
 
 describeSqlite('feeds', () => {
   test('main.ts writes an invoice', () => expectComments(PAGES.feeds, 'main.ts'));

@@ -17,7 +17,10 @@ export function withSourceImports(text: string): string {
 
 /** The program up to the end of one machine, which becomes its default export. */
 export function machineModule(program: string, name = 'machine'): string {
-  const end = new RegExp(`const ${name} = [^]*?^(?:\\}\\)|\\S.*createMachine\\(.*\\));$`, 'm');
+  const end = new RegExp(
+    `const ${name} = [^]*?^(?:\\}\\)|  \\.done\\(.*\\)|\\S.*createMachine\\(.*\\));$`,
+    'm',
+  );
   const [definition = ''] = end.exec(program) ?? [];
   const head = program.slice(0, program.indexOf(definition) + definition.length);
   return `${head}\nexport default ${name};`;

@@ -58,7 +58,7 @@ const WRONG_PAYMENT = violates('charged once if paid, and otherwise not');
 
 const tutorial = () => blockOf('docs/start/tutorial.md', '// order.ts');
 const homePage = () => blockOf('docs/home.md', '// shop.ts');
-const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const charge');
+const retryRecipe = () => blockOf('docs/recipes/retry.md', 'const machine');
 const stepsPage = () => blockOf('docs/entities/steps.md', '// order.ts');
 
 function fixedTutorial(): string {
@@ -194,7 +194,7 @@ function total(machine: AnyStateMachine, type: string, options: ExploreOptions, 
 const SCENARIOS: Record<string, (options: ExploreOptions) => Promise<unknown>> = {
   'the fixed tutorial': async (options) => payment(await machineIn(fixedTutorial()), options),
   'the home page': async (options) => payment(await machineIn(homePage()), options),
-  'the retry recipe': async (options) => payment(await machineIn(retryRecipe()), options),
+  'the retry recipe': async (options) => payment(await machineIn(retryRecipe()), options, 'done'),
   'the order of steps.md': async (options) => payment(await machineIn(stepsPage()), options),
   'the shop': (options) => shop(options),
   'the shop with a declined card': (options) => shop(options, { isDeclined: true }),
@@ -381,8 +381,8 @@ describe.each([true, false])('with prune: %s, the search finds', (prune) => {
   test('a guard that mistakes an interrupted attempt for a declined card', twoFaults, async () => {
     const guard = 'guard: ({ event }) => event.error.retryable === false';
     // A crash ends a step only from its tenth attempt on: nine in an outage, and one after `retry`.
-    const recipe = replaced(retryRecipe(), 'retries: 2', 'retries: 8');
-    const machine = await machineIn(replaced(recipe, 'guard: isDefiniteFailure', guard));
+    const order = replaced(stepsPage(), 'retries: 5', 'retries: 8');
+    const machine = await machineIn(replaced(order, 'guard: isDefiniteFailure', guard));
     await expect(payment(machine, { prune, faults: 2 })).rejects.toMatchObject(WRONG_PAYMENT);
   });
 

@@ -23,7 +23,7 @@ afterEach(() => {
 test('the demo shows an order that outlives its node, which returns, and a node that leaves', async () => {
   const startedMs = performance.now();
   const demo = run(['scripts/demo.mjs']);
-  const code = await demo.exit(20_000);
+  const code = await demo.exit();
 
   expect(code, demo.log).toBe(0);
   measure('demo: from start to exit', performance.now() - startedMs);
@@ -48,7 +48,7 @@ test('the demo shows an order that outlives its node, which returns, and a node 
 
 test('with --transitions the demo also prints each transition', async () => {
   const demo = run(['scripts/demo.mjs', '--transitions']);
-  expect(await demo.exit(20_000), demo.log).toBe(0);
+  expect(await demo.exit(), demo.log).toBe(0);
   const { stdout } = demo;
   expect(stdout).toMatch(/ a {5}cluster {3}starting\.binding {5}-> starting\.joining\n/);
   expect(stdout).toMatch(/ c {5}cluster {3}starting\.joining {5}-> running\n/);

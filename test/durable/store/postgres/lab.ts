@@ -24,8 +24,9 @@ export function read(session: StoreSession, key: string, more: Partial<ReadReque
  * Adds a write without a lease to each tick's writes, so that they take the statement for batches.
  */
 export function batching(store: EntityStore): EntityStore {
+  const openUnchanged = store.open.bind(store);
   const open: EntityStore['open'] = async (...given) => {
-    const session = await store.open(...given);
+    const session = await openUnchanged(...given);
     const write = session.write.bind(session);
     let hasCompany = false;
     session.write = (request) => {
@@ -38,7 +39,7 @@ export function batching(store: EntityStore): EntityStore {
     };
     return session;
   };
-  return { name: store.name, open };
+  return Object.assign(store, { open });
 }
 
 /** An address whose server can change, like a DNS name. Open connections keep their server. */

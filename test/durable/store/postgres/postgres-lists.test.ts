@@ -1,6 +1,6 @@
 /** What PostgreSQL reads for lists and counts of 100,000 entities. */
 import pg from 'pg';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { listByFind } from '../../../../src/durable/store/list.ts';
 import { POSTGRES_SCHEMA } from '../../../../src/durable/store/postgres/schema.ts';
 import { PostgresSearches, statementOf } from '../../../../src/durable/store/postgres/searches.ts';
@@ -46,7 +46,13 @@ describePostgres('of 100,000 entities', () => {
     await client.query(POSTGRES_SCHEMA);
     await client.query(FILL);
     // As the server does by itself within a minute.
-    await client.query('vacuum analyze chartmesh_entity');
+    // A vacuum marks no page as all-visible while an autovacuum worker has an older snapshot.
+    await vi.waitFor(async () => {
+      await client.query('vacuum analyze chartmesh_entity');
+      const pages =
+        "select relpages - relallvisible as rest from pg_class where relname = 'chartmesh_entity'";
+      expect((await client.query(pages)).rows).toEqual([{ rest: 0 }]);
+    }, 60_000);
     await client.query('begin');
     await client.query(SETTINGS, ['60000', null]);
     // Parallel workers would report a rounded mean of their rows.

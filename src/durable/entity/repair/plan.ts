@@ -99,15 +99,15 @@ export interface RepairPlan {
  * Hashes the stored record and the kind's machine version, to detect a change between planning a
  * repair and applying it. The version matters because a repair applies to the migrated context.
  *
- * The row's compare-and-swap tag cannot serve for this, because it also changes in writes that
- * leave the record as it is.
+ * Neither the row's compare-and-swap tag nor its whole body can serve for this, because they also
+ * change in writes that leave the record as it is, such as that of another halt.
  */
 export function stampOf(
-  { row }: Pick<StoredEntity, 'row'>,
+  { envelope }: Pick<StoredEntity, 'envelope'>,
   { version }: Pick<EntityKind, 'version'>,
   { form }: Pick<EntityHost, 'form'>,
 ): string {
-  return eventHash({ body: row?.body, version }, form.outside);
+  return eventHash({ body: envelope?.record, version }, form.outside);
 }
 
 /**

@@ -41,12 +41,28 @@ export class FailureTally {
 
   /** The largest first, and then the rest as one. */
   groups(): readonly FailureGroup[] {
-    const all = [...this.#kinds.values()].flatMap(groupsOf).sort((a, b) => b.count - a.count);
+    const all = merged([...this.#kinds.values()].flatMap(groupsOf)).sort(
+      (a, b) => b.count - a.count,
+    );
     const rest = [...all.splice(MAX_CAUSES), this.#beyond];
     const count = rest.reduce((sum, each) => sum + each.count, 0);
     const ids = rest.flatMap((each) => each.ids).slice(0, SAMPLES);
     return count > 0 ? [...all, { cause: 'other causes', count, ids }] : all;
   }
+}
+
+/** One outage fails many kinds with the same cause. */
+function merged(groups: readonly FailureGroup[]): FailureGroup[] {
+  const byCause = new Map<string, FailureGroup>();
+  for (const { cause, count, ids } of groups) {
+    const known = byCause.get(cause) ?? { count: 0, ids: [] };
+    byCause.set(cause, {
+      cause,
+      count: known.count + count,
+      ids: [...known.ids, ...ids].slice(0, SAMPLES),
+    });
+  }
+  return [...byCause.values()];
 }
 
 function groupsOf(texts: ReadonlyMap<string, Alike>): readonly FailureGroup[] {

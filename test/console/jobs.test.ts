@@ -117,6 +117,8 @@ test('one outage in 24 of 25 kinds is one entry, without its failed attempts', a
   expect(
     ['halted', 'failed_attempts'].map((type) => stdout.split(`"trouble":"${type}"`).length - 1),
   ).toEqual([25, 25]);
+  const [, cause = ''] = /chartmesh retry --cause '(.*)'/.exec((await cli('doctor')).stdout) ?? [];
+  expect((await cli('ls', 'entities', '--cause', cause)).stdout.match(/^k\d+/gm)).toHaveLength(24);
 });
 
 test.for([

@@ -194,7 +194,7 @@ function sharedLines({ text, count, parts }: SharedHalt): readonly string[] {
     const kind = kindOfMachine(machine) ?? machine;
     return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
   });
-  const remedy = 'Remove the cause, then run for each kind: chartmesh retry KIND --halted';
+  const remedy = `Remove the cause, then run: chartmesh retry --cause ${quoted(text)}`;
   return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, remedy, IF_RETRY_FAILS];
 }
 

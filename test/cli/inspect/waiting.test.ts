@@ -26,6 +26,7 @@ const CARRIER = [
   `N s ago: halted: ${CAUSE}`,
   'to try again: chartmesh retry carriers/a',
   'if you know the outcome: chartmesh resolve carriers/a book --output JSON, or --error TEXT',
+  "  so that it ends no later call, add: --idempotency-key 'carriers/a/KEY'",
   'to cancel it with an event: chartmesh retry carriers/a --event EVENT',
 ];
 
@@ -61,7 +62,8 @@ describeSqlite('while no node runs', () => {
 
 test('`doctor` does not say that a halted step is retried, and names the other remedies', async () => {
   const { stdout } = await (await blockedOrder()).cli('doctor');
-  expect(stdout).toContain('carriers: 1 failed attempt of the step book');
+  expect(stdout).toContain('carriers: 1 halted');
+  expect(stdout).not.toContain('failed attempt');
   expect(stdout).not.toContain('is retried');
   expect(stdout).toContain(
     '  If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.\n',

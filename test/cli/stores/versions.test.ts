@@ -145,6 +145,12 @@ describeSqlite('with a file of SQLite', () => {
     expect(stdout).not.toContain('so far');
   });
 
+  test('`check` of many kinds ends with those that have failed', async () => {
+    const env = { CHARTMESH_STORE: await storedRooms() };
+    const { code, stdout } = await callProgram(['check', pathOf('../many-kinds.mjs')], env);
+    expect([code, stdout.split('\n').at(-2)]).toEqual([1, 'failed for 1 of 6 kinds: rooms']);
+  });
+
   test.each(['check', 'migrate'])('`%s` fails for the name of another cluster', async (command) => {
     const env = { CHARTMESH_STORE: await storedRooms() };
     const { code, stdout } = await callProgram([command, MODULE, '--cluster-name', 'inn'], env);

@@ -1,0 +1,12 @@
+import { expect, test } from 'vitest';
+import { FailureTally } from '../../src/operations/failure-tally.ts';
+
+test('one cause in many kinds is one group', () => {
+  const tally = new FailureTally();
+  for (const kind of 'abcdefghijkl') tally.add(kind, 'k1', 'status 503');
+  tally.add('a', 'k2', 'declined');
+  expect(tally.groups()).toEqual([
+    { cause: 'status 503', count: 12, ids: ['a/k1', 'b/k1', 'c/k1'] },
+    { cause: 'declined', count: 1, ids: ['a/k2'] },
+  ]);
+});

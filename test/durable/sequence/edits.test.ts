@@ -105,12 +105,33 @@ test.for<[string, string, string, object?]>([
   ['acb', 'bc', 'without running `b` a second time'],
   ['ac', 'b', 'cannot start `c`', REMOVE],
   ['ac', '', '', { ...REMOVE, start: { actors: ['c'] } }],
+  ['ab', 'c', 'cannot finish by a migration', { states: { c: 'done' }, actors: { c: null } }],
   ['axc', 'c', 'cannot call `c` without the result of `x`', RENAME],
   ['axc', '', '', { ...RENAME, inputs: { c: renamed } }],
 ])('the change from abc to %s stops "%s"', async ([names, stopped, text, migration]) => {
   expect(await deploy(steps('abc'), steps(names), migration)).toEqual({
     stopped,
     texts: expect.stringContaining(text),
+  });
+});
+
+test('the items of a removed `each` do not go to the next one', async () => {
+  const lists = (names: string) => [...names].map((name) => ({ name, type: 'each' }));
+  expect(await deploy(lists('bc'), lists('c'), { ...REMOVE, start: { actors: ['c'] } })).toEqual({
+    stopped: 'b',
+    texts: expect.stringContaining('with the items of another part'),
+  });
+});
+
+test('a migration starts no step after a cancel', async () => {
+  const world = new World();
+  const old = world.kindOf(steps('bc'));
+  const site = await KindSite.start([old]);
+  await site.create(old, 'b', { at: 'b' });
+  await site.ask(old, 'b', 'cancel');
+  const next = world.kindOf(steps('c'), { ...REMOVE, start: { actors: ['c'] } });
+  expect(await site.sim.settle(check(next, { store: site.sim.store }))).toMatchObject({
+    findings: [{ text: expect.stringContaining('cannot start `c` after a `cancel`') }],
   });
 });
 

@@ -1,4 +1,4 @@
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { createActor, createMachine, fromPromise, toPromise, waitFor } from 'xstate';
 import { type AnyKind, defineKind } from '../../../src/durable/index.ts';
 import { limit, runEntity, type StepArgs, sequence, step } from '../../../src/machine.ts';
@@ -157,6 +157,16 @@ describe('a failure', () => {
   });
 });
 
+test('a repair that halts again on an atMostOnce step says that it is not stored', async () => {
+  const machine = sequence<{ n: number }>().step('pay', refuse, { atMostOnce: true }).done();
+  const kind = defineKind({ name: 'jobs', machine, history: { keepMs: 86_400_000 } });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'j', { n: 1 });
+  const repair = site.of(kind).repair('j', { input: { n: 2 } });
+  await expect(site.sim.settle(repair)).rejects.toThrow('the repair is not stored');
+  expect((await site.snapshot(kind, 'j')).context).toMatchObject({ input: { n: 1 } });
+});
+
 describe('cancel', () => {
   test.for([
     [
@@ -184,6 +194,22 @@ describe('cancel', () => {
     const { output, context } = await state();
     expect([output.outcome, context.results, await site.letters()]).toEqual([outcome, results, []]);
   });
+
+  test.for([false, true])(
+    'by an operator does not call a halted step again; atMostOnce: %s',
+    async (atMostOnce) => {
+      const pay = vi.fn(refuse);
+      const { site, jobs, state } = await created(
+        sequence().step('pay', pay, { atMostOnce }).done(),
+      );
+      await expect(site.sim.settle(jobs.retry('j', { event: { type: 'cancel' } }))).rejects.toThrow(
+        'chartmesh resolve',
+      );
+      await site.sim.advance(5_000);
+      expect([pay.mock.calls.length, (await state()).halted]).toEqual([1, 'declined']);
+      expect((await state()).context).not.toHaveProperty('isCancelling');
+    },
+  );
 
   test('ends a sleep and a queued step at once', async () => {
     const hourly = limit('hourly', { rate: { count: 1, perMs: 3_600_000 } });
@@ -216,6 +242,7 @@ test.for<[string, unknown[], string]>([
   ['step', ['b', nothing, { mayfail: true }], 'mayFail'],
   ['step', ['b', nothing, { retries: -1 }], 'retries must be'],
   ['each', ['b', [1], nothing], "'b' takes a function"],
+  ['invoke', ['b', step(async () => {}), nothing], 'invoke(name, (data) => input, logic)'],
   ['invoke', ['b', nothing, createMachine({})], 'use runEntity'],
   ['invoke', ['b', nothing, fromPromise(async () => {})], 'runs step()'],
   ['invoke', ['b', nothing, step(async () => {}), { retries: 1 }], 'retries'],
@@ -262,10 +289,10 @@ test('a fake replaces the steps of one name in several kinds', async () => {
 test('explore accepts the unknown outcome of an atMostOnce step, but no other lasting halt', {
   tags: 'slow',
 }, async () => {
-  const search = (post: () => void, atMostOnce: boolean) => {
+  const search = (post: () => void, atMostOnce: boolean, output = nothing) => {
     const kind = defineKind({
       name: 'posts',
-      machine: sequence().step('post', nothing, { atMostOnce }).done(),
+      machine: sequence().step('post', nothing, { atMostOnce }).done(output),
     });
     return explore(
       {
@@ -278,5 +305,8 @@ test('explore accepts the unknown outcome of an atMostOnce step, but no other la
     );
   };
   expect((await search(nothing, true)).halts).toEqual([expect.stringContaining('posts/p in post')]);
+  await expect(search(nothing, true, () => JSON.parse('{'))).rejects.toThrow(
+    'no entity stays halted',
+  );
   await expect(search(refuse, false)).rejects.toThrow('no entity stays halted');
 });

@@ -67,12 +67,24 @@ const MUTANTS = [
   {
     name: 'a cancel waits for a step that has not begun',
     seed: 1,
-    edits: [edit(GUARD, 'attempt === 0 && !wasPromise', 'false')],
+    edits: [
+      edit(
+        GUARD,
+        '!wasPromise && (attempt === 0 || Reflect.get(actor, IS_UNWRITTEN) === true)',
+        'false',
+      ),
+    ],
   },
   {
     name: 'a cancel stops a step that has begun',
     seed: 1,
-    edits: [edit(GUARD, 'attempt === 0 && !wasPromise', 'true')],
+    edits: [
+      edit(
+        GUARD,
+        '!wasPromise && (attempt === 0 || Reflect.get(actor, IS_UNWRITTEN) === true)',
+        'true',
+      ),
+    ],
   },
   {
     name: 'a child that is started on the way to a final state is not created',

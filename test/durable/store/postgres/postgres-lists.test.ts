@@ -46,7 +46,7 @@ describePostgres('of 100,000 entities', () => {
     await client.query(POSTGRES_SCHEMA);
     await client.query(FILL);
     // As the server does by itself within a minute.
-    // A vacuum marks no page as all-visible while an autovacuum worker has an older snapshot.
+    // One vacuum can leave a few pages without the mark all-visible, as when they are pinned.
     await vi.waitFor(async () => {
       await client.query('vacuum analyze chartmesh_entity');
       const pages =

@@ -63,9 +63,10 @@ function testJobs(release: Release): void {
           stepKeys.map((key) => ({ key })),
         );
         expect(await Promise.all(keys.map(jobs.history))).toEqual(histories);
-        // Today's cursors name their sort, so a list has to begin again after a rollback.
-        if (next === release) await expect(jobs.dearest(2, page.cursor)).rejects.toThrow('cursor');
-        const { cursor } = next === release ? await jobs.dearest(1) : page;
+        // Cursors name their sort since 0.4.0, so a list begins again after a rollback beyond it.
+        const beginsAgain = ['121bcbef', 'e7da767b'].includes(next);
+        if (beginsAgain) await expect(jobs.dearest(2, page.cursor)).rejects.toThrow('cursor');
+        const { cursor } = beginsAgain ? await jobs.dearest(1) : page;
         expect((await jobs.dearest(2, cursor)).keys).toEqual([keys[1], keys[0]]);
         // The idempotency key of a deferred event is stored, too.
         for (const key of keys) await jobs.note('post', key, 'a');

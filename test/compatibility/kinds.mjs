@@ -66,7 +66,9 @@ function machinesOf({ build, chartmesh: { reply }, durable, xstate }, place, of)
         return {};
       }),
     },
-    delays: { moment: 1 },
+    // The delay must outlast the write of `break`, or release 66eb89d5 can halt in the former
+    // state.
+    delays: { moment: 2_000 },
   }).createMachine({
     context: ({ input: { key } }) => ({ key, sent: [], builds: [] }),
     initial: 'open',

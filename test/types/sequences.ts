@@ -1,11 +1,15 @@
 /**
  * What the compiler infers for sequences. `test/docs/sequence-errors.test.ts` has what it refuses.
  */
-import { expectTypeOf } from 'vitest';
+
+import { defineKind } from 'chartmesh/durable';
+import { type Outcome, type StepArgs, sequence } from 'chartmesh/machine';
+import { testEntities } from 'chartmesh/testing';
 import type { OutputFrom } from 'xstate';
-import { defineKind } from '../../src/durable/index.ts';
-import { type Outcome, type StepArgs, sequence } from '../../src/machine.ts';
-import { testEntities } from '../../src/testing/index.ts';
+
+/** Unlike an assignment, this tells `any` from other types. */
+type Same<A, B> =
+  (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;
 
 const machine = sequence<{ id: string }>()
   .step('team', async ({ input }) => (input.id ? { members: ['ada'] } : null))
@@ -20,9 +24,7 @@ const machine = sequence<{ id: string }>()
     return progress;
   })
   .done(({ sizes, pages }) => ({ sizes, pages }));
-expectTypeOf<OutputFrom<typeof machine>>().toEqualTypeOf<
-  Outcome<{ sizes: number[]; pages: number }>
->();
+true satisfies Same<OutputFrom<typeof machine>, Outcome<{ sizes: number[]; pages: number }>>;
 
 const job = <Input extends object>(name: string) =>
   defineKind({
@@ -37,7 +39,7 @@ await testEntities({
   kinds,
   steps: {
     run: ({ input }) => {
-      expectTypeOf(input).toEqualTypeOf<{ to: string } | { page: number }>();
+      true satisfies Same<typeof input, { to: string } | { page: number }>;
       return 1;
     },
   },

@@ -25,6 +25,7 @@ function bank(
 ) {
   if (!world.has(key)) world.set(key, !maybe('the card is declined'));
   if (!world.get(key)) throw refusal();
+  return { receipt: 'r-1' };
 }
 
 /** For the examples that leave out declined cards, and so have no `onError`. */

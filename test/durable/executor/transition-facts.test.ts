@@ -1,6 +1,10 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { copiedFacts, hiddenFacts } from '../../../src/durable/executor/transition-facts.ts';
+import {
+  copiedFacts,
+  hiddenFacts,
+  openFacts,
+} from '../../../src/durable/executor/transition-facts.ts';
 import { hasNothingToHide, isSecretName } from '../../../src/inventory/redaction.ts';
 import { HISTORY } from '../../../src/limits/transitions.ts';
 import { inGate } from '../../support/gate.ts';
@@ -35,4 +39,22 @@ test('an event that skips the redacting copy has the same bytes in the history',
   });
   fc.assert(isSame, { seed: 1, numRuns });
   expect(skipped / numRuns).toSatisfy((share) => share > 0.2 && share < 0.8);
+});
+
+const error = new Error('no token=abc for ann@example.com');
+// The function makes a feed copy the event, as a history always does.
+const event = { type: 'failed', error, lastError: 'bad pin: 1234', note: 'otp=77', run: () => {} };
+const textOf = ({ bytes }: { readonly bytes: Uint8Array }) => Buffer.from(bytes).toString();
+
+test('a history stores no secret from the strings of an error, and other strings intact', () => {
+  const stored = textOf(hiddenFacts(event, [], isSecretName));
+  expect(stored).toContain('no token=[hidden] for [hidden]');
+  expect(stored).toContain('bad pin: [hidden]');
+  expect(stored).toContain('otp=77');
+});
+
+test('a feed gets the strings of an error intact', () => {
+  const stored = textOf(openFacts(event, []));
+  expect(stored).toContain('no token=abc for ann@example.com');
+  expect(stored).toContain('bad pin: 1234');
 });

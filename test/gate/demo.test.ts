@@ -23,7 +23,7 @@ afterEach(() => {
 test('the demo shows an order that outlives its node, which returns, and a node that leaves', async () => {
   const startedMs = performance.now();
   const demo = run(['scripts/demo.mjs']);
-  const code = await demo.exit();
+  const code = await demo.exit(20_000);
 
   expect(code, demo.log).toBe(0);
   measure('demo: from start to exit', performance.now() - startedMs);

@@ -35,7 +35,7 @@ async function expectPurge(store: EntityStore, address: string): Promise<void> {
     code: 0,
     stdout: '',
     stderr:
-      'lists/a will be erased permanently, with state, history, dead letters and waiting messages\n',
+      'lists/a will be erased permanently, with state, history, dead letters and waiting messages\nit is unfinished\n',
   });
   expect(await run('lists/b')).toMatchObject({ code: 0 });
   await lists.get('a').post({ type: 'add', n: 'later' });

@@ -155,6 +155,18 @@ test('`forget` of a single entity also asks for confirmation', async () => {
   expect(await stateOf('o-0')).toBeUndefined();
 });
 
+test('`forget` of a single entity says if it is unfinished', async () => {
+  const { cli, node } = await shopWith(1);
+  const machine = setup({}).createMachine({ initial: 'sent', states: { sent: { type: 'final' } } });
+  await entities(node.cluster, defineKind({ name: 'mails', machine }), {
+    store: memoryStore(),
+  }).create('m');
+  expect((await cli('forget', 'orders/o-0')).stderr).toContain('letters\nit is unfinished\n');
+  expect((await cli('forget', 'mails/m', '--yes')).stderr).toBe(
+    'mails/m will be erased permanently, with state, history and dead letters\n',
+  );
+});
+
 test('`forget` spares an entity that was created during the prompt', async () => {
   const { env, orders, stateOf } = await shopWith(1);
   const meanwhile = async () => void (await orders.get('new').ask({ type: 'order:note' }));

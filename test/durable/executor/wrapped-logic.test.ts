@@ -150,7 +150,7 @@ describe('a root that throws', () => {
 });
 
 test.each([true, false])(
-  'with watchesContext %s, a mutating action is reported once, and a mutating transition if true',
+  'with watchesContext %s, a mutating action and a mutating transition are reported once',
   (isWatched) => {
     const machine = setup({
       types: { context: {} as { readonly lines: number[] } },
@@ -169,9 +169,26 @@ test.each([true, false])(
     for (const type of ['go', 'go', 'clean', 'dirty', 'dirty']) root.send({ type });
     for (const effect of effects) effect.run();
     const told = ["A step of 'shop' for 'dirty' changes", "The action 'shop:push' changes"];
-    expect(warnings).toEqual(
-      told.slice(isWatched ? 0 : 1).map((text) => expect.stringContaining(text)),
-    );
+    expect(warnings).toEqual(told.map((text) => expect.stringContaining(text)));
+  },
+);
+
+test.each([
+  [9, 0, 1],
+  [10, 0, 0],
+  [0, 999, 1],
+  [0, 1_000, 0],
+])(
+  'after %i clean runs and %i other event types, a node reports %i mutations',
+  (runs, types, count) => {
+    const machine = setup({}).createMachine({
+      context: { lines: [] as number[] },
+      on: { go: { guard: ({ context, event }) => event.isDirty && context.lines.push(1) > 0 } },
+    });
+    const { root, warnings } = hosted(machine);
+    for (let n = 0; n < types; n += 1) root.send({ type: `other-${n}` });
+    for (let n = 0; n <= runs; n += 1) root.send({ type: 'go', isDirty: n === runs });
+    expect(warnings).toHaveLength(count);
   },
 );
 

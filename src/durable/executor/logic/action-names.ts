@@ -28,7 +28,7 @@ import {
   withCurrentReplyHash,
 } from '../../compat/inline-actions.ts';
 import type { ActionSignature, StoredAction } from '../../record/entity-record.ts';
-import { contextWatch } from './context-watch.ts';
+import { contextWatch, firstRuns } from './context-watch.ts';
 import type { Effect, EffectHost } from './effects.ts';
 import { ActorPlaceholder, withActors } from './placeholders.ts';
 
@@ -69,11 +69,6 @@ export interface ActionMatch {
 const SHOWN_CHARS = 80;
 /** Maximum number of distinct warnings about the actions of one kind. Later ones are dropped. */
 const MAX_WARNINGS = 100;
-/**
- * How many runs of each action a process checks for a mutation of the context. The first run
- * alone could miss it, as when the action sets a field to the value that it has already.
- */
-const WATCHED_RUNS = 10;
 
 /** Maps between the action functions of one kind and their stored names. */
 export class ActionNames {
@@ -81,8 +76,7 @@ export class ActionNames {
   readonly #rootName: string;
   readonly #names = new WeakMap<Exec, { readonly name: string; readonly action: Action }>();
   readonly #warned = new Set<string>();
-  /** How often each action has been checked for a mutation of the context, by its name. */
-  readonly #watched = new Map<string | undefined, number>();
+  readonly #isNew = firstRuns();
 
   constructor(root: AnyActorLogic, name: string) {
     this.#root = root;
@@ -203,13 +197,6 @@ export class ActionNames {
       return signature ? { ...stored, signature } : stored;
     };
     return { self, transition, kind: 'other', run, store };
-  }
-
-  /** Counts a run of the action, and returns whether it is among the first ones. */
-  #isNew(name: string | undefined): boolean {
-    const runs = this.#watched.get(name) ?? 0;
-    if (runs < WATCHED_RUNS) this.#watched.set(name, runs + 1);
-    return runs < WATCHED_RUNS;
   }
 
   /** Warns that code has mutated a context. `who` names that code in the message. */

@@ -14,6 +14,8 @@ export type TroubleCode =
    * action that returns a promise is reported once for its kind.
    */
   | 'NOT_DURABLE'
+  /** A step of a halted entity has succeeded, and its output is not used. Ask its provider. */
+  | 'OUTPUT_DISCARDED'
   /** A stop has cut off an attempt. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
   /** An aborted attempt keeps running. Pass `signal` on to what the step calls. */

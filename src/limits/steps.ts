@@ -13,6 +13,8 @@ export const STEPS = {
   reportMs: 1_000,
   /** Size of one progress report. It must leave room in the record for the rest of the state. */
   progressLimits: { maxBytes: 1_048_576, maxValues: 262_144 },
+  /** The total size of the outputs that a halt keeps. Each is limited like a progress report. */
+  maxKeptOutputBytes: 4_194_304,
   /** The length of a step's own idempotency key. Most providers accept 255 characters or fewer. */
   maxKeyLength: 1_024,
   /** A step that runs this long without an `await` is reported as blocking the event loop. */

@@ -1,7 +1,7 @@
 /** What the commands and the console tell an operator who retries or resolves one entity. */
-import { callsAt, type SeenCall } from '../durable/record/halted-calls.ts';
+import { areConfirmed, callsAt, type SeenCall } from '../durable/record/halted-calls.ts';
 import { namedSteps } from '../errors/steps.ts';
-import type { InstanceView, NoteView } from '../inventory/view.ts';
+import type { InstanceView, KeptOutputView, NoteView } from '../inventory/view.ts';
 import type { Handle } from './handles.ts';
 
 /** The history entries that are searched. A competing operator has acted only recently. */
@@ -29,10 +29,19 @@ export function attemptedCalls({ invocations }: InstanceView): readonly SeenCall
 /** A line about the steps that ran beside the `atMostOnce` calls that have halted the entity. */
 export function parallelStepLines(view: InstanceView): readonly string[] {
   const others = attemptedCalls(view)
+    .filter((call) => !areConfirmed([call], view.keptOutputs ?? []))
     .map(({ id }) => id)
     .filter((id) => !view.atMostOnceSteps?.includes(id));
   if (others.length === 0) return [];
   return [`Also ask about ${namedSteps(others)}, for which no result is stored either.`];
+}
+
+/** What a retry does with an output that a halt has kept. */
+export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
+  const use = isOutdated
+    ? 'but under another version, so a retry does not use its output. Pass that output to `resolve`.'
+    : 'and its output is kept. Once the cause of the halt is fixed, a retry uses it without a second call.';
+  return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, ${use}`;
 }
 
 /**

@@ -1,5 +1,6 @@
 /** Answers `ls` and `show` from the store alone, while no node runs. It has no machines. */
 
+import { keptOutputsIn } from '../../durable/admin/kept-output-views.ts';
 import { KindHealth } from '../../durable/admin/kind-health.ts';
 import { deferredIn, delayIn, invocationsIn, linksIn } from '../../durable/admin/stored-kind.ts';
 import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
@@ -129,7 +130,7 @@ export class StoreReader implements Reader {
     if (kind === undefined) return [];
     const { body, columns } = await this.#store.read(readOf(kind, checkKey(key)));
     if (body === null || columns === null) return [];
-    const { root, delays, deferred, links, problem } = recordIn(body);
+    const { root, delays, deferred, links, envelope, problem } = recordIn(body);
     const halted = columns.halted ?? problem;
     const machine = PREFIX + kind;
     const secrets = secretsOfActor(root, isSecretName);
@@ -149,6 +150,7 @@ export class StoreReader implements Reader {
       ...deferredIn(deferred),
       invocations: invocationsIn(root, machine, key, halted !== null),
       ...links,
+      ...keptOutputsIn(envelope, columns.version, form, isSecretName, secrets),
       events: [],
       steps: [],
       hasAllSteps: false,
@@ -168,7 +170,7 @@ function recordIn(body: Uint8Array) {
     const envelope = envelopes.read(body);
     const record = form.read(envelope.record);
     const { root, delays, deferred } = record;
-    return { root, delays, deferred, links: linksIn(record, envelope), problem: null };
+    return { root, delays, deferred, links: linksIn(record, envelope), envelope, problem: null };
   } catch (error) {
     return {
       root: { status: 'error', context: undefined },

@@ -1,5 +1,7 @@
 /** What `retry` and `resolve` of one entity ask and say beyond their outcome. */
+
 import type { SeenCall } from '../../durable/record/halted-calls.ts';
+import { OutputDiscardedError } from '../../errors/outputs.ts';
 import { repetitionWarning } from '../../errors/steps.ts';
 import { handleOf } from '../../operations/handles.ts';
 import {
@@ -31,6 +33,9 @@ function viewOf({ guest, target, options }: Call) {
  */
 export async function confirmRepetition(call: Call): Promise<readonly SeenCall[]> {
   const view = await viewOf(call);
+  for (const kept of view?.keptOutputs?.filter(({ isOutdated }) => isOutdated) ?? []) {
+    call.note(new OutputDiscardedError({ ...kept, path: kept.id }, 'it is from another version'));
+  }
   const calls = view ? callsToConfirm(view) : [];
   if (calls.length === 0) return calls;
   const warning = repetitionWarning(calls.map(({ id }) => id));

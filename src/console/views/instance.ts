@@ -8,7 +8,7 @@ import { holderText } from '../../inventory/holder.ts';
 import { logicName } from '../../inventory/labels.ts';
 import { shown } from '../../inventory/redaction.ts';
 import { NodeId } from '../../membership/node-id.ts';
-import { callsToConfirm } from '../../operations/interventions.ts';
+import { callsToConfirm, keptOutputText } from '../../operations/interventions.ts';
 import { type ConsoleUser, linkTo } from '../access/user.ts';
 import type { FoundView, MachineTotal } from '../problems/source.ts';
 import { kindOf } from '../protocol/place.ts';
@@ -58,6 +58,11 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
     parent: view.parent ? linkTo(user, view.parent) : null,
     work: [...followed.map((each) => workOf(user, each)), ...plainWorkOf(view)],
     callsToConfirm: callsToConfirm(view),
+    keptOutputs: (view.keptOutputs ?? []).map((kept) => ({
+      id: kept.id,
+      text: keptOutputText(kept),
+      output: kept.output,
+    })),
     letters: stored?.letters ?? [],
     hasHistory: view.history !== undefined,
     timeline,

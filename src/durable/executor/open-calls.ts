@@ -4,7 +4,7 @@ import type { StoredStep } from '../record/entity-record.ts';
 import type { HaltedCall } from '../record/halted-calls.ts';
 import type { ActorTree } from './actor-tree.ts';
 import { isInvokedPromise } from './logic/invoked-logic.ts';
-import { hasUnknownOutcome } from './logic/step-logic.ts';
+import { hasUnknownOutcome, keptOutputOf } from './logic/step-logic.ts';
 
 /** Created before a resolution, it compares the calls of a halted entity with those after it. */
 export class OpenCalls {
@@ -33,6 +33,7 @@ export class OpenCalls {
         if (step === undefined) calls.push({ path, error: null });
         continue;
       }
+      if (keptOutputOf(actor)) continue;
       const known = this.#known.find((call) => call.path === path);
       if (known) calls.push(known);
       if (known?.error !== null && (!step || hasUnknownOutcome(step))) unknown.push(path);

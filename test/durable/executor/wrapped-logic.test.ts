@@ -49,7 +49,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     gate: new AttemptGate(clock),
     attempts: new RunningAttempts(clock),
     codec: new RecordCodec({ toParts: () => null, fromParts: () => undefined }),
-    openAttempts: 0,
+    openAttempts: [],
     abortCause: 'cancelled',
     chance: () => 0,
     goOnAt: () => {},

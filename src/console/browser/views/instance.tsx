@@ -215,6 +215,12 @@ function Data({ view, isEntity }: { view: InstanceView; isEntity: boolean }) {
           <Tree value={output} />
         </Card>
       )}
+      {view.keptOutputs.map((kept) => (
+        <Card key={kept.id} title="Kept output">
+          <p>{kept.text}</p>
+          <Tree value={kept.output} />
+        </Card>
+      ))}
       <Card title="Context" aside={button}>
         <Tree value={context} />
       </Card>

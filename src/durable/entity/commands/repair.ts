@@ -1,7 +1,7 @@
 /** Replies with the plan of a repair, or resumes a halted entity from its repaired record. */
 import { answerTo } from '../repair/plan.ts';
 import type { CommandRequest } from '../requests/admin-command.ts';
-import type { Command, CommandMachine } from '../requests/command.ts';
+import type { Command, CommandMachine, LaunchOptions } from '../requests/command.ts';
 import { answered, failed, type Outcome } from '../requests/outcome.ts';
 import type { Repair } from '../requests/repair-request.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
@@ -11,11 +11,11 @@ export class RepairCommand implements Command {
   readonly isUrgent = false;
   readonly awaits = 'write';
   readonly receiptIds = [];
-  readonly launchOptions: { readonly repair: Repair };
+  readonly launchOptions: LaunchOptions & { readonly repair: Repair };
   readonly #parts: EntityParts;
 
   constructor({ repair }: CommandRequest<'repair'>, parts: EntityParts) {
-    this.launchOptions = { repair };
+    this.launchOptions = { repair, rejected: [] };
     this.#parts = parts;
   }
 

@@ -1,6 +1,8 @@
 /** What the queue and the runner know of a command. `commands/` has a class for each type. */
+
 import type { Execution, Refusal } from '../../executor/execution.ts';
 import type { Envelope } from '../../record/envelope.ts';
+import type { StepCall } from '../../record/kept-outputs.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import type { Outcome } from './outcome.ts';
 import type { Repair } from './repair-request.ts';
@@ -10,6 +12,11 @@ export interface LaunchOptions {
   readonly repair?: Repair;
   /** The `atMostOnce` calls whose repetition an operator has confirmed. */
   readonly confirmed?: readonly unknown[];
+  /**
+   * Set if the command calls a step again when the machine fails on its kept output. The runner
+   * adds each such call.
+   */
+  readonly rejected?: StepCall[];
 }
 
 /** What a command may do with the machine. */

@@ -16,7 +16,9 @@ export interface Row {
 }
 
 /** What a write of `migrateAll` or `resolve` preserves, if it does not resume the entity. */
-export interface Kept extends Pick<RecordColumns, 'halted'>, Pick<Envelope, 'haltedCalls'> {
+export interface Kept
+  extends Pick<RecordColumns, 'halted'>,
+    Pick<Envelope, 'haltedCalls' | 'outputs'> {
   readonly since?: number;
   /** The earliest deadline that the write may give a finished entity. Null allows none. */
   readonly minExpiry?: number | null;
@@ -90,6 +92,7 @@ export function nextRow(
     notes: transitions ? undefined : notes,
     haltedCalls: halted === null ? undefined : (kept?.haltedCalls ?? before?.haltedCalls),
     haltError: before?.haltError?.redacted === halted ? before.haltError : undefined,
+    outputs: kept?.outputs ?? written.outputs,
   };
   const bytes = envelopes.write(envelope, written.format);
   const working = isOver ? 'done' : 'active';

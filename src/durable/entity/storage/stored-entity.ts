@@ -61,6 +61,7 @@ export interface Parts {
   /** For `rewrite`: replaces the list in the envelope of a halted entity. */
   readonly haltedCalls?: readonly HaltedCall[] | undefined;
   readonly haltError?: Envelope['haltError'];
+  readonly outputs?: Envelope['outputs'];
   /**
    * The hash of the input of `create`. It is stored with the record, so that a repeated `create`
    * with the same input is recognised. Only the write that creates the entity sets it.
@@ -324,11 +325,12 @@ export class StoredEntity {
   ): Promise<void> {
     const row = this.#sameRow();
     const notes = this.#notesWith(parts);
-    const { haltedCalls, haltError } = parts;
-    const fields = (notes || haltedCalls || haltError) && {
+    const { haltedCalls, haltError, outputs } = parts;
+    const fields = (notes || haltedCalls || haltError || outputs) && {
       ...(notes && { notes }),
       ...(haltedCalls && { haltedCalls }),
       ...(haltError && { haltError }),
+      ...(outputs && { outputs }),
     };
     const body = fields && row.body ? this.#host.envelopes.withFields(row.body, fields) : row.body;
     const rewritten = {

@@ -11,7 +11,7 @@ import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { ActorPath, StoredActor, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
-import type { HaltWatch } from './halt-watch.ts';
+import type { HaltWatch, OpenAttempt } from './halt-watch.ts';
 
 /**
  * The events that `effectFailed` has created, each of which makes an actor fail. They are
@@ -102,10 +102,10 @@ export interface EffectHost {
    */
   readonly codec: RecordCodec;
   /**
-   * The number of `step()` attempts that have started and whose outcome is not stored yet. These
+   * The `step()` attempts that have started and whose outcome is not stored yet. These
    * steps would run again if the entity were reloaded from the store at this point.
    */
-  openAttempts: number;
+  readonly openAttempts: OpenAttempt[];
   /**
    * The reason that a step's `AbortSignal` gives when the step is stopped. It is normally
    * `cancelled`. It differs while the entity's in-memory actors are all being discarded, as after a

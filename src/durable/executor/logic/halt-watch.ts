@@ -1,9 +1,12 @@
 /**
- * Connects the `atMostOnce` steps of one running machine with the halts of its entity: finds the
- * step whose error halts the entity, and tells a restored step whether it may be repeated.
+ * Connects the steps of one running machine with the halts of its entity: finds the `atMostOnce`
+ * step whose error halts the entity, and tells a restored step what is known of its last attempt.
  */
+import type { AbortCause } from '../../../errors/steps.ts';
 import { hadNoEffect } from '../../machine/attempts.ts';
 import type { HaltedCall } from '../../record/halted-calls.ts';
+import type { StepCall } from '../../record/kept-outputs.ts';
+import { type OfferedOutput, OutputReplay } from './output-replay.ts';
 
 /** The halt from which a machine is restored. */
 export interface Resumption {
@@ -12,6 +15,24 @@ export interface Resumption {
   readonly repeats: boolean;
   /** The error of the halt. Missing or null if the entity was not halted. */
   readonly error?: string | null | undefined;
+  readonly outputs?: readonly OfferedOutput[] | undefined;
+}
+
+export type AttemptResult = { readonly output: unknown } | { readonly error: unknown };
+
+/** An attempt that has started, and whose outcome is not stored. */
+export interface OpenAttempt {
+  /**
+   * Lets the attempt outlive its machine. Unless it is aborted, `ended` gets its result, at once if
+   * it already has one.
+   */
+  detach(ended: (call: StepCall, result: AttemptResult) => void): DetachedAttempt;
+}
+
+export interface DetachedAttempt {
+  abort(cause: AbortCause): void;
+  /** Lets the attempt's shard move. */
+  close(): void;
 }
 
 export interface HaltingStep {
@@ -22,11 +43,14 @@ export interface HaltingStep {
 export class HaltWatch {
   /** The `atMostOnce` step whose unhandled error has failed the machine; null if there is none. */
   haltingStep: HaltingStep | null = null;
+  /** Null unless the restored record has kept outputs. */
+  readonly replay: OutputReplay | null;
   readonly #resumption: Resumption;
   #lastFailure: { readonly path: string; readonly error: unknown } | null = null;
 
   constructor(resumption: Resumption = { calls: [], repeats: false }) {
     this.#resumption = resumption;
+    this.replay = resumption.outputs ? new OutputReplay(resumption.outputs) : null;
   }
 
   get haltError(): string | null {

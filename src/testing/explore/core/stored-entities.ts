@@ -6,7 +6,7 @@ import { AT_ONCE, isQueuedDue } from '../../../durable/record/due-times.ts';
 import type { EntityRecord, StoredActor } from '../../../durable/record/entity-record.ts';
 import type { StoredReceipt, WriteRequest } from '../../../durable/store/entity-store.ts';
 import { type Changes, changesOf, type Write } from './changes.ts';
-import { recordOf, stateOf } from './decode.ts';
+import { envelopeOf, recordOf, stateOf } from './decode.ts';
 import { formatState, formatValue } from './format.ts';
 import { coarse, hashOf, keyOf } from './keys.ts';
 
@@ -128,6 +128,7 @@ export class StoredEntities {
         receipts.map(({ id, until }) => [id, coarse(until - now)]),
         delays.map(({ due, ...delay }) => [delay, coarse(due - now)]),
         deferred?.waiting.map(({ event, once }) => [event, once]),
+        write.body && envelopeOf(write.body).outputs?.map(({ at: _, ...kept }) => kept),
         queued && [queued, deferred?.queued],
         asks.filter(({ answer }) => answer === null).map(({ back }) => back?.id),
       ];

@@ -34,19 +34,22 @@ export function outlineOf(
   const deadlines = write ? deadlinesOf(write) : [];
   const timers = loaded?.clock.timers ?? [];
   const { shape = null, dates = [] } = record ? outlineOfRecord(kind, record) : {};
+  const outputs = (write?.body && envelopeOf(write.body).outputs) || [];
   const key = keyOf([
     [write?.columns.status, write?.columns.attempts, due === null, deletions],
     [shape, write?.body && envelopeOf(write.body).inputHash],
     isDated && [record?.firedAt, record?.deferred?.waiting.map(({ storedAt }) => storedAt)],
     write?.body && envelopeOf(write.body).haltedCalls?.map(({ path, error }) => [path, !error]),
+    outputs.map(({ at: _, ...kept }) => kept),
     receipts.map(({ id, print, answer }) => [id, print, answer]),
     inbox.map(({ once, body }) => [once, body]),
     [loaded?.memory, deadlines.length, timers.length],
   ]);
   const expiries = receipts.map(({ until }) => until);
+  const arrivals = [...inbox, ...outputs].map(({ at }) => at);
   return {
     shape: withNumberedCalls(key),
-    dates: [...deadlines, ...timers, ...dates, ...expiries, ...inbox.map(({ at }) => at)],
+    dates: [...deadlines, ...timers, ...dates, ...expiries, ...arrivals],
     deadlines,
   };
 }

@@ -1,0 +1,68 @@
+/** The attempts that were open when their entity halted, until their outputs are stored. */
+import { OutputDiscardedError } from '../../errors/outputs.ts';
+import type { AbortCause } from '../../errors/steps.ts';
+import { STEPS } from '../../limits/steps.ts';
+import type { DetachedAttempt, OpenAttempt } from '../executor/logic/halt-watch.ts';
+import type { KeptOutput, StepCall } from '../record/kept-outputs.ts';
+import type { EntityParts } from './state/entity-parts.ts';
+
+export class LateAttempts {
+  /** The outputs that the next write must add to the envelope. */
+  unstored: readonly KeptOutput[] = [];
+  readonly #parts: EntityParts;
+  readonly #attempts: readonly DetachedAttempt[];
+  readonly #running: Set<OpenAttempt>;
+  #bytes: number;
+
+  constructor(open: readonly OpenAttempt[], parts: EntityParts) {
+    const { outputs = [] } = parts.record.readableEnvelope ?? {};
+    this.#parts = parts;
+    this.#bytes = outputs.reduce((sum, { output }) => sum + output.length, 0);
+    this.#running = new Set(open);
+    this.#attempts = open.map((attempt) =>
+      attempt.detach((call, result) => {
+        this.#running.delete(attempt);
+        if ('output' in result) this.#keep(call, result.output);
+        parts.wake();
+      }),
+    );
+  }
+
+  get isOver(): boolean {
+    return this.#running.size === 0 && this.unstored.length === 0;
+  }
+
+  /** Aborts the attempts that still run. The outputs of the others can still be stored. */
+  abort(cause: AbortCause): void {
+    for (const attempt of this.#attempts) attempt.abort(cause);
+    this.#running.clear();
+  }
+
+  /** Gives up all attempts and unstored outputs, so that the entity's shard may move. */
+  close(cause: AbortCause): void {
+    this.abort(cause);
+    for (const attempt of this.#attempts) attempt.close();
+    if (cause === 'cancelled') return;
+    for (const call of this.unstored) this.#discard(call, 'its node could not store it in time');
+  }
+
+  #keep(call: StepCall, value: unknown): void {
+    const { host, assignment } = this.#parts;
+    let output: Uint8Array;
+    try {
+      output = host.form.outside.write(value, STEPS.progressLimits);
+    } catch {
+      // The codec's error is not passed on, because its path may quote the output.
+      return this.#discard(call, 'a halt keeps only plain data of up to 1 MiB');
+    }
+    if (this.#bytes + output.length > STEPS.maxKeptOutputBytes)
+      return this.#discard(call, 'a halt keeps at most 4 MiB of outputs');
+    this.#bytes += output.length;
+    const kept = { ...call, version: assignment.kind.version, at: host.clock.wallNow(), output };
+    this.unstored = [...this.unstored, kept];
+  }
+
+  #discard(call: StepCall, cause: string): void {
+    this.#parts.host.troubled(this.#parts.record.id, new OutputDiscardedError(call, cause));
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * A halt keeps the last good record, in which a step that has succeeded is still running. The
+ * envelope holds the outputs of such steps until the machine has taken them. Releases up to 0.4.0
+ * ignore the list, and drop it when they write.
+ */
+
+/** One attempt of a step. */
+export interface StepCall {
+  /** The actor ids from the root to the step, joined by `/`. */
+  readonly path: string;
+  /** The step's name in `setup({ actors })`. */
+  readonly name: string;
+  readonly key: string;
+  readonly attempt: number;
+}
+
+export interface KeptOutput extends StepCall {
+  /** The version of the machine that made the call. Another version may expect another shape. */
+  readonly version: number;
+  /** When the attempt ended, in milliseconds since 1970. */
+  readonly at: number;
+  readonly output: Uint8Array;
+}
+
+export function isSameCall(one: StepCall, other: StepCall): boolean {
+  return (
+    one.key === other.key &&
+    one.attempt === other.attempt &&
+    one.path === other.path &&
+    one.name === other.name
+  );
+}

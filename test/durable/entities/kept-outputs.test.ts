@@ -1,0 +1,272 @@
+/** A halt keeps the outputs of the steps that have succeeded. */
+import { expect, test } from 'vitest';
+import { assign } from 'xstate';
+import { check, defineKind, migrateAll } from '../../../src/durable/index.ts';
+import { type StepOptions, sequence, step } from '../../../src/machine.ts';
+import { KindSite, machineWith } from './kind-site.ts';
+
+/** An order whose steps run in parallel, and answer when the test says so. */
+async function shop(names: readonly string[], options: StepOptions = {}) {
+  const calls: string[] = [];
+  const aborts: string[] = [];
+  const open = new Map<string, { resolve(output: unknown): void; reject(error: Error): void }>();
+  /** The steps whose `onDone` throws, and `reminder` for a delay that throws. */
+  const bugs = new Set<string>();
+  const unlessBuggy = (name: string, changes: object) => {
+    if (bugs.has(name)) throw new Error(`a bug after ${name}`);
+    return changes;
+  };
+  const stepOf = (name: string) =>
+    step(
+      ({ input, signal }) => {
+        calls.push(`${name} ${input}`);
+        signal.addEventListener('abort', () => aborts.push(`${name} ${signal.reason.reason}`));
+        return new Promise((resolve, reject) => open.set(name, { resolve, reject }));
+      },
+      { retries: 0, ...options },
+    );
+  const regionOf = (name: string) => ({
+    initial: 'calling',
+    states: {
+      calling: {
+        invoke: {
+          id: name,
+          src: name,
+          input: ({ context }: { context: Record<string, unknown> }) => context.cents,
+          onDone: {
+            target: 'called',
+            actions: assign(({ event }) => unlessBuggy(name, { [name]: event.output })),
+          },
+        },
+        after: { 600000: 'expired' },
+        on: { cancel: 'cancelled' },
+      },
+      called: { on: { cancel: 'refunding' } },
+      expired: {},
+      cancelled: {},
+      refunding: {},
+    },
+  });
+  const machine = machineWith(Object.fromEntries(names.map((name) => [name, stepOf(name)])), {
+    context: { cents: 70, note: '' },
+    type: 'parallel',
+    after: { 300000: { actions: assign(() => unlessBuggy('reminder', {})) } },
+    on: { look: {} },
+    states: Object.fromEntries(names.map((name) => [name, regionOf(name)])) as never,
+  });
+  const kind = defineKind({ name: 'orders', machine, idleMs: 100 });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'o');
+  return {
+    site,
+    calls,
+    aborts,
+    bugs,
+    open,
+    next: defineKind({ name: 'orders', machine, version: 2, migrate: { 1: {} } }),
+    state: () => site.snapshot(kind, 'o'),
+    command: (name: string, ...args: unknown[]) => site.run(site.of(kind)[name]('o', ...args)),
+    post: (type: string) => site.run(site.of(kind).get('o').post({ type })),
+    answer: (name: string, result: unknown) => {
+      if (result instanceof Error) open.get(name)?.reject(result);
+      else open.get(name)?.resolve(result);
+      return site.sim.advance(1_000);
+    },
+  };
+}
+
+/** An order whose charge has succeeded, and whose `onDone` has thrown. */
+async function halted(options?: StepOptions, output: unknown = 'r-1') {
+  const order = await shop(['charge'], options);
+  order.bugs.add('charge');
+  await order.answer('charge', output);
+  expect((await order.state()).halted).toBe('a bug after charge');
+  order.bugs.clear();
+  return order;
+}
+
+test.for([false, true])(
+  'a retry after a fix makes no second call (atMostOnce: %s)',
+  async (atMostOnce) => {
+    const { site, command, state, calls } = await halted({ atMostOnce });
+    await site.crash();
+    await command('retry');
+    expect(await state()).toMatchObject({
+      value: { charge: 'called' },
+      context: { charge: 'r-1' },
+    });
+    expect([calls, site.troubles]).toEqual([['charge 70'], []]);
+  },
+);
+
+test('a kept output precedes the deadlines and messages that came after it', async () => {
+  const { site, command, state, post } = await halted();
+  await post('cancel');
+  await site.sim.skip(3_600_000);
+  await command('retry');
+  expect(await state()).toMatchObject({
+    value: { charge: 'refunding' },
+    context: { charge: 'r-1' },
+  });
+});
+
+test('a retry calls again, and says so, if the machine fails on the output again', async () => {
+  const { site, command, bugs, calls, answer, state } = await halted();
+  bugs.add('charge');
+  await command('retry');
+  expect(site.troubles).toEqual([expect.stringContaining('so the step is called again')]);
+  await answer('charge', 'r-2');
+  bugs.clear();
+  await command('retry');
+  expect([calls.length, (await state()).context.charge]).toEqual([2, 'r-2']);
+});
+
+test('an atMostOnce step stays halted with its output until the fix', async () => {
+  const { command, bugs, calls, state } = await halted({ atMostOnce: true });
+  bugs.add('charge');
+  expect(await command('retry')).toMatchObject({ cause: { message: 'a bug after charge' } });
+  bugs.clear();
+  await command('retry');
+  expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
+});
+
+test('a failure of other work is not blamed on the output', async () => {
+  const { site, command, bugs, calls, state } = await halted();
+  let failures = 1;
+  bugs.has = (name) => name === 'reminder' && failures-- > 0;
+  await site.sim.skip(400_000);
+  expect(await command('retry')).toMatchObject({ cause: { message: 'a bug after reminder' } });
+  await command('retry');
+  expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
+});
+
+test.for([
+  [{ note: 'checked' }, ['charge 70'], []],
+  [{ cents: 80 }, ['charge 70', 'charge 80'], [expect.stringContaining('a repair has changed')]],
+])('a repair of %j calls again only if it changes the input', async ([changes, ...expected]) => {
+  const { site, command, calls } = await halted();
+  await command('repair', changes);
+  expect([calls, site.troubles]).toEqual(expected);
+});
+
+test('a new version voids the output, and check, migrateAll and the retry say so', async () => {
+  const { site, command, calls, next } = await halted();
+  const options = { store: site.sim.store };
+  const text = '1 will not use the kept output of `charge`, which is from another version';
+  const report = { ok: true, warnings: [{ reason: 'dropped', keys: ['o'], text }] };
+  expect(await site.sim.settle(check(next, options))).toMatchObject(report);
+  site.kinds = [next];
+  await site.crash();
+  expect(await site.sim.settle(migrateAll(next, options))).toMatchObject({
+    ...report,
+    migrated: 1,
+  });
+  await command('retry');
+  expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('another version')]]);
+});
+
+test('an event that leaves the state reports the output that it discards', async () => {
+  const { site, command } = await halted({}, 'secret-receipt');
+  await command('retry', { event: { type: 'cancel' } });
+  expect(site.troubles).toEqual([expect.stringContaining('no longer waits for that call')]);
+  expect(site.troubles.join()).not.toContain('secret-receipt');
+});
+
+test('resolve overrides the output, without a warning', async () => {
+  const { site, command, state } = await halted();
+  await command('resolve', 'charge', { output: 'corrected' });
+  expect([(await state()).context.charge, site.troubles]).toEqual(['corrected', []]);
+});
+
+test.for([
+  ['is too large', 'x'.repeat(1_100_000)],
+  ['is not plain data', { close() {} }],
+])('an output that %s is reported, and fetched again', async ([, output]) => {
+  const { site, command, calls } = await halted({}, output);
+  expect(site.troubles).toEqual([expect.stringContaining('only plain data of up to 1 MiB')]);
+  await command('retry');
+  expect(calls).toHaveLength(2);
+});
+
+test('a parallel step ends after the halt, and needs no resolution', async () => {
+  const { site, answer, command, state, calls, aborts } = await shop(['a', 'b', 'c']);
+  await answer('a', new Error('401'));
+  await site.sim.advance(20_000);
+  await answer('b', 'late');
+  await answer('c', new Error('504'));
+  expect(aborts).toEqual([]);
+  await site.crash();
+  await command('resolve', 'a', { output: 1 });
+  expect((await state()).halted).toContain('the outcome of the step "c" is unknown');
+  await site.crash();
+  await command('resolve', 'c', { output: 3 });
+  expect((await state()).context).toMatchObject({ a: 1, b: 'late', c: 3 });
+  expect([calls.length, site.troubles]).toEqual([3, []]);
+});
+
+test('a resolution never repeats another step on whose output the machine fails', async () => {
+  const { answer, command, state, calls, bugs } = await shop(['a', 'b']);
+  await answer('a', new Error('401'));
+  await answer('b', 'late');
+  bugs.add('b');
+  await command('resolve', 'a', { output: 1 });
+  expect([calls.length, (await state()).halted]).toEqual([2, 'a bug after b']);
+});
+
+test.for([
+  ['retry', [], 'b interrupted'],
+  ['resolve', ['a', { output: 1 }], 'b interrupted'],
+  ['forget', [], 'b cancelled'],
+] as const)('%s aborts an attempt that still runs', async ([name, args, abort]) => {
+  const { answer, command, aborts } = await shop(['a', 'b']);
+  await answer('a', new Error('401'));
+  await command(name, ...args);
+  expect(aborts).toEqual([abort]);
+});
+
+test('an attempt keeps its timeout after the halt', async () => {
+  const { site, answer, aborts } = await shop(['a', 'b'], { timeoutMs: 10_000 });
+  await answer('a', new Error('401'));
+  await site.sim.advance(10_000);
+  expect(aborts).toEqual(['b timeout']);
+});
+
+test('a stopping node waits for a late output, and stores it', async () => {
+  const { site, answer, command, state } = await shop(['a', 'b']);
+  await answer('a', new Error('401'));
+  const stopped = site.sim.node('n1').cluster.stop();
+  await site.sim.advance(1_000);
+  await answer('b', 'late');
+  await site.sim.settle(stopped);
+  await site.crash();
+  await command('retry');
+  expect((await state()).context.b).toBe('late');
+});
+
+test('the outputs of one halt take at most 4 MiB', async () => {
+  const { site, answer, command, calls } = await shop([...'abcdef']);
+  await answer('a', new Error('401'));
+  for (const name of 'bcdef') await answer(name, 'x'.repeat(1_000_000));
+  expect(site.troubles).toEqual([expect.stringMatching(/"f".*at most 4 MiB/)]);
+  await command('retry');
+  expect(calls.slice(6)).toEqual(['a 70', 'f 70']);
+});
+
+test('a sequence does not repeat the step before a selector that has thrown', async () => {
+  const calls: unknown[] = [];
+  let isFixed = false;
+  const machine = sequence()
+    .step('load', async () => [calls.push('load')])
+    .each(
+      'send',
+      ({ load }) => (isFixed ? load : JSON.parse('')),
+      async () => calls.push('send'),
+    )
+    .done();
+  const kind = defineKind({ name: 'jobs', machine });
+  const site = await KindSite.start([kind]);
+  await site.create(kind, 'j');
+  isFixed = true;
+  await site.run(site.of(kind).retry('j'));
+  expect(calls).toEqual(['load', 'send']);
+});

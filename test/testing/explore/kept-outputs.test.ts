@@ -1,0 +1,64 @@
+/** Both engines of `explore` resume a halted entity with the outputs that it has kept. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { assign, setup } from 'xstate';
+import { defineKind } from '../../../src/durable/index.ts';
+import { step } from '../../../src/machine.ts';
+import type { Scenario } from '../../../src/testing/index.ts';
+import { outcomeOn } from './engines.ts';
+
+const machine = setup({
+  actors: {
+    notify: step(async () => {}, { retries: 0 }),
+    publish: step(async () => 0, { atMostOnce: true }),
+  },
+}).createMachine({
+  context: { id: 0 },
+  invoke: { id: 'notify', src: 'notify' },
+  initial: 'publishing',
+  states: {
+    publishing: {
+      invoke: {
+        id: 'publish',
+        src: 'publish',
+        onDone: { target: 'published', actions: assign({ id: ({ event }) => event.output }) },
+        onError: 'unconfirmed',
+      },
+    },
+    published: {},
+    unconfirmed: {},
+  },
+});
+const posts = defineKind({ name: 'posts', machine });
+
+const scenario: Scenario<typeof posts, { notices: number; id: number }> = {
+  kinds: [posts],
+  world: () => ({ notices: 0, id: 0 }),
+  steps: {
+    notify: (_, { world }) => {
+      if (++world.notices === 1) throw new Error('401');
+    },
+    // The output depends on the order of the calls, so equal records have different kept outputs.
+    publish: (_, { world }) => {
+      world.id = 100 + world.notices;
+      return world.id;
+    },
+  },
+  start: async ({ of }) => {
+    await of(posts).create('p');
+  },
+  atEnd: {
+    'a published post has its id': ({ world, state }) =>
+      state(posts, 'p')?.value !== 'published' || state(posts, 'p')?.context.id === world.id,
+  },
+};
+
+test.for([0, 1])('the engines agree, with %i faults', async (faults) => {
+  const quick = await outcomeOn('quick', scenario as never, ['posts/p'], { faults });
+  const full = await outcomeOn('full', scenario as never, ['posts/p'], { faults });
+  expect(quick).toEqual({ ...full, fallback: null });
+  expect(quick.verdict).toMatchObject({
+    halts: expect.arrayContaining(['posts/p in publishing']),
+    unreached: faults === 0 ? ['posts.unconfirmed'] : [],
+  });
+});

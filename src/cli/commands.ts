@@ -14,6 +14,7 @@ import { backfill } from './operate/backfill.ts';
 import { drain } from './operate/drain.ts';
 import { dropFeed } from './operate/drop-feed.ts';
 import { forget, retry } from './operate/manage.ts';
+import { reopen } from './operate/reopen.ts';
 import { repair } from './operate/repair.ts';
 import { resolve } from './operate/resolve.ts';
 import { ask, post, send } from './operate/send.ts';
@@ -53,6 +54,7 @@ export const COMMANDS: ReadonlyMap<string, Command | Examination | StoreCommand>
     retry,
     resolve,
     repair,
+    reopen,
     forget,
     resend,
     discard,

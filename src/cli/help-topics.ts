@@ -43,6 +43,7 @@ and exits with 0, or with 1 under --strict. A command whose output pipe is close
       'retry',
       'resolve',
       'repair',
+      'reopen',
       'forget',
       'resend',
       'discard',
@@ -85,7 +86,7 @@ named on standard error.
   },
   {
     title: 'Filters',
-    commands: ['ls', 'retry', 'send', 'forget'],
+    commands: ['ls', 'retry', 'send', 'reopen', 'forget'],
     text: `
 An instance is selected if it matches all given filters. \`--older 0s\` selects all.
 
@@ -108,7 +109,7 @@ command that changes entities is refused.
   },
   {
     title: 'Renamed states',
-    commands: ['ls', 'retry', 'send', 'forget'],
+    commands: ['ls', 'retry', 'send', 'reopen', 'forget'],
     text: `
 --state follows migrations. After \`states: { open: 'unpaid' }\`, \`--state unpaid\` also
 selects the entities that are still stored as \`open\`. Counts use the new name, while rows
@@ -129,7 +130,7 @@ stored, without a warning.
   },
   {
     title: 'Acting on many entities',
-    commands: ['retry', 'send', 'forget'],
+    commands: ['retry', 'send', 'reopen', 'forget'],
     text: `
 1. The command counts the entities and asks for confirmation. Without --yes and without a terminal,
    it does nothing and exits with 2.
@@ -330,6 +331,26 @@ the key up at the provider first, and use --new-key only if you want a new call.
 The input of an askEntity that has been sent cannot be changed. --input hold='{}' keeps the
 request and its answer. --new-key hold asks again, and undoes nothing that the first request
 did.
+`,
+  },
+  {
+    title: 'Reopening',
+    commands: ['reopen'],
+    text: `
+  chartmesh reopen orders/o-17 --from declined --to charging --accept charge
+  chartmesh reopen envelopes '{"validDays":30}' --from expired --to pending --key-prefix eu-
+
+A KIND selects all its entities in the state --from, and filters narrow that. The optional
+JSON is merged into each context. --to takes a path such as paying.charging, the name of a
+part of a sequence, or one path for each parallel region, separated by commas.
+
+The command prints the number of entities and one plan, and then asks. It changes no entity
+whose plan has a risk that --accept does not name; --yes accepts none. The risks are the
+invocations and started entities that the machine can reach, skipped entry actions, stopped
+children, a deadline that has passed, and a parent.
+
+Each entity is reopened once within 90 days, even if it has finished again. So the command
+is safe to repeat. A deliberate second round needs --once with a new name.
 `,
   },
   {

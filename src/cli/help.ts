@@ -22,6 +22,7 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh retry ENTITY         resumes a halted entity; with --restart, restarts its invocations
   chartmesh resolve ENTITY STEP  ends a halted or waiting step with an --output or an --error
   chartmesh repair ENTITY JSON   sets fields in the context of a halted entity, and resumes it
+  chartmesh reopen ENTITY|KIND   puts finished entities back, --from a final state --to another
   chartmesh forget ENTITY        erases an entity; with --purge, also the messages that wait for it
   chartmesh resend KIND [ID]     sends dead letters again: of a kind, of an ENTITY, or one of them
   chartmesh discard KIND [ID]    removes them
@@ -76,6 +77,8 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --kind NAME            \`check\` and \`migrate\` handle only this kind; may be repeated
   --require-entities     \`check\` and \`migrate\` exit with 1 for a kind without stored entities
   --skip-finished        \`check\` and \`migrate\` do not read finished entities
+  --from, --to STATE     \`reopen\` takes entities from this final state to that state
+  --accept NAME,NAME     \`reopen\` may take these risks of its plan, such as a second charge
   --port, --host         where the page listens. Default: a port of 127.0.0.1
   --no-open              prints the address of the page, and opens no browser
   --manage               lets the page act on entities; its address then has a token

@@ -37,8 +37,8 @@ export function pathOfEntry(chart: Chart, move: Move, version?: number): Path {
 
 function unrecordedPath(chart: Chart, move: Move, version = move.version): Path {
   const { event, from, to } = move;
-  // A repair, and logic without states, take no edge.
-  if (event.type === 'chartmesh.repair' || chart.edges.length === 0) {
+  // A repair, a reopening and logic without states take no edge.
+  if (['chartmesh.repair', 'chartmesh.reopen'].includes(event.type) || chart.edges.length === 0) {
     return { edges: [], hasGap: false };
   }
   const after = idsAt(chart, to);

@@ -29,6 +29,8 @@ export interface Action {
   readonly sparesHalted?: boolean;
   /** The question says how many of the entities have not finished. */
   readonly warnsOfUnfinished?: boolean;
+  /** Further lines for the question. `ids` has each selected entity, as `kind/key`. */
+  preview?(ids: ReadonlySet<string>): Promise<readonly string[]>;
   /** Resolves to whether it had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
@@ -72,6 +74,7 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
   await confirm(call, [
     `${entities(selected.size)} of ${[...kinds].join(', ')} will ${action.will}`,
     ...(action.warnsOfUnfinished ? await unfinishedLines(listing, states) : []),
+    ...((await action.preview?.(selected)) ?? []),
   ]);
   const line = new ProgressLine(call.around.stderr, call.flags.json);
   const onProgress = () => line.show(tallyText(bulk.counts, action));

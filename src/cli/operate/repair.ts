@@ -1,6 +1,8 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
-import type { Difference, PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
-import { hasPlaceholder } from '../../durable/repair.ts';
+
+import { hasPlaceholder } from '../../durable/command-options.ts';
+import type { Difference } from '../../durable/entity/repair/differences.ts';
+import type { PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
@@ -100,10 +102,10 @@ export const repair: Command = {
 function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
   const { differences, migration = [], invocations, moreEvents } = plan;
   const lines = [
-    ...differences.map(lineOf),
+    ...differences.map(differenceLine),
     ...invocations.map(workLineOf),
     ...(moreEvents > 0 ? [`  and ${counted(moreEvents, 'more event')}`] : []),
-    ...(migration.length > 0 ? [MIGRATES, ...migration.map(lineOf)] : []),
+    ...(migration.length > 0 ? [MIGRATES, ...migration.map(differenceLine)] : []),
     ...invocations.flatMap(keyLinesOf),
   ];
   const hasHidden = !flags.reveal && lines.some((line) => line.includes(HIDDEN));
@@ -187,7 +189,7 @@ function keyLinesOf({ name, key, isChanged }: PlannedWork): readonly string[] {
   ];
 }
 
-function lineOf({ path, from, to, lostTypes }: Difference): string {
+export function differenceLine({ path, from, to, lostTypes }: Difference): string {
   const text = (value: unknown) => (value === undefined ? 'missing' : oneLine(value));
   const isOtherType = from != null && to != null && typeof from !== typeof to;
   const note = from === undefined ? ' (a new field)' : isOtherType ? ' (another type)' : '';

@@ -90,6 +90,7 @@ function transitionOf(
 export function labelOf({ names }: Chart, event: string): string {
   if (event === INIT_EVENT) return 'created';
   if (event === 'chartmesh.repair') return 'repaired';
+  if (event === 'chartmesh.reopen') return 'reopened';
   if (Object.hasOwn(names, event) && !names[event]?.startsWith('xstate.'))
     return names[event] ?? '';
   const [, outcome, id] = /^xstate\.(done|error)\.actor\.(.+)$/s.exec(event) ?? [];

@@ -77,14 +77,19 @@ export function restoredSpent({ spent }: EntityRecord, tree: ActorTree): readonl
 }
 
 /**
- * Starts the delays and invocations that a migration lists under `start` or `reschedule`, as if the
- * actor had just entered their state.
+ * Starts the delays and invocations that a migration lists under `start` or `reschedule`, or that
+ * `reopen` needs, as if the actor had just entered their state with `event`.
  */
-export function startWork({ at, delays, invocations }: Start, tree: ActorTree, host: EffectHost) {
+export function startWork(
+  { at, delays, invocations }: Start,
+  tree: ActorTree,
+  host: EffectHost,
+  event = { type: MIGRATE_EVENT },
+) {
   const self = tree.find(at);
   if (self === undefined) return;
   const { context } = self.getSnapshot();
-  const args = { context, event: { type: MIGRATE_EVENT }, self, system: self.system };
+  const args = { context, event, self, system: self.system };
   const computed = (name: string, given: unknown): unknown => {
     try {
       return typeof given === 'function' ? given(args) : given;

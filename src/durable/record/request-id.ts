@@ -52,3 +52,6 @@ export function idempotencyKeyOf(id: string): string {
 export function forwardedId({ life, id }: { readonly life: string; readonly id: string }): string {
   return `${life}/${encodeURIComponent(id)}`;
 }
+
+/** The prefix of the receipts of `reopen`, whose lifetime does not follow `onceForMs`. */
+export const REOPENING = '=chartmesh.reopen/';

@@ -4,6 +4,7 @@ import type { Caller, Request } from '../requests/queue.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
 import { ForgetCommand } from './forget.ts';
 import { InterveneCommand } from './intervene.ts';
+import { ReopenCommand } from './reopen.ts';
 import { RepairCommand } from './repair.ts';
 import { ResolveCommand } from './resolve.ts';
 import { RetryCommand } from './retry.ts';
@@ -17,6 +18,7 @@ const COMMANDS: {
 } = {
   retry: RetryCommand,
   repair: RepairCommand,
+  reopen: ReopenCommand,
   resolve: ResolveCommand,
   intervene: InterveneCommand,
   forget: ForgetCommand,

@@ -3,10 +3,9 @@
  * `repair` restores the machine from a changed copy of the record, instead of the stored
  * record. The entity's next ordinary write then stores the change atomically.
  */
-import { isDeepStrictEqual } from 'node:util';
+
 import { EntityRef } from '../../../actors/refs/entity-ref.ts';
-import { isPlain } from '../../../fields.ts';
-import { isSecretName, shown, shownPart } from '../../../inventory/redaction.ts';
+import { isSecretName, shown } from '../../../inventory/redaction.ts';
 import { isMachine } from '../../../xstate/machines.ts';
 import type { Execution } from '../../executor/execution.ts';
 import { halts } from '../../executor/migration/incompatibilities.ts';
@@ -18,6 +17,7 @@ import type { EntityKind } from '../kind/kind.ts';
 import { failed, type Outcome } from '../requests/outcome.ts';
 import type { Repair } from '../requests/repair-request.ts';
 import type { StoredEntity } from '../storage/stored-entity.ts';
+import { type Difference, differencesOf } from './differences.ts';
 import { merged, type RepairItem, withContext } from './inputs.ts';
 import { withWaiting } from './waiting.ts';
 
@@ -29,24 +29,6 @@ const REPAIR_EVENT = 'chartmesh.repair';
  * may have thousands, and the plan must fit in one message between nodes.
  */
 const MAX_EVENTS = 100;
-
-/** A value that a repair changes. */
-export interface Difference {
-  /** The value's path, such as `context.address.zip` or `input of charge.currency`. */
-  readonly path: string;
-  /**
-   * The value before the repair, shortened for display. Its secrets are redacted, unless the repair
-   * sets `reveals`.
-   */
-  readonly from: unknown;
-  /** The value after the repair, shortened and redacted like `from`. */
-  readonly to: unknown;
-  /**
-   * The types, such as `BigInt` and `Date`, that occur in `from` but not in `to`. They are listed
-   * because the JSON of the two values may look the same.
-   */
-  readonly lostTypes?: readonly string[];
-}
 
 /**
  * One item of an entity's unfinished work, as it would be after the repair. The item is an
@@ -208,32 +190,7 @@ function compared(
   isSecret: (name: string) => boolean,
   reveals: boolean,
 ) {
-  const between = (
-    path: string,
-    from: unknown,
-    to: unknown,
-    names: readonly string[] = [],
-  ): Difference[] => {
-    if (isDeepStrictEqual(from, to)) return [];
-    if (isPlain(from) && isPlain(to)) {
-      return Object.keys({ ...from, ...to }).flatMap((name) =>
-        between(`${path}.${name}`, from[name], to[name], [...names, name]),
-      );
-    }
-    // Compare arrays item by item. If whole arrays were shown, redaction or truncation could hide
-    // the item that differs.
-    if (Array.isArray(from) && Array.isArray(to) && from.length === to.length) {
-      return from.flatMap((item, at) => between(`${path}[${at}]`, item, to[at], names));
-    }
-    const show = (value: unknown) => shownPart(reveals ? [] : names, value, isSecret);
-    const kept = new Set(typesIn(to));
-    const lostTypes = to == null ? [] : [...new Set(typesIn(from))].filter((t) => !kept.has(t));
-    const areLists = Array.isArray(from) && Array.isArray(to);
-    return [
-      { path, from: show(from), to: show(to), ...(lostTypes.length > 0 && { lostTypes }) },
-      ...(areLists ? between(`${path}.length`, from.length, to.length, names) : []),
-    ];
-  };
+  const between = differencesOf(isSecret, reveals);
   const events = change.work.filter(({ part }) => part === 'fields');
   const rank = ({ doubt, isChanged }: RepairItem) => (doubt ? 0 : isChanged ? 1 : 2);
   const unlisted = new Set(events.sort((a, b) => rank(a) - rank(b)).slice(MAX_EVENTS));
@@ -270,15 +227,4 @@ function compared(
     }),
   );
   return { differences, ...(migration && { migration }), invocations, moreEvents: unlisted.size };
-}
-
-/**
- * Lists the types in a value, at any depth, that JSON cannot represent, such as `Date` or `BigInt`.
- * An instance of a custom class, such as an entity reference, is listed as `reference`.
- */
-function typesIn(value: unknown): readonly string[] {
-  if (isPlain(value) || Array.isArray(value)) return Object.values(value).flatMap(typesIn);
-  if (value === null || !['object', 'bigint'].includes(typeof value)) return [];
-  const tag = Object.prototype.toString.call(value).slice('[object '.length, -1);
-  return [tag === 'Object' ? 'reference' : tag];
 }

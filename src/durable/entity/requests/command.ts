@@ -1,6 +1,7 @@
 /** What the queue and the runner know of a command. `commands/` has a class for each type. */
 
 import type { Execution, Refusal } from '../../executor/execution.ts';
+import type { EntityRecord } from '../../record/entity-record.ts';
 import type { Envelope } from '../../record/envelope.ts';
 import type { StepCall } from '../../record/kept-outputs.ts';
 import type { StoredNote } from '../../record/notes.ts';
@@ -10,6 +11,8 @@ import type { Repair } from './repair-request.ts';
 /** How the machine is restored while a command resumes its entity. */
 export interface LaunchOptions {
   readonly repair?: Repair;
+  /** Changes the migrated record before it is restored. */
+  readonly edit?: (record: EntityRecord) => EntityRecord;
   /** The `atMostOnce` calls whose repetition an operator has confirmed. */
   readonly confirmed?: readonly unknown[];
   /**
@@ -31,6 +34,8 @@ export interface CommandMachine {
   relaunch(): void;
   /** Stops the machine, and so drops everything that has happened since the last write. */
   discard(): void;
+  /** Replaces the machine by one that is restored from an edited copy of the stored record. */
+  restoreEdited(edit: (record: EntityRecord) => EntityRecord): Execution;
 }
 
 /** Asks for a write of the changed machine, after which the caller gets `true`. */

@@ -12,7 +12,7 @@ import type { Envelope } from '../../record/envelope.ts';
 import type { HaltedCall } from '../../record/halted-calls.ts';
 import type { Outgoing } from '../../record/message.ts';
 import { type StoredNote, withNotes } from '../../record/notes.ts';
-import { isOnce, isPersistent, typeOfId } from '../../record/request-id.ts';
+import { isOnce, isPersistent, REOPENING, typeOfId } from '../../record/request-id.ts';
 import {
   type HistoryRow,
   type InboxRowId,
@@ -576,7 +576,8 @@ export class StoredEntity {
 
   #storedAnswer({ id, print, until, answer }: Receipt): StoredReceipt {
     const keptMs = isOnce(id) ? this.#assignment.kind.onceForMs : DURABLE.messageForMs;
-    const kept = isPersistent(id) ? this.#host.clock.wallNow() + keptMs : until;
+    const hasOwnExpiry = !isPersistent(id) || id.startsWith(REOPENING);
+    const kept = hasOwnExpiry ? until : this.#host.clock.wallNow() + keptMs;
     return { id: storedId(id), print: print ?? '', answer, until: kept };
   }
 }

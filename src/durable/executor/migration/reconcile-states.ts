@@ -318,7 +318,7 @@ function isHistory({ type }: StateNode): boolean {
   return type === 'history';
 }
 
-function isBelow({ parent }: StateNode, outer: StateNode | undefined): boolean {
+export function isBelow({ parent }: StateNode, outer: StateNode | undefined): boolean {
   return parent !== undefined && (parent === outer || isBelow(parent, outer));
 }
 

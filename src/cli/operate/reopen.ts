@@ -1,0 +1,146 @@
+/** `reopen`: puts one or many finished entities back into an active state. */
+import { hasPlaceholder } from '../../durable/command-options.ts';
+import type { ReopenPlan } from '../../durable/entity/commands/reopen-plan.ts';
+import type { ReopenOptions } from '../../durable/reopen.ts';
+import { ReopenError } from '../../durable/reopen-error.ts';
+import { ClusterError } from '../../errors.ts';
+import { isPlain } from '../../fields.ts';
+import { positionText } from '../../inventory/machine-record.ts';
+import { HIDDEN } from '../../inventory/redaction.ts';
+import { handleOf } from '../../operations/handles.ts';
+import { systemClock } from '../../system/clock.ts';
+import type { BaseCall, Call, Command } from '../call/call.ts';
+import { confirm } from '../call/confirm.ts';
+import { entityIn, findEntity, operatorOf } from '../call/targets.ts';
+import { dueText } from '../terminal/durations.ts';
+import { readJson, textFor } from '../terminal/events.ts';
+import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
+import { oneLine, printable } from '../terminal/printer.ts';
+import { counted } from '../terminal/progress.ts';
+import { actOnMany, isMany } from './many.ts';
+import { differenceLine } from './repair.ts';
+
+/** A bulk run ends without a question if this many entities refuse before one has a plan. */
+const MAX_REFUSED_PLANS = 20;
+
+const AGAIN = 'For a deliberate second round, add --once with a new name.';
+
+/** A `ReopenError` with a hint that names the flag. */
+class UnacceptedError extends ClusterError {
+  readonly code = 'NOT_REOPENED';
+  readonly hint: string;
+
+  constructor(message: string, { risks }: ReopenPlan) {
+    super(message);
+    const names = quoted(risks.map(({ name }) => name).join(','));
+    this.hint = `Choose a later state, or accept each risk of the plan: --accept ${names}`;
+  }
+}
+
+export const reopen: Command = {
+  takes: ['ENTITY|KIND', 'CHANGES'],
+  optional: 1,
+  own: ['filters', 'once', 'to', 'reopen'],
+  read: readOptions,
+  run: (call) => {
+    const options = { ...(call.event as ReopenOptions), ...call.options, by: operatorOf(call) };
+    return call.target.includes('/') && !isMany(call)
+      ? reopenOne(call, options)
+      : reopenMany(call, options);
+  },
+};
+
+async function readOptions({ target, second, flags, around }: BaseCall): Promise<ReopenOptions> {
+  const { from, to, accept = [], once } = flags;
+  if (target === '') throw new UsageError('name an ENTITY or a KIND');
+  if (!from || !to)
+    throw new UsageError('name the final state by --from, and the new state by --to');
+  if (once === '') throw new UsageError('--once is empty');
+  const text = second === '' ? '{}' : await textFor(second, around);
+  const changes = readJson(text, 'the change', '{"validDays":30}');
+  if (!isPlain(changes)) throw new UsageError('CHANGES is an object with the fields to set');
+  if (hasPlaceholder(changes)) {
+    const hint = '`chartmesh snapshot` prints the real values.';
+    throw new UsageError(`${HIDDEN} is only a placeholder for a value, and would replace it`, hint);
+  }
+  return { from, to: namesIn(to), accept: accept.flatMap(namesIn), once, changes };
+}
+
+function namesIn(list: string): readonly string[] {
+  return list.split(',').flatMap((name) => name.trim() || []);
+}
+
+async function reopenOne(call: Call, options: ReopenOptions): Promise<void> {
+  const { guest, target, printer } = call;
+  const { ref, handle } = await findEntity(guest, target);
+  const ask = (plan: ReopenPlan) => confirm(call, planLines(target, plan)).then(() => true);
+  const { plan } = await handle
+    .reopen(ref.key, { ...options, confirm: ask })
+    .catch((error: unknown) => Promise.reject(explain(call, error, [])));
+  if (plan === null) return call.warn(new NoEffectError(`${target} was already reopened`, AGAIN));
+  const { stamp: _, ...facts } = plan;
+  printer.say([`${target} is reopened in ${positionText(plan.state)}`], { id: target, ...facts });
+}
+
+function reopenMany(call: Call, options: ReopenOptions): Promise<void> {
+  const filter = { ...call.filter, state: call.filter.state ?? options.from };
+  return actOnMany(
+    { ...call, filter },
+    {
+      will: 'be reopened',
+      idle: 'had already been reopened',
+      idleHint: AGAIN,
+      preview: (ids) => firstPlan(call, ids, options),
+      on: async (handle, key) => (await handle.reopen(key, options)).applied,
+    },
+  );
+}
+
+/** The plan of the first entity that has one. Empty if all were already reopened. */
+async function firstPlan(call: Call, ids: ReadonlySet<string>, options: ReopenOptions) {
+  const handle = handleOf(call.guest, call.target);
+  await handle.started;
+  const refusals: ReopenError[] = [];
+  for (const id of ids) {
+    try {
+      const { plan } = await handle.reopen(entityIn(id).key, { ...options, confirm: () => false });
+      if (plan) return planLines(id, plan);
+    } catch (error) {
+      if (!(error instanceof ReopenError) || error.plan)
+        throw explain(call, error, [counted(ids.size, 'entity matches', 'entities match')]);
+      if (refusals.push(error) === MAX_REFUSED_PLANS) break;
+    }
+  }
+  if (refusals[0]) throw refusals[0];
+  return [];
+}
+
+/** Prints the plan whose risks are not accepted, and returns the error for the command line. */
+function explain(
+  { flags, around, printer }: Call,
+  error: unknown,
+  head: readonly string[],
+): unknown {
+  if (!(error instanceof ReopenError) || !error.plan) return error;
+  const { entity, plan, message } = error;
+  const lines = [...head, ...planLines(entity, plan)];
+  if (flags.json) printer.say([], { id: entity, applied: false, plan });
+  else around.stderr.write(lines.map((line) => `${printable(line)}\n`).join(''));
+  return new UnacceptedError(message, plan);
+}
+
+function planLines(id: string, plan: ReopenPlan): readonly string[] {
+  const { state, differences, invocations, due, risks } = plan;
+  return [
+    `The plan for ${id}:`,
+    `  it continues in ${positionText(state)}`,
+    ...differences.map(differenceLine),
+    ...invocations.map(({ id: step, key, input }) => {
+      const given = input === undefined ? 'no input' : `the input ${oneLine(input)}`;
+      return `  ${step} starts at once, with ${given} and the key ${key}`;
+    }),
+    ...(due === null ? [] : [`  next deadline: ${dueText(due, systemClock.wallNow())}`]),
+    ...risks.map(({ name, text }) => `  risk ${name}: ${text}`),
+    'Actions can also spawn steps or send messages, which the plan cannot list.',
+  ];
+}

@@ -1,0 +1,55 @@
+/** Checks the arguments of `repair` and `reopen`. Each check throws `InvalidEntityOptionError`. */
+import { Walk } from '../codec/walk.ts';
+import { InvalidEntityOptionError } from '../errors/durable.ts';
+import { unknownName } from '../errors/unknown-name.ts';
+import { preview } from '../errors.ts';
+import { isPlain } from '../fields.ts';
+import { HIDDEN } from '../inventory/redaction.ts';
+import { FIXED } from '../limits.ts';
+
+type Rule = readonly [isValid: (value: unknown) => boolean, expected: string, need?: 'required'];
+
+export type OptionRules = Readonly<Record<string, Rule>>;
+
+export function invalidOption(call: string, name: string, expected: string, value: unknown): Error {
+  return new InvalidEntityOptionError(
+    `${call}(): ${name} must be ${expected}, got ${preview(value)}`,
+  );
+}
+
+export function checkOptions(call: string, options: unknown, rules: OptionRules): void {
+  if (!isPlain(options)) throw invalidOption(call, 'the options', 'an object', options);
+  const known = [...Object.keys(rules), 'by', 'timeoutMs', 'signal'];
+  const problem = unknownName(Object.keys(options), known);
+  if (problem !== null) throw new InvalidEntityOptionError(`${call}(): ${problem}`);
+  for (const [name, [isValid, expected, need]] of Object.entries(rules)) {
+    const value = options[name];
+    if ((need || value !== undefined) && !isValid(value))
+      throw invalidOption(call, name, expected, value);
+  }
+}
+
+export function checkPlaceholders(call: string, value: unknown): void {
+  if (!hasPlaceholder(value)) return;
+  const message = `${HIDDEN} is only a placeholder for a value, and would replace it`;
+  throw new InvalidEntityOptionError(`${call}(): ${message}. \`snapshot()\` has the real values`);
+}
+
+/**
+ * Whether any string in the value contains `[hidden]`. Redacted output, such as a repair plan,
+ * shows that placeholder in place of a secret. Storing it would overwrite the real value.
+ */
+export function hasPlaceholder(value: unknown): boolean {
+  let isFound = false;
+  const walk = new Walk({
+    maxDepth: FIXED.maxDecodeDepth,
+    maxValues: Number.POSITIVE_INFINITY,
+    cut: () => null,
+  });
+  const visit = (part: unknown): unknown => {
+    isFound ||= typeof part === 'string' && part.includes(HIDDEN);
+    return isPlain(part) || Array.isArray(part) ? walk.into(part, visit) : null;
+  };
+  visit(value);
+  return isFound;
+}

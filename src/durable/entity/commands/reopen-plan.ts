@@ -1,0 +1,60 @@
+/** Describes a reopening by comparing the finished record with the one that it would store. */
+import type { StateValue } from 'xstate';
+import { secretsOfActor } from '../../../inventory/quoted-secrets.ts';
+import { isSecretName, shown } from '../../../inventory/redaction.ts';
+import type { ReopenRisk } from '../../executor/reopening/risks.ts';
+import type { EntityRecord, StoredActor } from '../../record/entity-record.ts';
+import { eventHash } from '../../record/event-hash.ts';
+import { type Difference, differencesOf } from '../repair/differences.ts';
+import type { EntityParts } from '../state/entity-parts.ts';
+
+/**
+ * What `reopen` would do. Its values are shortened and redacted for display. Actions can also spawn
+ * steps or send messages, which the plan cannot list.
+ */
+export interface ReopenPlan {
+  /** A hash of the entity's ending and of this plan. `reopen` applies only while it is the same. */
+  readonly stamp: string;
+  /** The state after all `always` transitions. */
+  readonly state: StateValue;
+  /** The changes to the context. They include the results that a sequence clears. */
+  readonly differences: readonly Difference[];
+  /** The invocations that start at once. `id` is the path, and `key` the idempotency key. */
+  readonly invocations: readonly {
+    readonly id: string;
+    readonly key: string;
+    readonly input: unknown;
+  }[];
+  /** The next deadline, in milliseconds since 1970. Null without one. */
+  readonly due: number | null;
+  readonly risks: readonly ReopenRisk[];
+}
+
+export function planOf(
+  before: EntityRecord,
+  after: EntityRecord,
+  risks: readonly ReopenRisk[],
+  { record, host, assignment }: EntityParts,
+): ReopenPlan {
+  const isSecret = host.inventory?.isSecret ?? isSecretName;
+  const secrets = secretsOfActor(after.root, isSecret);
+  const invocationsOf = ({ children = {} }: StoredActor, path: string): ReopenPlan['invocations'] =>
+    Object.entries(children).flatMap(([id, { snapshot }]) => {
+      const { status, key, input } = snapshot;
+      if (status !== 'active') return [];
+      if (key === undefined) return invocationsOf(snapshot, `${path}${id}/`);
+      return { id: path + id, key, input: shown(input, isSecret, secrets) };
+    });
+  const state = after.root.value as StateValue;
+  // The record's bytes cannot serve as the stamp, since a write that drops old replies changes
+  // them.
+  const ending = [before.life, before.counter, record.envelope?.since, assignment.kind.version];
+  return {
+    stamp: eventHash({ ending, state, risks }, host.form.outside),
+    state,
+    differences: differencesOf(isSecret, false)('context', before.root.context, after.root.context),
+    invocations: invocationsOf(after.root, ''),
+    due: after.delays[0]?.due ?? null,
+    risks,
+  };
+}

@@ -1,0 +1,184 @@
+/**
+ * Replies with the plan of a reopening, or puts a finished entity back into an active state. A plan
+ * comes from a machine that is discarded before any write, so none of its effects runs.
+ */
+
+import { type AnyStateMachine, matchesState } from 'xstate';
+import { UnreadableRecordError } from '../../../errors/durable.ts';
+import { explainedText } from '../../../errors/short-text.ts';
+import { preview } from '../../../errors.ts';
+import { positionText } from '../../../inventory/machine-record.ts';
+import { secretsOfActor } from '../../../inventory/quoted-secrets.ts';
+import { isSecretName, withoutQuoted } from '../../../inventory/redaction.ts';
+import { coreOf, isMachine } from '../../../xstate/machines.ts';
+import type { Execution } from '../../executor/execution.ts';
+import { halts, unreadable } from '../../executor/migration/incompatibilities.ts';
+import { reconcileRecord } from '../../executor/migration/reconcile.ts';
+import { enterStates, reopenedRecord } from '../../executor/reopening/entering.ts';
+import { risksOf } from '../../executor/reopening/risks.ts';
+import { stateAt, type Target, targetOf } from '../../executor/reopening/targets.ts';
+import { withClock } from '../../machine/now.ts';
+import type { EntityRecord } from '../../record/entity-record.ts';
+import { eventHash } from '../../record/event-hash.ts';
+import { REOPENING } from '../../record/request-id.ts';
+import { partsOf, type SequenceContext } from '../../sequence/parts.ts';
+import { reopenedContext, withItemsOf } from '../../sequence/reopened-context.ts';
+import { merged } from '../repair/inputs.ts';
+import type { CommandRequest } from '../requests/admin-command.ts';
+import type { Command, CommandMachine, CommandResult } from '../requests/command.ts';
+import { answered, failed, type Outcome } from '../requests/outcome.ts';
+import type { EntityParts } from '../state/entity-parts.ts';
+import { recordIn } from '../storage/deletion-rows.ts';
+import { generationOf } from '../storage/next-row.ts';
+import { notedError } from './noted-error.ts';
+import { planOf, type ReopenPlan } from './reopen-plan.ts';
+
+/** The event type of a reopening in the history and in feeds. No machine receives it. */
+const REOPEN_EVENT = 'chartmesh.reopen';
+const RECEIPT_KEPT_MS = 90 * 86_400_000;
+
+export type ReopenRefusal = 'not_found' | 'not_finished' | 'other_state' | 'bad_target' | 'changed';
+
+/** True if this request has reopened the entity, and false if another with its `once` has. */
+export type ReopenAnswer =
+  | boolean
+  | ReopenPlan
+  | { readonly reason: ReopenRefusal; readonly text: string };
+
+const reply = (value: ReopenAnswer): Outcome => answered({ value });
+const refuse = (reason: ReopenRefusal, text: string): Outcome => reply({ reason, text });
+
+export class ReopenCommand implements Command {
+  readonly isActive = false;
+  readonly isUrgent = false;
+  readonly awaits = 'write';
+  readonly #request: CommandRequest<'reopen'>;
+  readonly #parts: EntityParts;
+
+  constructor(request: CommandRequest<'reopen'>, parts: EntityParts) {
+    this.#request = request;
+    this.#parts = parts;
+  }
+
+  /** The id has the generation, so that a new entity with the same key can be reopened too. */
+  get receiptIds(): readonly [string] {
+    const { record, host } = this.#parts;
+    const born =
+      record.row?.columns.born ?? generationOf(recordIn(record, host.form, new Map())?.life ?? '');
+    return [REOPENING + eventHash([born, this.#request.reopening.once], host.form.outside)];
+  }
+
+  whenHalted(): Outcome {
+    const { status } = this.#parts.record.row?.columns ?? {};
+    return this.#repetition() ?? refuse('not_finished', `it is ${status}`);
+  }
+
+  run(runner: CommandMachine): CommandResult {
+    const { execution, refusal } = runner;
+    const { record, host, assignment } = this.#parts;
+    const { envelope } = record;
+    const { kind } = assignment;
+    if (!execution || !envelope) return refuse('not_found', 'it does not exist');
+    const repetition = this.#repetition();
+    if (repetition) return repetition;
+    if (refusal) return failed(refusal.reason, 'no', refusal.cause);
+    const { source } = kind.machine;
+    if (!isMachine(source)) return refuse('bad_target', 'its logic has no states');
+    const before = reconcileRecord(host.form.read(envelope.record), envelope.version, kind).record;
+    const obstacle = this.#obstacleIn(execution, before);
+    if (obstacle) return obstacle;
+    let outcome: Outcome | null;
+    try {
+      outcome = this.#reopen(runner, coreOf(source), before);
+    } catch (error) {
+      const secrets = secretsOfActor(before.root, host.inventory?.isSecret ?? isSecretName);
+      const cause = (error instanceof UnreadableRecordError && error.cause) || error;
+      outcome = refuse(
+        'bad_target',
+        notedError(withoutQuoted(explainedText(cause), secrets), host),
+      );
+    }
+    if (outcome) runner.discard();
+    return outcome ?? { type: 'store', notes: [], halt: undefined };
+  }
+
+  /** A reopening needs no note, because it is an entry of the history. */
+  notes(): readonly never[] {
+    return [];
+  }
+
+  #repetition(): Outcome | null {
+    const receipt = this.#parts.record.answerTo(this.receiptIds[0]);
+    return receipt ? reply(receipt.print === this.#request.id) : null;
+  }
+
+  #obstacleIn(execution: Execution, { deferred, effects }: EntityRecord): Outcome | null {
+    const { from } = this.#request.reopening;
+    const { value } = execution.root.getSnapshot();
+    const state = preview(positionText(value));
+    if (!execution.isFinished) return refuse('not_finished', `it is active in ${state}`);
+    if (execution.isDirty || deferred || effects.some(({ kind }) => kind !== 'start'))
+      return refuse('not_finished', 'it still has actions to run, or deferred events to refuse');
+    if (matchesState(from, value)) return null;
+    return refuse('other_state', `it has finished in ${state}, and not in ${preview(from)}`);
+  }
+
+  /** Returns null if the runner's machine is reopened, and must be stored. */
+  #reopen(runner: CommandMachine, machine: AnyStateMachine, before: EntityRecord): Outcome | null {
+    const { host, assignment } = this.#parts;
+    const { from, to, stamp } = this.#request.reopening;
+    // A parallel region would match each ending.
+    if (stateAt(machine, from).type !== 'final')
+      return refuse('other_state', `${preview(from)} is not a final state`);
+    const target = targetOf(machine, to);
+    const { body } = this.#enter(runner, machine, target, before).record();
+    const after = host.form.read(Buffer.from(body));
+    const { incompatibilities } = reconcileRecord(after, assignment.kind.version, assignment.kind);
+    if (incompatibilities.some(halts)) throw unreadable(null, incompatibilities.filter(halts));
+    const plan = planOf(before, after, risksOf(machine, target, after), this.#parts);
+    if (stamp === null) return reply(plan);
+    if (stamp !== plan.stamp) return refuse('changed', 'it or its plan has changed meanwhile');
+    const { asks, replies } = this.#enter(runner, machine, target, before);
+    const until = host.clock.wallNow() + RECEIPT_KEPT_MS;
+    const ask = asks.begin({ id: this.receiptIds[0], print: this.#request.id, until, back: null });
+    replies.close(ask, host.form.nothing);
+    return null;
+  }
+
+  #enter(
+    runner: CommandMachine,
+    machine: AnyStateMachine,
+    { value }: Target,
+    before: EntityRecord,
+  ) {
+    const { reopening, by = null } = this.#request;
+    const { from, to, changes } = reopening;
+    const execution = runner.restoreEdited((record) =>
+      reopenedRecord(record, machine, value, this.#contextFor(machine, record.root.context)),
+    );
+    const { root, transitions } = execution;
+    const enter = () => execution.withClock(() => enterStates(root, machine));
+    if (transitions)
+      transitions.logAs({ type: REOPEN_EVENT, to, changes }, by, before.root, root, enter);
+    else enter();
+    if (execution.invalidation) throw execution.invalidation.cause;
+    // The last part of a sequence may be a `start`, which does its work without waiting.
+    if (execution.isFinished && !partsOf(machine) && matchesState(from, root.getSnapshot().value))
+      throw new Error(`an \`always\` transition leads back to ${preview(from)}`);
+    execution.moved();
+    execution.markDirty();
+    return execution;
+  }
+
+  #contextFor(machine: AnyStateMachine, stored: unknown): unknown {
+    const { to, changes } = this.#request.reopening;
+    const { form, clock } = this.#parts.host;
+    // The machine of the plan may change its context in place, so each machine gets a copy.
+    const copy = form.outside.read(form.outside.write(changes));
+    const [parts, part = ''] = [partsOf(machine), ...to];
+    if (!parts) return merged(stored, copy);
+    const changed = merged(withItemsOf(parts, stored as SequenceContext, part), copy);
+    const time = { now: () => clock.wallNow() };
+    return withClock(time, () => reopenedContext(parts, changed as SequenceContext, part));
+  }
+}

@@ -1,0 +1,76 @@
+/** Makes the record of a finished machine active again, and starts the work of its new states. */
+import type { AnyActorRef, AnyStateMachine, EventObject, StateValue } from 'xstate';
+import { INIT_EVENT } from '../../../xstate/logic.ts';
+import { activeStatesOf, logicAt, statesOf } from '../../../xstate/machines.ts';
+import type { EntityRecord, StoredChild } from '../../record/entity-record.ts';
+import { ActorTree } from '../actor-tree.ts';
+import { hostOf } from '../logic/hosts.ts';
+import { aftersOf } from '../migration/reconcile-work.ts';
+import { startWork } from '../restore.ts';
+
+/** The fields that the executor and inspectors look for in any event. */
+const PROBED_FIELDS: readonly string[] = ['replyTo', 'toJSON'];
+
+export function reopenedRecord(
+  record: EntityRecord,
+  machine: AnyStateMachine,
+  value: StateValue,
+  context: unknown,
+): EntityRecord {
+  const invoked = statesOf(machine.root).flatMap(([, node]) => node.invoke.map(({ id }) => id));
+  const spawned = Object.entries(record.root.children ?? {}).filter(
+    ([id]) => !invoked.includes(id),
+  );
+  const children = Object.fromEntries(spawned.map(([id, child]) => [id, stopped(child)]));
+  const root = { ...record.root, status: 'active' as const, value, context, children };
+  return { ...record, root: { ...root, output: undefined }, delays: [], effects: [], spent: [] };
+}
+
+/** A finished record of 0.4.0 may list children as active. */
+function stopped(child: StoredChild): StoredChild {
+  if (child.snapshot.status !== 'active') return child;
+  return { ...child, snapshot: { ...child.snapshot, status: 'stopped' } };
+}
+
+/**
+ * Starts the delays, runs `always`, and then starts the invocations, so that a state that is left
+ * at once invokes nothing.
+ *
+ * @throws Error if the machine reads the event, and what its inputs and delays throw
+ */
+export function enterStates(root: AnyActorRef, machine: AnyStateMachine): void {
+  const [tree, host] = [new ActorTree(root), hostOf(root)];
+  const entered = activeStatesOf(root.getSnapshot());
+  withLostEvent((event) => {
+    startWork({ at: [], delays: entered.flatMap(aftersOf), invocations: [] }, tree, host, event);
+    if (entered.some(({ always }) => always)) root.send(event);
+    const snapshot = root.getSnapshot();
+    if (snapshot.status !== 'active') return;
+    const invocations = activeStatesOf(snapshot)
+      .flatMap((node) => node.invoke.map((definition, index) => ({ definition, node, index })))
+      .filter(({ node, definition }) => entered.includes(node) && !snapshot.children[definition.id])
+      .map((each) => ({ ...each, logic: logicAt(machine, `${each.definition.src}`) ?? undefined }));
+    startWork({ at: [], delays: [], invocations }, tree, host, event);
+  });
+}
+
+/**
+ * The event that once led to the state is not stored. Reading a field of it is refused, or a
+ * payment could start with the amount `undefined`.
+ */
+function withLostEvent(run: (event: EventObject) => void): void {
+  let field: string | undefined;
+  const get = (event: EventObject, name: string | symbol) => {
+    if (typeof name === 'string' && !(name in event) && !PROBED_FIELDS.includes(name))
+      field ??= name;
+    return Reflect.get(event, name);
+  };
+  try {
+    // XState selects no transition for this type, not even `*`, and only evaluates `always`.
+    run(new Proxy({ type: INIT_EVENT }, { get }));
+  } catch (error) {
+    if (field === undefined) throw error;
+  }
+  if (field !== undefined)
+    throw new Error(`the machine reads event.${field} there, and that event is not stored`);
+}

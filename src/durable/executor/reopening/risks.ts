@@ -1,0 +1,75 @@
+/** What an operator has to accept before an entity is reopened. */
+import type { AnyStateMachine } from 'xstate';
+import { fieldsOf } from '../../../fields.ts';
+import { isMachine, logicAt, type StateNode } from '../../../xstate/machines.ts';
+import { kindStartedBy } from '../../machine/start-entity.ts';
+import { rulesOf } from '../../machine/step.ts';
+import type { EntityRecord } from '../../record/entity-record.ts';
+import { partsOf } from '../../sequence/parts.ts';
+import { pathString } from '../migration/reconcile-states.ts';
+import { reachableFrom, type Target, transitionsOf } from './targets.ts';
+
+/**
+ * Something that the option `accept` must name. These names exist:
+ *
+ * - The name of each actor that the machine can invoke from the target onwards, whatever its guards
+ *   say, and of each `start` part of a sequence. An inline actor has its id.
+ * - `start:KIND` for each `startEntity` that it can reach.
+ * - `entry:STATE` for a target whose entry actions do not run, and `entry` for those of the root.
+ * - `stopped:ID` for a spawned child, which stays stopped.
+ * - `:overdue` for a deadline that has already passed.
+ * - `:parent` for the parent of a `runEntity`, which gets no second output.
+ */
+export interface ReopenRisk {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** `record` is the one that the reopening would store. */
+export function risksOf(
+  machine: AnyStateMachine,
+  { nodes }: Target,
+  record: EntityRecord,
+): readonly ReopenRisk[] {
+  const risks = new Map<string, string>();
+  const isSequence = partsOf(machine) !== undefined;
+  for (const node of reachableFrom(nodes)) {
+    for (const { id, src } of node.invoke) {
+      const name = String(src);
+      risks.set(name.startsWith('xstate.') ? id : name, repetitionText(machine, name));
+    }
+    for (const kind of kindsStartedIn(node, machine))
+      risks.set(isSequence ? node.key : `start:${kind}`, `may start entities of ${kind} again`);
+  }
+  for (const node of isSequence ? [] : nodes) {
+    if ([node.config.entry ?? []].flat().length === 0) continue;
+    const name = node.parent ? `entry:${pathString(node)}` : 'entry';
+    risks.set(name, 'these entry actions do not run, so a timer that they start is missing');
+  }
+  for (const [id, { snapshot }] of Object.entries(record.root.children ?? {}))
+    if (snapshot.status === 'stopped') risks.set(`stopped:${id}`, 'this child stays stopped');
+  if (record.delays.some(({ due }) => due <= record.at))
+    risks.set(':overdue', 'a deadline has passed, so its delay fires at once');
+  if (record.parent) risks.set(':parent', 'the parent gets no second output');
+  return [...risks].map(([name, text]) => ({ name, text }));
+}
+
+function repetitionText(machine: AnyStateMachine, src: string): string {
+  const logic = logicAt(machine, src);
+  if (logic && isMachine(logic)) return 'may run again from its start, with all its steps';
+  const { key, atMostOnce } = (logic && rulesOf(logic)) ?? {};
+  const how = key
+    ? 'under the key that it computes, so its provider may repeat the old answer'
+    : 'under a new idempotency key';
+  return `${atMostOnce ? 'has `atMostOnce`, and ' : ''}may run again, ${how}`;
+}
+
+function kindsStartedIn(node: StateNode, machine: AnyStateMachine): readonly string[] {
+  const transitions = [...transitionsOf(node), ...(node.type === 'compound' ? [node.initial] : [])];
+  const actions = [...node.entry, ...node.exit, ...transitions.flatMap((each) => each.actions)];
+  return actions.flatMap((action) => {
+    if (typeof action === 'function') return kindStartedBy(action) ?? [];
+    const name = typeof action === 'string' ? action : String(fieldsOf(action).type);
+    return kindStartedBy(machine.implementations.actions[name]) ?? [];
+  });
+}

@@ -1,0 +1,90 @@
+import { expect, test } from 'vitest';
+import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
+import { sequence } from '../../../src/machine.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+
+/** The bills `a` and `b` have failed, as each above 50 cents does, and `c` is done. */
+async function failedBills(guestsMayManage = true) {
+  const node = await LocalNode.start({ store: memoryStore(), guestsMayManage });
+  const charges: number[] = [];
+  const machine = sequence<{ cents: number }>()
+    .step(
+      'charge',
+      async ({ input: { cents } }) => {
+        charges.push(cents);
+        if (cents > 50) throw Object.assign(new Error('declined'), { retryable: false });
+      },
+      { mayFail: true },
+    )
+    .done();
+  const bills = entities(node.cluster, defineKind({ name: 'bills', machine }));
+  const amounts = Object.entries({ a: 60, b: 70, c: 10 });
+  for (const [key, cents] of amounts) await (await bills.create(key, { cents })).result();
+  charges.length = 0;
+  const reopen = async (...args: readonly string[]) => {
+    const states = ['--from', 'failed', '--to', 'charge'];
+    const called = await callProgram(['reopen', ...args, ...states, '--seed', node.id]);
+    await Promise.all(amounts.map(([key]) => bills.get(key).result()));
+    return called;
+  };
+  return { charges, reopen };
+}
+
+const SURE = ['--accept', 'charge', '--yes'];
+
+test.for(['bills/a', 'bills'])(
+  '`reopen %s` shows a plan, and --yes accepts no risk',
+  async (target) => {
+    const { reopen, charges } = await failedBills();
+    const { code, stderr } = await reopen(target, '--yes');
+    expect(stderr).toContain('The plan for bills/a:\n  it continues in charge\n');
+    expect(stderr).toContain(
+      'charge starts at once, with the input { cents: 60 } and the key bills/a/',
+    );
+    expect(stderr).toContain('--accept charge');
+    expect((await reopen(target, '--accept', 'charge')).stderr).toContain('Add --yes.');
+    expect([code, charges]).toEqual([1, []]);
+  },
+);
+
+test('one entity is reopened with changes', async () => {
+  const { reopen, charges } = await failedBills();
+  const { stdout, stderr } = await reopen('bills/a', '{"input":{"cents":6}}', ...SURE);
+  expect(stderr).toContain('context.input.cents: 60 -> 6');
+  expect([stdout, charges]).toEqual(['bills/a is reopened in charge\n', [6]]);
+  expect((await reopen('bills/a', ...SURE)).stderr).toContain('bills/a was already reopened');
+});
+
+test('a bulk run counts repetitions separately, and names --once', async () => {
+  const { reopen, charges } = await failedBills();
+  expect((await reopen('bills', '--key-prefix', 'a', ...SURE)).stdout).toBe('1 of 1 entity done\n');
+  const { stdout, stderr } = await reopen('bills', ...SURE);
+  expect(stdout).toBe('1 of 2 entities done, 1 had already been reopened\n');
+  expect(stderr).toMatch(/^2 entities of bills will be reopened\nThe plan for bills\/b:.*--once/s);
+  expect(charges).toEqual([60, 70]);
+  await reopen('bills', '--once', 'second', ...SURE);
+  expect(charges).toHaveLength(4);
+});
+
+test('a wrong filter reopens no entity of another state', async () => {
+  const { reopen, charges } = await failedBills();
+  const { code, stderr } = await reopen('bills', '--state', 'done', ...SURE);
+  expect(stderr).toContain('it has finished in "done", and not in "failed"');
+  expect([code, charges]).toEqual([1, []]);
+});
+
+test('it needs `guestsMayManage`', async () => {
+  const { reopen, charges } = await failedBills(false);
+  expect((await reopen('bills', ...SURE)).stderr).toContain('guestsMayManage');
+  expect(charges).toEqual([]);
+});
+
+test.for([
+  [['bills', '--to', 'charge'], 'name the final state by --from'],
+  [['bills', '[]', '--from', 'a', '--to', 'b'], 'CHANGES is an object'],
+  [['bills', '--from', 'a', '--from', 'b', '--to', 'b'], 'more than once'],
+] as const)('%j is a usage error', async ([args, text]) => {
+  const stderr = expect.stringContaining(text);
+  expect(await callProgram(['reopen', ...args])).toMatchObject({ code: 2, stderr });
+});

@@ -231,6 +231,10 @@ its error has halted the entity, and only by a retry of that ENTITY without --ev
 --restart or --reset-attempts. The command shows the call and asks in a terminal, even with
 --yes. It repeats nothing if the entity has halted again meanwhile.
 
+A step whose output the halt has kept is not called again. \`show\` prints that output. If the
+machine throws on it again, or has another version, the step does get another attempt, and
+the node warns with OUTPUT_DISCARDED. So deploy the fix before you retry.
+
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
 

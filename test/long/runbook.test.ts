@@ -22,7 +22,7 @@ async function expectAsShown(node: LocalNode, shown: string) {
       .replace(node.id, 'shop@10.0.0.1:4369')
       .replace(/\d{4}-\S+Z/g, 'TIME')
       .replace(/\/\S{8}#/g, '/LIFE#')
-      .replace(/\b\d+ (s|h)\b/g, 'AGE')
+      .replace(/\b\d+ (s|h|d)\b/g, 'AGE')
       .replace(/ +/g, ' ');
   const [line = ''] = shown.split('\n');
   const [, , ...args] = (line.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ''));
@@ -32,13 +32,13 @@ async function expectAsShown(node: LocalNode, shown: string) {
       USER: 'ada',
     });
     // A terminal replaces each line of progress.
-    const told = stderr.replace(/^\d+ of 521 entities done\n/gm, '');
+    const told = stderr.replace(/^\d+ of \d+ entities done\n/gm, '');
     return [code, asOnThePage(`${line}\n${told}${stdout}`)];
   };
   const expected = [0, asOnThePage(shown)];
   // Charges continue after a retry or a repair has ended. A person would be slower than they are,
   // so the other commands are polled.
-  if (['retry', 'repair', 'resolve'].includes(args[0] ?? ''))
+  if (['retry', 'repair', 'resolve', 'reopen'].includes(args[0] ?? ''))
     expect(await call()).toEqual(expected);
   else await expect.poll(call).toEqual(expected);
 }
@@ -178,4 +178,32 @@ test('`show` leads from an order to its halted shipment, and `resolve` lets both
   for (const shown of calls) await expectAsShown(node, shown);
 
   await expect.poll(() => created.snapshot()).toMatchObject({ value: 'shipped' });
+});
+
+test('envelopes that have expired too early are reopened, and can be signed', async () => {
+  const machine = setup({
+    types: { context: {} as { validMs: number } },
+    actors: { seal: step(async () => {}) },
+    delays: { expiry: ({ context }) => context.validMs },
+  }).createMachine({
+    context: { validMs: 30_000 },
+    initial: 'pending',
+    states: {
+      pending: { after: { expiry: 'expired' }, on: { expire: 'expired', sign: 'sealing' } },
+      sealing: { invoke: { id: 'seal', src: 'seal', onDone: 'completed' } },
+      completed: { type: 'final' },
+      expired: { type: 'final' },
+    },
+  });
+  const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
+  const envelopes = entities(node.cluster, defineKind({ name: 'envelopes', machine }));
+  for (let at = 10; at < 22; at += 1)
+    await (await envelopes.create(`e-${at}`)).ask({ type: 'expire' });
+
+  const [shown = ''] = callsOf(blockOf('docs/production/runbook.md', '$ npx chartmesh reopen'));
+  await expectAsShown(node, shown);
+
+  await envelopes.get('e-10').ask({ type: 'sign' });
+  await expect.poll(() => envelopes.count({ in: 'completed' })).toBe(1);
+  expect(await envelopes.count({ in: 'pending' })).toBe(11);
 });

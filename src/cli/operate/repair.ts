@@ -1,8 +1,8 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
 
 import { hasPlaceholder } from '../../durable/command-options.ts';
-import type { Difference } from '../../durable/entity/repair/differences.ts';
 import type { PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
+import type { Difference } from '../../durable/entity/repair/value-differences.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';

@@ -5,7 +5,7 @@ import { isSecretName, shown } from '../../../inventory/redaction.ts';
 import type { ReopenRisk } from '../../executor/reopening/risks.ts';
 import type { EntityRecord, StoredActor } from '../../record/entity-record.ts';
 import { eventHash } from '../../record/event-hash.ts';
-import { type Difference, differencesOf } from '../repair/differences.ts';
+import { type Difference, differencesOf } from '../repair/value-differences.ts';
 import type { EntityParts } from '../state/entity-parts.ts';
 
 /**

@@ -17,8 +17,8 @@ import type { EntityKind } from '../kind/kind.ts';
 import { failed, type Outcome } from '../requests/outcome.ts';
 import type { Repair } from '../requests/repair-request.ts';
 import type { StoredEntity } from '../storage/stored-entity.ts';
-import { type Difference, differencesOf } from './differences.ts';
 import { merged, type RepairItem, withContext } from './inputs.ts';
+import { type Difference, differencesOf } from './value-differences.ts';
 import { withWaiting } from './waiting.ts';
 
 /** The event type of a repair in the history and in feeds. No machine receives it. */

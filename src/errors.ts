@@ -1,5 +1,6 @@
 /** The errors of nodes and connections, and the base of all errors of this package. */
 import { idleCopyProblem } from './errors/copies.ts';
+import { trackError } from './errors/first-calls.ts';
 
 const BRAND = Symbol.for('chartmesh.ClusterError');
 
@@ -29,6 +30,7 @@ export abstract class ClusterError extends Error {
     // The build gives each error class a static `name`, which a minifier cannot change.
     this.name = new.target.name;
     Object.defineProperty(this, BRAND, { value: true });
+    trackError(this);
   }
 
   /**

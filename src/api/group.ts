@@ -16,6 +16,7 @@ import {
   InvalidArgumentError,
   NotSerializableError,
 } from '../errors/actors.ts';
+import { trackCall } from '../errors/first-calls.ts';
 import { preview } from '../errors.ts';
 import { checkRef } from './config/arguments.ts';
 
@@ -123,9 +124,16 @@ export class Group<TMessage = unknown> {
    *
    * @throws EmptyGroupError, AskError, NotSerializableError, OverloadedError, InvalidArgumentError
    */
-  async ask<const TQuestion extends Question<TMessage>>(
+  ask<const TQuestion extends Question<TMessage>>(
     message: TQuestion,
-    { by = 'roundRobin', ...options }: GroupAskOptions = {},
+    options: GroupAskOptions = {},
+  ): Promise<Answer<TMessage, TQuestion>> {
+    return trackCall(this.#ask(message, options));
+  }
+
+  async #ask<const TQuestion extends Question<TMessage>>(
+    message: TQuestion,
+    { by = 'roundRobin', ...options }: GroupAskOptions,
   ): Promise<Answer<TMessage, TQuestion>> {
     checkChoice(by);
     const { run } = this.#naming;

@@ -12,6 +12,8 @@ const STEP_ADVICE = {
       'Ask the provider, and record the outcome with `resolve`. To make the call again, run `chartmesh retry` for this one entity, and confirm it.',
     hand_over:
       'Without `atMostOnce`, it runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
+    inner_call:
+      'Make that call in a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
     unsettled:
       'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends.',
   },
@@ -25,6 +27,8 @@ const TEXTS: Record<StepErrorReason, string> = {
   interrupted: 'was interrupted before its result was stored',
   not_repeated: 'has an unknown outcome, and is not repeated, because the step has `atMostOnce`',
   hand_over: 'was interrupted by the shutdown of its node, after half of `handOverMs`',
+  inner_call:
+    'failed in a call that began after its first `await`, so its earlier work may have taken effect',
   unsettled: 'was aborted and has not ended, so it holds a permit that other steps wait for',
 };
 

@@ -1,5 +1,6 @@
 import type { Observable } from 'rxjs';
 import { eventsOf } from '../../actors/refs/observe.ts';
+import { trackCall } from '../../errors/first-calls.ts';
 import { KeyRequiredError } from '../../errors/handlers.ts';
 import { InvalidShardError, InvalidShardingOptionError } from '../../errors/sharding.ts';
 import type { Clock } from '../../ports.ts';
@@ -188,7 +189,8 @@ export class Client {
     options: readonly ClientOption[],
   ): Promise<Uint8Array> {
     const all = this.#withDefaults(options);
-    return this.#transport.request(this.#envelope(message, key, all), requestOptions(all));
+    const envelope = this.#envelope(message, key, all);
+    return trackCall(this.#transport.request(envelope, requestOptions(all)));
   }
 
   /** Sends a notify on behalf of `ScopedClient`, which has already validated the shard. */

@@ -1,6 +1,8 @@
 /** The rules of all transports, on top of a carrier. The carrier only moves frames. */
+
 import { doneWithin } from '../../actors/association/planned.ts';
 import type { OpenWork } from '../../actors/moving/departures.ts';
+import { trackCall } from '../../errors/first-calls.ts';
 import {
   InvalidShardingOptionError,
   ShardingError,
@@ -137,7 +139,7 @@ export class CarriedTransport implements Transport {
     const { within } = options;
     const own = this.#responder.isRunning(within) ? within : undefined;
     const { pending } = this.#requester;
-    const request = this.#requester.request(envelope, options, own);
+    const request = trackCall(this.#requester.request(envelope, options, own));
     if (this.#report) this.#reportAsked(envelope, request, this.#report);
     // A request refused at once is not pending, so the handler keeps its slot.
     const isWaitedFor = this.#requester.pending > pending;

@@ -1,6 +1,10 @@
 /** Errors about the attempts of a step. Browsers also load this file. */
 import { preview, ReasonError } from '../errors.ts';
 
+export const UNSETTLED_ADVICE =
+  'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends. ' +
+  "If a call takes no signal, set or lower the step's `releaseAfterMs`.";
+
 const STEP_ADVICE = {
   hints: {
     timeout:
@@ -14,8 +18,7 @@ const STEP_ADVICE = {
       'Without `atMostOnce`, it runs again on the next owner. To let it finish, raise `handOverMs` of its kind: attempts get half of it.',
     inner_call:
       'Make that call in a state of its own, with `askEntity` or another step. Or catch its error, and throw an error of your own that describes the whole attempt.',
-    unsettled:
-      'Pass `signal` on to everything that the step awaits, so that an aborted attempt ends.',
+    unsettled: UNSETTLED_ADVICE,
   },
   retryable: ['timeout'],
 } as const;

@@ -13,6 +13,16 @@ export interface Trouble {
   readonly text: string;
 }
 
+/** The permits that the attempts of one step hold on a node, long after their timeouts. */
+export interface HungPermits {
+  /** Null for the step's own `concurrency`. */
+  readonly limit: string | null;
+  readonly step: string;
+  /** The entity of the oldest attempt, as `kind/key`. */
+  readonly entity: string;
+  readonly count: number;
+}
+
 export interface Diagnosis {
   readonly release: string;
   /** The host's wall-clock time, in milliseconds since 1970. */
@@ -22,4 +32,6 @@ export interface Diagnosis {
   readonly secretNames?: readonly string[];
   /** The nodes to which this node has a link through the store. Older releases leave it out. */
   readonly storeLinks?: readonly string[];
+  /** Older releases leave it out. */
+  readonly hungPermits?: readonly HungPermits[];
 }

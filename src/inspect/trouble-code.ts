@@ -18,7 +18,7 @@ export type TroubleCode =
   | 'OUTPUT_DISCARDED'
   /** A stop has cut off an attempt. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
-  /** An aborted attempt keeps running. Pass `signal` on to what the step calls. */
+  /** An aborted attempt keeps running. Pass `signal` on to its calls, or set `releaseAfterMs`. */
   | 'STEP_FAILED_UNSETTLED'
   /**
    * A step's function `limit`, `group` or `priority` returns an invalid value, or the function

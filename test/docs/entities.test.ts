@@ -2,8 +2,11 @@
 
 import { createServer, type RequestListener } from 'node:http';
 import { describe, expect, onTestFinished, test } from 'vitest';
+import { createActor, SimulatedClock } from 'xstate';
 import { defineKind } from '../../src/durable/index.ts';
+import { rulesOf } from '../../src/durable/machine/step.ts';
 import { STEPS } from '../../src/limits/steps.ts';
+import { step } from '../../src/machine.ts';
 import { testEntities } from '../../src/testing/index.ts';
 import { usePostgres } from '../durable/store/postgres/lab.ts';
 import { blockOf, everyBlockOf, filesOf } from '../readme/blocks.ts';
@@ -72,6 +75,19 @@ test.each([
 ] as const)('%s: %s prints what its comments say', (page, main) =>
   expectComments(PAGES[page], main),
 );
+
+test.each([
+  ['released', 90_000],
+  ['raced', 60_000],
+])('limits: five hung calls of %s free their permits after %i ms', async (name, ms) => {
+  const { [name]: hung } = await loadBlock(filesOf(PAGES.limits)['thumbnails.ts'] ?? '');
+  const clock = new SimulatedClock();
+  for (const input of 'abcde') createActor(hung, { clock, input }).start();
+  const healthy = step(async () => clock.now(), { limit: rulesOf(hung)?.limit });
+  const actor = createActor(healthy, { clock }).start();
+  clock.increment(ms);
+  await expect.poll(() => actor.getSnapshot().output).toBe(ms);
+});
 
 test('jobs: the removal ends after a day, the report runs nightly, and the envelope mails', async () => {
   const all = ['mails', 'removals', 'reports', 'envelope'].map(

@@ -74,8 +74,9 @@ const NAME = /^[\w.:/-]{1,100}$/;
  * Among the steps of different nodes, age does not count.
  *
  * A permit is released when the step's function settles, even if the attempt was aborted earlier.
- * The node reports `STEP_FAILED_UNSETTLED` if an attempt holds its permit for a minute beyond its
- * timeout while others wait.
+ * The step's option `releaseAfterMs` bounds that wait. The node reports `STEP_FAILED_UNSETTLED` if
+ * an attempt holds its permit for a minute beyond its timeout while others wait.
+ * `chartmesh doctor` lists such permits even if no step waits.
  *
  * All nodes write one row for each limit. A node that is further from the store gets a smaller
  * share of scarce permits, and the others pause briefly for its writes.

@@ -1,6 +1,6 @@
 /** A node's own report of its release, clock and recent troubles. */
 import { fieldsOf } from '../../fields.ts';
-import type { Trouble } from '../../inspect/diagnosis.ts';
+import type { HungPermits, Trouble } from '../../inspect/diagnosis.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface Examined {
@@ -12,6 +12,7 @@ export interface Examined {
   readonly errorMs: number;
   readonly troubles: readonly Trouble[];
   readonly storeLinks: readonly string[];
+  readonly hungPermits?: readonly HungPermits[];
 }
 
 /** `ask` sends the request `diagnose`. Null for an answer that cannot be read. */
@@ -23,7 +24,7 @@ export async function examine(
   const askedAt = clock.wallNow();
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
-  const { release, troubles, wallMs } = fieldsOf(answer);
+  const { release, troubles, wallMs, hungPermits } = fieldsOf(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
     id,
@@ -32,6 +33,7 @@ export async function examine(
     errorMs,
     troubles: Array.isArray(troubles) ? troubles.filter(isTrouble) : [],
     storeLinks: storeLinksIn(answer),
+    hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
   };
 }
 
@@ -39,6 +41,12 @@ export async function examine(
 export function storeLinksIn(diagnosis: unknown): readonly string[] {
   const { storeLinks } = fieldsOf(diagnosis);
   return Array.isArray(storeLinks) ? storeLinks.filter((id) => typeof id === 'string') : [];
+}
+
+function isHungPermits(value: unknown): value is HungPermits {
+  const { limit, step, entity, count } = fieldsOf(value);
+  const names = [limit === null ? '' : limit, step, entity];
+  return names.every((name) => typeof name === 'string') && typeof count === 'number';
 }
 
 function isTrouble(value: unknown): value is Trouble {

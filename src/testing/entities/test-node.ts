@@ -46,7 +46,7 @@ export class TestNode {
   readonly #sim: Simulation;
   readonly #served = new Map<string, EntitiesOf<AnyKind>>();
   readonly #attempts = new Set<Attempt>();
-  /** The attempts that were aborted, and whose fakes have not settled. They keep their permits. */
+  /** The aborted attempts that keep their permits until their fakes settle. */
   readonly #abandoned = new Set<Attempt>();
   readonly #latestWrites = new Map<string, WriteRequest>();
   readonly #receivers = new Set<string>();
@@ -188,11 +188,15 @@ export class TestNode {
     return [...this.#attempts].some(({ patientUntil }) => systemClock.now() < patientUntil);
   }
 
-  async #attempt({ name, fake }: FakedStep, args: StepArgs<unknown>): Promise<unknown> {
+  async #attempt(
+    { name, fake, releaseAfterMs }: FakedStep,
+    args: StepArgs<unknown>,
+  ): Promise<unknown> {
     const attempt = { name, patientUntil: systemClock.now() + TEST_ENTITIES.fakeMs };
     this.#attempts.add(attempt);
     args.signal.addEventListener('abort', () => {
-      if (this.#attempts.delete(attempt)) this.#abandoned.add(attempt);
+      if (this.#attempts.delete(attempt) && releaseAfterMs === undefined)
+        this.#abandoned.add(attempt);
     });
     try {
       return await Reflect.apply(fake, undefined, [args]);

@@ -55,7 +55,10 @@ export class TimeDriver {
       const fake = Number.isFinite(untilMs) ? undefined : node.blockingFake;
       if (fake !== undefined) {
         const why = `the fake '${fake}' keeps a permit although it was aborted`;
-        return cannotFinish(why, 'Let the fake settle when its signal aborts');
+        return cannotFinish(
+          why,
+          'Let the fake settle when its signal aborts, or set releaseAfterMs',
+        );
       }
       const isStuck = node.nowMs - restingSinceMs > TEST_ENTITIES.awakeMs;
       const why = isStuck ? 'no step runs and no deadline is ahead' : endless.next();

@@ -18,6 +18,12 @@ export type TroubleCode =
   | 'OUTPUT_DISCARDED'
   /** A stop has cut off an attempt. Raise `handOverMs`. */
   | 'STEP_FAILED_HAND_OVER'
+  /**
+   * A step has awaited other work, and then ended with the error of an undelivered or refused call.
+   * `isDefiniteFailure` may pass although that work has had an effect. Use `askEntity`. A node
+   * reports this once for each step.
+   */
+  | 'STEP_FAILED_INNER_CALL'
   /** An aborted attempt keeps running. Pass `signal` on to its calls, or set `releaseAfterMs`. */
   | 'STEP_FAILED_UNSETTLED'
   /**

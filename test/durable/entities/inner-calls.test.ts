@@ -59,8 +59,8 @@ const askList: Call = (site) => site.get('lists', 'l').ask(EVENT);
 describe.each<[string, Call]>([
   ['an ask to an entity', askList],
   ['a post', (site) => site.get('absent', 'l').post(EVENT, SOON)],
-  ['a result', (site) => site.get('absent', 'l').result(SOON)],
-  ['an invalid option', (site) => site.get('lists', 'l').ask(EVENT, { timeoutMs: -1 })],
+  ['a result', (site) => site.get('lists', 'l').result(SOON)],
+  ['an invalid option', (site) => site.get('lists', 'l').ask(EVENT, { once: '' })],
   ['an ask to an empty group', (site) => actorsOf(site).group('none').ask(EVENT)],
   [
     'a keyed request',
@@ -91,6 +91,25 @@ describe.each<[string, Call]>([
 test("an application's own delivered: 'no' is retried after an await", async () => {
   const call = () => Promise.reject(Object.assign(new Error('429'), { delivered: 'no' }));
   expect(await run(call, true, ONCE)).toMatchObject({ attempts: 2 });
+});
+
+describe('without atMostOnce', () => {
+  test('the step keeps its error, and the node warns once', async () => {
+    expect(await run(askList, true, { retries: 0 }, 'ab')).toMatchObject({
+      value: 'refused',
+      context: { result: { delivered: 'no' } },
+      told: [expect.stringMatching(/^entity.troubled jobs.* after its first `await`/)],
+    });
+  });
+
+  test('a first call causes no warning', async () => {
+    expect(await run(askList, false, { retries: 0 })).toMatchObject({ value: 'refused', told: [] });
+  });
+
+  test('an error that is retried causes no warning', async () => {
+    const call: Call = (site) => actorsOf(site).group('none').ask(EVENT);
+    expect(await run(call, true, {})).toMatchObject({ value: 'working', attempts: 3, told: [] });
+  });
 });
 
 describe('in plain XState', () => {

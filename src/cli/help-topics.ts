@@ -242,7 +242,7 @@ refused, since it may be an unset shell variable.
 again with the same input and idempotency key. With filters it skips halted entities, unless
 --halted or --cause selects them. It first waits until the completed actions are recorded,
 and times out if actions keep causing further actions. An attempt that ignores its signal
-keeps its permit.
+keeps its permit, unless its step has \`releaseAfterMs\`.
 
 --event gives a halted entity an event, such as cancel, before its inbox, its delays and any
 attempt of a step. If the machine refuses or defers the event, the command fails and the

@@ -14,9 +14,10 @@ import { COMPOSITION_MUTANTS } from './sim/composition-mutants.mjs';
 import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
+import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
-const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS];
+const MUTANTS = [...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS, ...RECOVERY_MUTANTS];
 const { only = '', count } = readOptions({
   only: text(undefined, 'part of the name of a mistake that is known', (part) =>
     MUTANTS.some(({ name }) => name.includes(part)),
@@ -42,10 +43,9 @@ report({
   rows,
 });
 
-async function trySeeds({ seed, edits, isProviderOnly }) {
+async function trySeeds({ seed, edits, ...scope }) {
   await bundle(FILE, edits, 'campaigns/model/from-sources.mjs');
-  const found =
-    (await search(seed, seed, isProviderOnly)) ?? (await search(1, count, isProviderOnly));
+  const found = (await search(seed, seed, scope)) ?? (await search(1, count, scope));
   return {
     goal: `found within ${count} seeds`,
     finder: found && `${found.rule}, seed ${found.seed}`,
@@ -57,8 +57,8 @@ async function tryTest({ test, edits }) {
 }
 
 /** The first finding, or null. A mistake that breaks the whole program ends this script, too. */
-async function search(first, last, isProviderOnly) {
-  const args = [FILE, `${first}`, `${last}`, ...(isProviderOnly ? ['provider-only'] : [])];
+async function search(first, last, { plan = 'whole', rule = '' }) {
+  const args = [FILE, `${first}`, `${last}`, plan, rule];
   const { status, stdout, stderr } = await run(process.execPath, args, { timeout: HANG_MS });
   if (status !== 0) throw new Error(`the seeds ${first} to ${last} have not ended well: ${stderr}`);
   return stdout === '' ? null : JSON.parse(stdout);

@@ -1,7 +1,7 @@
 // Checks that the simulation finds faults. This plants known mistakes into copies of the program,
 // one at a time, and runs the campaign's seeds until a seed fails. The seed that is recorded for a
-// mistake runs first, as it mostly fails again. A mistake that is out of reach for the seeds names a
-// test, which has to fail instead.
+// mistake runs first, as it mostly fails again. A mistake that is out of reach for the seeds names
+// a test, which has to fail instead.
 //
 //   npm run sim -- mutants               all mistakes, up to 2,000 seeds each
 //   npm run sim -- mutants --only gossip mistakes with this text in their name
@@ -18,6 +18,7 @@ import { KIND_MUTANTS } from './sim/kind-mutants.mjs';
 import { MUTANTS } from './sim/mutants.mjs';
 import { ONCE_MUTANTS } from './sim/once-mutants.mjs';
 import { failureOf } from './sim/planted-test.mjs';
+import { RECOVERY_MUTANTS } from './sim/recovery-mutants.mjs';
 import { runSeeds } from './sim/workers.mjs';
 
 process.chdir(fileURLToPath(new URL('..', import.meta.url)));
@@ -36,7 +37,13 @@ const HANG_MS = 120_000;
 const RECORD = 'docs/figures/simulation-mutants.json';
 
 // Checks all edits first, to report a changed source immediately.
-for (const { edits } of [...MUTANTS, ...KIND_MUTANTS, ...COMPOSITION_MUTANTS, ...ONCE_MUTANTS]) {
+for (const { edits } of [
+  ...MUTANTS,
+  ...KIND_MUTANTS,
+  ...COMPOSITION_MUTANTS,
+  ...ONCE_MUTANTS,
+  ...RECOVERY_MUTANTS,
+]) {
   check(edits);
 }
 if (options.check) process.exit();

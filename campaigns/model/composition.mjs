@@ -1,5 +1,7 @@
 // What composed workflows add to a run: a last act with child entities, resolutions and
 // replacements. Each part has its kinds, plans its calls, reads its entities, and has its rules.
+import { checkouts } from './checkouts.mjs';
+import { claims } from './claims.mjs';
 import { families } from './families.mjs';
 import { launches } from './launches.mjs';
 import { mailings } from './mailings.mjs';
@@ -7,10 +9,21 @@ import { payouts } from './payouts.mjs';
 import { replacements } from './replacements.mjs';
 import { resolutions } from './resolutions.mjs';
 
-const PARTS = { families, resolutions, replacements, payouts, launches, mailings };
+const PARTS = {
+  families,
+  resolutions,
+  replacements,
+  payouts,
+  launches,
+  mailings,
+  checkouts,
+  claims,
+};
 export const FIRST_PARTS = ['families', 'resolutions', 'replacements'];
 /** These parts count the calls at a provider, and need `atMostOnce` and `hasNoAttempt`. */
 export const PROVIDER_PARTS = ['payouts', 'launches', 'mailings'];
+/** These parts recover from bugs of the application, and need kept outputs and `reopen`. */
+export const RECOVERY_PARTS = ['checkouts', 'claims'];
 const ACT_MS = 60_000;
 /** Faults and calls begin within this time. The rest of the act is for recovery. */
 const BUSY_MS = 14_000;
@@ -58,7 +71,7 @@ export function withComposition(plan, random, parts) {
   const calls = callsOf(FIRST_PARTS);
   const mutes = pick([[mute], [mute], []]);
   // Draw these last, so that a seed has the same faults with and without them.
-  calls.push(...callsOf(PROVIDER_PARTS));
+  calls.push(...callsOf(PROVIDER_PARTS), ...callsOf(RECOVERY_PARTS));
   return {
     ...plan,
     composition: { from, calls, parts },
@@ -68,8 +81,8 @@ export function withComposition(plan, random, parts) {
 }
 
 /** Serves the kinds of all parts, and returns them by name. */
-export function serveComposition(chartmesh, cluster, clock, diary, { parts }) {
-  const kinds = parts.flatMap((part) => PARTS[part].kinds(chartmesh, clock, diary));
+export function serveComposition(chartmesh, { name, cluster, clock }, diary, { parts }) {
+  const kinds = parts.flatMap((part) => PARTS[part].kinds(chartmesh, clock, diary, name));
   cluster.events$.subscribe(({ type, entity, error }) => {
     if (type === 'entity.troubled') diary.composed.troubles.push({ entity, text: error.message });
   });
@@ -77,11 +90,12 @@ export function serveComposition(chartmesh, cluster, clock, diary, { parts }) {
 }
 
 /** Notes whether the call has taken effect, as far as its caller knows: yes, no or maybe. */
-export async function callComposition(served, diary, planned) {
+export async function callComposition(served, clock, diary, planned) {
   const call = { ...planned, at: diary.now(), effect: 'maybe' };
   diary.composed.calls.push(call);
   try {
-    call.effect = (await PARTS[call.part].call(served, call, diary)) === false ? 'no' : 'yes';
+    call.effect =
+      (await PARTS[call.part].call(served, call, diary, clock)) === false ? 'no' : 'yes';
   } catch ({ reason, delivered }) {
     Object.assign(call, { reason, effect: delivered === 'no' ? 'no' : 'maybe' });
   }

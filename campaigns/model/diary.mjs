@@ -21,16 +21,30 @@ class Composed {
   endedRuns = new Set();
   /** `{ subject, key, at, wallAt }` for each call that has had an effect at provider.mjs. */
   provided = [];
-  /** What an operator has seen of a payout's step: `{ idempotencyKey, round }`, by the look's id. */
+  /**
+   * What an operator has seen of a payout's step: `{ idempotencyKey, round }`, by the look's id.
+   */
   sights = new Map();
   /** `{ key, snapshot, notes }` for each payout at the end. */
   payouts = [];
-  /** The keys of the baskets whose parcels no longer have a bug. */
+  /** The keys of the checkouts, and of the baskets with parcels, whose bugs are fixed. */
   fixed = new Set();
   /** `{ key, basket, parcel, hadLetter }` for each basket at the end. */
   baskets = [];
   /** `{ key, state }` for each mail at the end. */
   mails = [];
+  /**
+   * `{ subject, key, attempt, receipt, node, at, answeredAt, abortedAt }` for a checkout's calls.
+   */
+  requests = [];
+  /**
+   * `{ key, receipt, node, at }`: a checkout has thrown on that output, or with null in a delay.
+   */
+  throws = [];
+  /** The context of each checkout at the end. */
+  checkouts = [];
+  /** `{ key, history }` for each claim at the end. */
+  claims = [];
   /** `{ entity, text }` for each event `entity.troubled`. */
   troubles = [];
   #number = 0;

@@ -1,5 +1,6 @@
 // Plays seeds on the sources, until one has a finding. scripts/model-mutants.mjs bundles this file
-// with a planted mistake, and runs it:  node <bundle> <first seed> <last seed> [provider-only]
+// with a planted mistake, and runs it:
+//   node <bundle> <first seed> <last seed> [whole|provider|recovery] [the only rule that counts]
 import * as xstate from 'xstate';
 import {
   defineKind,
@@ -18,17 +19,19 @@ import {
 } from '../../src/machine.ts';
 import { createSimulation, seededRandom } from '../../src/testing/index.ts';
 import { judge } from './judge.mjs';
-import { planFor, play, providerPlanFor } from './play.mjs';
+import { planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
 
 const durable = { defineKind, entities, invocationKey, memoryStore, StoreError };
 const ofMachines = { step, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
 const chartmesh = { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
 const [first, last] = process.argv.slice(2).map(Number);
-const isProviderOnly = process.argv[4] === 'provider-only';
+const [planName = 'whole', rule] = process.argv.slice(4);
+const planner = { whole: planFor, provider: providerPlanFor, recovery: recoveryPlanFor }[planName];
 for (let seed = first; seed <= last; seed += 1) {
-  const plan = (isProviderOnly ? providerPlanFor : planFor)(chartmesh, seed);
-  if (!isProviderOnly && !plan.designs.some(({ isKind }) => isKind)) continue;
-  const [finding] = judge(plan, await play(chartmesh, plan, seed)).findings;
+  const plan = planner(chartmesh, seed);
+  if (planner === planFor && !plan.designs.some(({ isKind }) => isKind)) continue;
+  const { findings } = judge(plan, await play(chartmesh, plan, seed));
+  const finding = findings.find((each) => !rule || each.rule === rule);
   if (finding === undefined) continue;
   console.log(JSON.stringify({ seed, ...finding }));
   break;

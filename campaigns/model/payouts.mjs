@@ -1,5 +1,5 @@
-// Payouts to two payees in parallel, in instalments. A failed step halts the entity and interrupts
-// the other one. Operators then call `resolve` and `retry` in any order, and may act on what they
+// Payouts to two payees in parallel, in instalments. A failed step halts the entity while the other
+// one may run. Operators then call `resolve` and `retry` in any order, and may act on what they
 // saw a while ago. rules/payouts.mjs judges the provider's calls.
 import { allPages } from './kinds.mjs';
 import { providerOf } from './provider.mjs';

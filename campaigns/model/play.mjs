@@ -1,8 +1,10 @@
-// Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged here.
+// Plays a plan on a simulated cluster, and writes what happens into a diary. Nothing is judged
+// here.
 import {
   callComposition,
   FIRST_PARTS,
   PROVIDER_PARTS,
+  RECOVERY_PARTS,
   readComposition,
   serveComposition,
   withComposition,
@@ -110,10 +112,22 @@ export function planFor(chartmesh, seed) {
 }
 
 /** A plan with only the parts of the last act that call provider.mjs. */
-export function providerPlanFor({ seededRandom }, seed) {
-  const { nodes } = planOf(seededRandom(seed).fork('plan'));
+export function providerPlanFor(chartmesh, seed) {
+  return singleActFor(chartmesh, seed, 'composition', PROVIDER_PARTS);
+}
+
+/**
+ * A plan for a second cluster of the seed, in which operators recover from bugs of the machines.
+ */
+export function recoveryPlanFor(chartmesh, seed) {
+  // Two nodes suffice for remote calls and takeovers, and a third makes the run much slower.
+  return singleActFor(chartmesh, seed, 'recovery', RECOVERY_PARTS, 2);
+}
+
+function singleActFor({ seededRandom }, seed, stream, parts, maxNodes) {
+  const nodes = planOf(seededRandom(seed).fork('plan')).nodes.slice(0, maxNodes);
   const empty = { nodes, designs: [], calls: [], faults: [], endsAt: START_MS };
-  return withComposition(empty, seededRandom(seed).fork('composition'), PROVIDER_PARTS);
+  return withComposition(empty, seededRandom(seed).fork(stream), parts);
 }
 
 /** Resolves to the diary. */
@@ -202,7 +216,8 @@ function cuesOfDesks(stage, { from, calls }) {
 function cuesOfComposition(stage, { from, calls }) {
   const call = (planned) => {
     const composed = stage.runningOn(planned.node)?.composed;
-    if (composed) callComposition(composed, stage.diary, planned);
+    if (composed)
+      callComposition(composed, stage.sim.node(planned.node).clock, stage.diary, planned);
   };
   return [
     { at: from, run: () => stage.begin('serveComposition') },
@@ -411,7 +426,7 @@ class Process {
       this.desks = chartmesh.entities(cluster, deskKind(chartmesh, clock, diary));
     };
     this.serveComposition = () => {
-      this.composed = serveComposition(chartmesh, cluster, clock, diary, composition);
+      this.composed = serveComposition(chartmesh, { name, cluster, clock }, diary, composition);
     };
     for (const design of designs) {
       this.kinds.set(design.name, chartmesh.entities(cluster, { name: design.name }));
@@ -423,7 +438,8 @@ class Process {
     });
     cluster.events$.subscribe(({ type, entity, error }) => {
       // These kinds halt by design, and have rules of their own.
-      if (type !== 'entity.halted' || /^(payments|payouts|baskets)\//.test(entity)) return;
+      if (type !== 'entity.halted' || /^(payments|payouts|baskets|checkouts)\//.test(entity))
+        return;
       diary.halts.push({ entity, error: factsOf(error), at: diary.now() });
     });
   }

@@ -1,6 +1,7 @@
 // Generates machines, workloads and faults, and judges the entities by a reference model:
 //   node campaigns/model/run.mjs [--seeds 1..200] [--package .] [--diary a/k1] [--record]
 // `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
+// `--recovery-only` plays only those of them that keep outputs or are reopened.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -13,7 +14,7 @@ import { report } from '../support/report.mjs';
 import { groupBy } from './history.mjs';
 import { judge, KINDS } from './judge.mjs';
 import { loadPackage } from './package.mjs';
-import { planFor, play, providerPlanFor } from './play.mjs';
+import { planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
 
 const isBuilt = (folder) => existsSync(join(folder, 'dist/durable/index.js'));
 const options = readOptions({
@@ -21,16 +22,23 @@ const options = readOptions({
   package: text(undefined, 'the folder of a built chartmesh with entities', isBuilt),
   diary: text(undefined, 'an entity, such as a/k1', (given) => given.includes('/')),
   'provider-only': flag,
+  'recovery-only': flag,
   record: flag,
 });
 const chartmesh = await loadPackage(
   options.package ?? fileURLToPath(new URL('../..', import.meta.url)),
 );
+const planners = [];
+if (!options['recovery-only']) planners.push(options['provider-only'] ? providerPlanFor : planFor);
+// Kept outputs have no export of their own. They came in the same release as `reopen`.
+if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
+if (planners.length === 0) throw new Error('--recovery-only needs a package that has `reopen`');
 const [first, last] = options.seeds;
 const results = [];
 for (let seed = first; seed <= last; seed += 1) results.push(await runSeed(seed));
 
-const sum = (name) => results.reduce((total, { counts }) => total + (counts[name] ?? 0), 0);
+const sum = (name) =>
+  results.flatMap(({ counts }) => counts).reduce((total, each) => total + (each[name] ?? 0), 0);
 const seedsWith = (kind) =>
   results.filter(({ findings }) => findings.some((each) => each.kind === kind));
 report({
@@ -56,6 +64,16 @@ report({
     unjudged('children that may be stopped at once or refused', sum('baskets')),
     unjudged('of these, refusals that nobody awaited', sum('returned')),
     unjudged('queued steps that were cancelled', sum('cancelledMails')),
+    unjudged('outputs that were taken after their transition had thrown', sum('thrownOutputs')),
+    unjudged('outputs that came after a halt, and were taken', sum('lateOutputs')),
+    unjudged('outputs that a retry before the fix has discarded', sum('rejectedOutputs')),
+    unjudged('outputs that a fault has lost before they were stored', sum('excusedOutputs')),
+    unjudged('reopenings', sum('reopenings')),
+    unjudged('repeated reopenings, which had no effect', sum('repeatedReopenings')),
+    unjudged('of these, calls that lost a race after their plan', sum('racingReopenings')),
+    unjudged('reopenings refused for an outdated plan', sum('stalePlans')),
+    unjudged('reopenings refused in another state', sum('otherStates')),
+    unjudged('reopenings refused for an unaccepted risk', sum('unacceptedRisks')),
     unjudged('attempts of steps', sum('attempts')),
     unjudged('attempts under a limit', sum('limited')),
     unjudged('attempts that must not be repeated', sum('judged')),
@@ -66,19 +84,25 @@ report({
 
 /** Prints one line for the seed, and one for each rule that the seed has broken. */
 async function runSeed(seed) {
-  const plan = (options['provider-only'] ? providerPlanFor : planFor)(chartmesh, seed);
-  const diary = await play(chartmesh, plan, seed);
-  if (options.diary !== undefined) printDiary(plan, diary, options.diary);
-  const { findings, counts } = judge(plan, diary);
-  const observed = JSON.stringify([diary.traceHash, diary.steps, diary.sightings, diary.effects]);
-  const hash = createHash('sha256').update(observed).digest('hex').slice(0, 12);
-  console.log(`seed ${seed}: ${counts.steps} steps, ${findings.length} findings, hash ${hash}`);
+  const [findings, counts, observed] = [[], [], createHash('sha256')];
+  for (const planner of planners) {
+    const plan = planner(chartmesh, seed);
+    const diary = await play(chartmesh, plan, seed);
+    if (options.diary !== undefined && planner === planners[0])
+      printDiary(plan, diary, options.diary);
+    const verdict = judge(plan, diary);
+    findings.push(...verdict.findings);
+    counts.push({ ...verdict.counts, faults: plan.faults.length });
+    observed.update(JSON.stringify([diary.traceHash, diary.steps, diary.sightings, diary.effects]));
+  }
+  const hash = observed.digest('hex').slice(0, 12);
+  console.log(`seed ${seed}: ${counts[0].steps} steps, ${findings.length} findings, hash ${hash}`);
   for (const [rule, all] of groupBy(findings, (each) => `${each.kind}: ${each.rule}`)) {
     const [{ entity, detail }] = all;
     const short = detail.replace(/(\.\d)\d+/g, '$1').slice(0, 400);
     console.log(`seed ${seed}: ${rule} (${all.length}), first at ${entity}: ${short}`);
   }
-  return { findings, counts: { ...counts, faults: plan.faults.length } };
+  return { findings, counts };
 }
 
 function printDiary({ nodes, designs }, diary, entity) {

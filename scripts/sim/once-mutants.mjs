@@ -145,6 +145,6 @@ const MUTANTS = [
 
 export const ONCE_MUTANTS = MUTANTS.map((mutant) => ({
   ...mutant,
-  isProviderOnly: true,
+  plan: 'provider',
   name: `once: ${mutant.name}`,
 }));

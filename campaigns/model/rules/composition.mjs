@@ -1,4 +1,7 @@
-// Judges the act of composition.mjs. None of its calls or messages has a reason to be a dead letter.
+// Judges the act of composition.mjs. None of its calls or messages has a reason to be a dead
+// letter.
+import { judgeCheckout } from './checkouts.mjs';
+import { judgeClaim } from './claims.mjs';
 import { judgeChild } from './families.mjs';
 import { judgeBasket } from './launches.mjs';
 import { judgeMail } from './mailings.mjs';
@@ -7,7 +10,8 @@ import { judgeRuns } from './replacements.mjs';
 import { judgePayment } from './resolutions.mjs';
 
 /** Returns counts for the report. */
-export function judgeComposition({ composed }, findAt) {
+export function judgeComposition(diary, findAt) {
+  const { composed } = diary;
   const { calls, letters, children, payments, runs, payouts, baskets, mails, provided } = composed;
   const callsTo = (key) => calls.filter((call) => call.key === key);
   const findIn = (entity) => (kind, rule, detail) => findAt(kind, rule, entity, detail);
@@ -28,7 +32,19 @@ export function judgeComposition({ composed }, findAt) {
   for (const each of mails)
     judgeMail(each, callsTo(each.key), provided, findIn(`mails/${each.key}`));
   judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
+  const recoveries = [
+    ...composed.checkouts.map((each) =>
+      judgeCheckout(each, callsTo(each.key), diary, findIn(`checkouts/${each.key}`)),
+    ),
+    ...composed.claims.map((each) =>
+      judgeClaim(each, callsTo(each.key), provided, findIn(`claims/${each.key}`)),
+    ),
+  ];
+  const totals = {};
+  for (const [name, count] of recoveries.flatMap(Object.entries))
+    totals[name] = (totals[name] ?? 0) + count;
   return {
+    ...totals,
     children: children.filter(({ child }) => child).length,
     cancels: children.filter(({ child }) => child?.context.cancels > 0).length,
     interventions: payments.flatMap(({ history }) => history.filter(({ by }) => by)).length,

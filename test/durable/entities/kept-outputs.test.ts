@@ -270,3 +270,37 @@ test('a sequence does not repeat the step before a selector that has thrown', as
   await site.run(site.of(kind).retry('j'));
   expect(calls).toEqual(['load', 'send']);
 });
+
+test('a deadline that came before a late output precedes it', async () => {
+  const { site, answer, command, state } = await shop(['a', 'b'], { timeoutMs: 3_600_000 });
+  await answer('a', new Error('401'));
+  await site.sim.advance(601_000);
+  await answer('b', 'too late');
+  await command('retry');
+  expect((await state()).value.b).toBe('expired');
+  expect(site.troubles).toEqual([expect.stringContaining('no longer waits for that call')]);
+});
+
+test('a repair calls again if the machine fails on the output again', async () => {
+  const { site, command, bugs, calls } = await halted();
+  bugs.add('charge');
+  await command('repair', { note: 'checked' });
+  expect([calls.length, site.troubles]).toEqual([2, [expect.stringContaining('is called again')]]);
+});
+
+test.for<[string, (store: KindSite['sim']['store']) => void]>([
+  ['a lost reply', (store) => store.loseReply('n1')],
+  ['a short outage', (store) => store.restart({ downMs: 200 })],
+])('%s of the store at each write of a halt loses no output', async ([, fault]) => {
+  const { site, answer, command, state, calls, bugs } = await shop(['a', 'b', 'c']);
+  bugs.add('a');
+  for (const name of 'abc') {
+    fault(site.sim.store);
+    await answer(name, name);
+    await site.sim.advance(3_000);
+  }
+  bugs.clear();
+  await command('retry');
+  expect((await state()).context).toMatchObject({ a: 'a', b: 'b', c: 'c' });
+  expect([calls.length, site.troubles]).toEqual([3, []]);
+});

@@ -349,3 +349,33 @@ test('a sequence skips a part only with its result, and then drops the pending i
   expect(calls).toEqual(['x']);
   expect(Math.abs(site.sim.node('n1').clock.wallNow() - (dates[0] ?? 0))).toBeLessThan(10_000);
 });
+
+test('a receipt lasts for 90 days', async () => {
+  const { site, reopen } = await declinedOrder();
+  await reopen(AGAIN);
+  await site.sim.skip(89.5 * DAY);
+  expect(await reopen(AGAIN)).toMatchObject({ applied: false });
+  await site.sim.skip(DAY);
+  expect(await reopen(AGAIN)).toMatchObject({ applied: true });
+});
+
+test('`from` cannot be a parallel region, which is part of each ending', async () => {
+  const region = { initial: 'open', states: { open: { after: { 1: 'over' } }, over: FINAL } };
+  const { reopen } = await siteOf(
+    machineWith({}, { type: 'parallel', states: { a: region, b: region } }),
+  );
+  const to = ['a.open', 'b.open'];
+  expect(await reopen({ from: 'a', to })).toMatchObject({ reason: 'other_state' });
+  expect(await reopen({ from: 'a.over', to })).toMatchObject({ applied: true });
+});
+
+test('a plan does not apply to a later ending that no step has preceded', async () => {
+  const { site, kind, reopen } = await finished({});
+  const options = { from: 'over', to: 'first' };
+  const confirm = async () => {
+    await site.of(kind).reopen('o', { ...options, once: 'other' });
+    await site.of(kind).get('o').result();
+    return true;
+  };
+  expect(await reopen({ ...options, confirm })).toMatchObject({ reason: 'changed' });
+});

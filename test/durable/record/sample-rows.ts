@@ -14,7 +14,7 @@ type Row = Readonly<Record<string, string | number | Buffer>>;
 const stored = (name: string) => readFileSync(new URL(`../store/${name}`, import.meta.url), 'utf8');
 
 /** `format` is the number of a record format, or the name of another sample's folder. */
-function tablesOf(format: number | string): Readonly<Record<string, readonly Row[]>> {
+export function tablesOf(format: number | string): Readonly<Record<string, readonly Row[]>> {
   const folder = typeof format === 'number' ? `format-${format}` : format;
   return JSON.parse(stored(`${folder}/rows.json`), (column, value) =>
     column === 'body' ? Buffer.from(value, 'base64') : value,

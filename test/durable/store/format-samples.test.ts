@@ -13,6 +13,7 @@ test.each([
   ['format-3/rows.json', '39ad7ae42fe6c86c'],
   ['format-4/rows.json', 'e6959ea38f5e4155'],
   ['jobs-1/rows.json', 'dd87e40c123e2b8b'],
+  ['outputs-1/rows.json', '822482e6f5d3bff3'],
   ['retention-1/rows.json', 'e2c72e4414ed2a8e'],
 ])('the sample %s is as it was released', (file, hash) => {
   const bytes = readFileSync(new URL(file, import.meta.url));

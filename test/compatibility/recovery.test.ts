@@ -1,0 +1,196 @@
+/**
+ * Kept outputs and reopened entities, across `kill -9`, a rollback to 0.4.0 and a mixed cluster.
+ */
+import { expect, test } from 'vitest';
+import type { App, AppScene } from './app.ts';
+import type { Build, StartedMember } from './member.ts';
+import { describeRelease } from './release.ts';
+import { describeStores, type Site, stop } from './site.ts';
+import { bodyOf } from './workflows.ts';
+
+const OLD = 'fb84526c';
+
+/** With `hasBug`, an order throws on its charge, and its label waits for `print`. */
+function program({ cluster, durable, machine, xstate, build, record }: AppScene, hasBug = false) {
+  let print = () => {};
+  const printed = new Promise<void>((resolve) => {
+    print = resolve;
+  });
+  const call = machine.step<string, string>(async ({ input, key }) => {
+    record(input, key);
+    if (input === 'label' && hasBug) await printed;
+    return `${input} of ${hasBug ? 'the buggy process' : build}`;
+  });
+  const setup = xstate.setup({
+    types: { context: {} as Record<string, string> },
+    actors: { call },
+    actions: {
+      keep: xstate.assign((_, outputs: Record<string, string>) => {
+        if (hasBug) throw new Error('a bug in onDone');
+        return outputs;
+      }),
+    },
+  });
+  const regionOf = (name: string) =>
+    setup.createStateConfig({
+      initial: 'calling',
+      states: {
+        calling: {
+          invoke: {
+            src: 'call',
+            input: name,
+            onDone: {
+              target: 'called',
+              actions: { type: 'keep', params: ({ event }) => ({ [name]: event.output }) },
+            },
+          },
+        },
+        called: { type: 'final' },
+      },
+    });
+  const order = setup.createMachine({
+    context: {},
+    type: 'parallel',
+    states: { label: regionOf('label'), charge: regionOf('charge') },
+    output: ({ context }) => context,
+  });
+  const claim = setup.createMachine({
+    context: {},
+    initial: 'paying',
+    states: {
+      paying: { invoke: { src: 'call', input: 'pay', onDone: 'declined' } },
+      review: { on: { approve: 'paying' } },
+      declined: { type: 'final' },
+    },
+  });
+  const history = { keepMs: 86_400_000 };
+  const claims = durable.defineKind({ name: 'claims', machine: claim, history });
+  return {
+    print,
+    orders: durable.entities(cluster, durable.defineKind({ name: 'orders', machine: order })),
+    claims: durable.entities(cluster, claims),
+  };
+}
+
+type Node = StartedMember & App<ReturnType<typeof program>>;
+
+async function replace(site: Site, node: Node, build: Build): Promise<Node> {
+  await node.kill();
+  return site.startApp(build, 'a', program, { replaces: node });
+}
+
+/** Halts an order on its charge, lets its label end afterwards, and retries it in a new process. */
+async function resultAfterFix(site: Site, build: Build) {
+  const buggy = await site.startApp('today', 'a', program, { input: true });
+  await buggy.call(async ({ orders }) => void (await orders.create('o')));
+  await expect.poll(() => site.list('orders')).toMatchObject([{ halted: 'a bug in onDone' }]);
+  await buggy.call(({ print }) => print());
+  await expect
+    .poll(async () => String(await bodyOf(site, 'orders', 'o')))
+    .toContain('label of the buggy process');
+  const fixed = await replace(site, buggy, build);
+  expect(await fixed.call(({ orders }) => orders.retry('o', { timeoutMs: 30_000 }))).toBe(true);
+  return fixed.call(({ orders }) => orders.get('o').result());
+}
+
+const decline = (node: Node, key: string) =>
+  node.call(async ({ claims }, id) => {
+    await claims.create(id);
+    await claims.get(id).result();
+  }, key);
+
+/** Resolves to `applied`, or to the fields of the error. */
+const reopen = (node: Node, key: string) =>
+  node.call(
+    ({ claims }, id) =>
+      claims
+        .reopen(id, {
+          from: 'declined',
+          to: 'review',
+          accept: ['call'],
+          by: 'ann',
+          timeoutMs: 30_000,
+        })
+        .then(
+          ({ applied }) => applied,
+          ({ name, reason, delivered }) => ({ name, reason, delivered }),
+        ),
+    key,
+  );
+
+const callsOf = (site: Site) =>
+  site
+    .effects()
+    .map(({ build, what }) => `${what} on ${build}`)
+    .sort();
+const countKeys = (site: Site) => new Set(site.effects().map(({ key }) => key)).size;
+
+describeStores((openSite) => {
+  test('kept outputs survive kill -9, and the retry makes no second call', async () => {
+    const site = await openSite();
+    expect(await resultAfterFix(site, 'today')).toEqual({
+      charge: 'charge of the buggy process',
+      label: 'label of the buggy process',
+    });
+    expect(callsOf(site)).toEqual(['charge on today', 'label on today']);
+  });
+
+  describeRelease(OLD, 'release', () => {
+    test('ignores kept outputs, and repeats the calls with their keys', async () => {
+      const site = await openSite();
+      expect(await resultAfterFix(site, OLD)).toEqual({
+        charge: `charge of ${OLD}`,
+        label: `label of ${OLD}`,
+      });
+      expect(callsOf(site)).toEqual([
+        `charge on ${OLD}`,
+        'charge on today',
+        `label on ${OLD}`,
+        'label on today',
+      ]);
+      expect(countKeys(site)).toBe(2);
+    });
+
+    test('runs a reopened entity, and preserves the receipt of the reopening', async () => {
+      const site = await openSite();
+      const today = await site.startApp('today', 'a', program);
+      await decline(today, 'c');
+      expect(await reopen(today, 'c')).toBe(true);
+
+      const old = await replace(site, today, OLD);
+      const history = await old.call(async ({ claims }) => {
+        await claims.get('c').ask({ type: 'approve' }, { timeoutMs: 30_000 });
+        await claims.get('c').result();
+        return claims.get('c').history();
+      });
+      expect(history.slice(2)).toMatchObject([
+        { event: { type: 'chartmesh.reopen' }, by: 'ann', from: 'declined', to: 'review' },
+        { to: 'paying' },
+        { to: 'declined' },
+      ]);
+      expect([callsOf(site), countKeys(site)]).toEqual([[`pay on ${OLD}`, 'pay on today'], 2]);
+      expect(await reopen(await replace(site, old, 'today'), 'c')).toBe(false);
+    });
+
+    test('refuses to reopen its entity, which an upgraded owner then reopens', async () => {
+      const site = await openSite();
+      const old = await site.startApp(OLD, 'a', program);
+      const today = await site.startApp('today', 'b', program);
+      const keyOn = await site.keysOf('claims', [old, today]);
+      const key = keyOn(old);
+      await decline(today, key);
+      const body = await bodyOf(site, 'claims', key);
+      expect(await reopen(today, key)).toEqual({
+        name: 'EntityError',
+        reason: 'not_served',
+        delivered: 'no',
+      });
+      expect(await bodyOf(site, 'claims', key)).toEqual(body);
+      await decline(today, keyOn(old));
+      expect(callsOf(site)).toEqual([`pay on ${OLD}`, `pay on ${OLD}`]);
+
+      await stop(old);
+      expect(await reopen(today, key)).toBe(true);
+    });
+  });
+});

@@ -56,7 +56,7 @@ const MUTANTS = [
   },
   {
     name: 'resolving one step repeats the other',
-    seed: 2,
+    seed: 3,
     edits: [edit('src/durable/entity/commands/resolve.ts', 'unknown.length === 0', 'true')],
   },
   {

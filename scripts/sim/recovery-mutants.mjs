@@ -16,8 +16,8 @@ const MUTANTS = [
     edits: [
       edit(
         'src/durable/executor/logic/step-attempt.ts',
-        'ended(call, this.#result)',
-        'ended(call, { error: null })',
+        'ended(call, this.#outcome)',
+        "ended(call, 'none')",
       ),
     ],
   },
@@ -52,7 +52,7 @@ const MUTANTS = [
     rule: 'a halt or a retry repeated an atMostOnce call',
     seed: 15,
     edits: [
-      edit(STEP, 'if (!rules.atMostOnce) halts.replay', 'halts.replay'),
+      edit(STEP, 'take(kept, !rules.atMostOnce)', 'take(kept, true)'),
       edit(
         STEP,
         'if (mustNotRepeat(step)) return',
@@ -64,7 +64,7 @@ const MUTANTS = [
     name: 'a discarded output is not reported',
     rule: 'a retry discarded an output silently',
     seed: 15,
-    edits: [edit('src/durable/entity/runner.ts', 'of replay.discarded)', 'of [])')],
+    edits: [edit('src/durable/entity/runner.ts', 'of discarded)', 'of [])')],
   },
   {
     name: 'a step with a kept output is not resumed',

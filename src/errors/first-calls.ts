@@ -5,6 +5,9 @@
 
 /** Null except during the synchronous start of an attempt. */
 let collected: unknown[] | null = null;
+/** The number of `ClusterError`s that this process has created. */
+export let errorCount = 0;
+const serials = new WeakMap<object, number>();
 
 /** Runs `start`. The calls that begin in it add their errors to `errors`, whenever they fail. */
 export function collectingErrors<T>(errors: unknown[], start: () => T): T {
@@ -18,8 +21,15 @@ export function collectingErrors<T>(errors: unknown[], start: () => T): T {
 }
 
 /** Takes each new `ClusterError`, and so covers the calls that fail synchronously. */
-export function trackError(error: unknown): void {
+export function trackError(error: object): void {
   collected?.push(error);
+  serials.set(error, errorCount);
+  errorCount += 1;
+}
+
+/** Whether the error is among the first `count`, as one that a test has prepared for a mock. */
+export function predates(error: object, count: number): boolean {
+  return (serials.get(error) ?? count) < count;
 }
 
 /** Takes the promise of a call that has just begun. The caller must use the returned promise. */

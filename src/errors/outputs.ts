@@ -4,14 +4,14 @@ import { ClusterError, preview } from '../errors.ts';
 export class OutputDiscardedError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    'The call has taken effect. Look up its idempotency key at the provider. While the entity is halted, `resolve` prevents a second call.';
+    'The call has taken effect. Look up its idempotency key at the provider, and check for a second effect.';
 
   constructor(
     call: { readonly path: string; readonly key: string; readonly attempt: number },
     cause: string,
   ) {
     super(
-      `Attempt ${call.attempt} of the step ${preview(call.path)} (${call.key}) has succeeded, but its output is discarded: ${cause}`,
+      `Attempt ${call.attempt} of the step ${preview(call.path)} (${call.key}) has succeeded, but its output is discarded, because ${cause}`,
     );
   }
 }

@@ -39,8 +39,8 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
 /** What a retry does with an output that a halt has kept. */
 export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
   const use = isOutdated
-    ? 'but under another version, so a retry does not use its output. Pass that output to `resolve`.'
-    : 'and its output is kept. Once the cause of the halt is fixed, a retry uses it without a second call.';
+    ? 'but under another version, so a retry discards its output and may call it again. Resolve the step with that output instead.'
+    : 'and its output is kept. Once the cause of the halt is fixed, a retry uses it without a second call. A retry before the fix may call the step again.';
   return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, ${use}`;
 }
 

@@ -59,3 +59,9 @@ export function stoppedChild(params: unknown): AnyActorRef | null {
     ? (params as AnyActorRef)
     : null;
 }
+
+/** The name of the actor, if this action is a `spawnChild` that names one. */
+export function spawnedNameOf(action: unknown): string | null {
+  const src: unknown = typeof action === 'function' && Reflect.get(action, 'src');
+  return typeof src === 'string' ? src : null;
+}

@@ -21,6 +21,8 @@ const CHANGED_INTERNALS: Record<string, string> = {};
 const EXEMPTIONS: Record<string, string> = {
   'test/sharding/carriers/mesh/runs.test.ts > a request is refused at once when the send queue is full (unhandled error)':
     'a stop failed the keyed requests that were under way',
+  'test/durable/entities/deadlines.test.ts > also after a halt, and a post for a later state is deferred':
+    'a halt discarded the output of a step, so a post stayed deferred during the second call',
 };
 
 describeRelease(PREVIOUS, 'the tests of release', () => {

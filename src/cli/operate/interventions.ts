@@ -1,12 +1,13 @@
 /** What `retry` and `resolve` of one entity ask and say beyond their outcome. */
 
 import type { SeenCall } from '../../durable/record/halted-calls.ts';
-import { OutputDiscardedError } from '../../errors/outputs.ts';
 import { repetitionWarning } from '../../errors/steps.ts';
+import { ClusterError } from '../../errors.ts';
 import { handleOf } from '../../operations/handles.ts';
 import {
   callsToConfirm,
   interventionText,
+  keptOutputText,
   latestIntervention,
   parallelStepLines,
 } from '../../operations/interventions.ts';
@@ -16,9 +17,10 @@ import { confirm } from '../call/confirm.ts';
 import { hiding } from '../call/secrets.ts';
 import { entityIn } from '../call/targets.ts';
 import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
+import { counted } from '../terminal/progress.ts';
 
 /** Undefined if the entity is missing or cannot be read now. The command reports that itself. */
-function viewOf({ guest, target, options }: Call) {
+export function viewOf({ guest, target, options }: Call) {
   const { kind, key } = entityIn(target);
   return new InventoryReader(guest)
     .show({ machine: `entity:${kind}`, key }, options)
@@ -33,9 +35,6 @@ function viewOf({ guest, target, options }: Call) {
  */
 export async function confirmRepetition(call: Call): Promise<readonly SeenCall[]> {
   const view = await viewOf(call);
-  for (const kept of view?.keptOutputs?.filter(({ isOutdated }) => isOutdated) ?? []) {
-    call.note(new OutputDiscardedError({ ...kept, path: kept.id }, 'it is from another version'));
-  }
   const calls = view ? callsToConfirm(view) : [];
   if (calls.length === 0) return calls;
   const warning = repetitionWarning(calls.map(({ id }) => id));
@@ -66,4 +65,23 @@ export async function noteEarlierOperator(call: Call, step?: string): Promise<vo
   const by = note.by ? (await hiding(call)).sender(note.by) : null;
   const hint = `For the details, run: chartmesh history ${quoted(target)}`;
   call.note(new NoEffectError(`earlier, the ${interventionText(note, by)}`, hint));
+}
+
+/** What a bulk retry does with the kept outputs of the first selected entity, as a sample. */
+export async function keptOutputLines(call: Call, [target = '']: ReadonlySet<string>) {
+  const { keptOutputs = [] } = (await viewOf({ ...call, target })) ?? {};
+  return keptOutputs.map((kept) => `${target}: ${keptOutputText(kept)}`);
+}
+
+export class DiscardedOutputsError extends ClusterError {
+  readonly code = 'OUTPUT_DISCARDED';
+  readonly hint =
+    'The machine has thrown on the output again, or has another version. Check the provider for a second effect. The logs of the nodes have the idempotency keys.';
+
+  constructor(ids: readonly string[]) {
+    const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';
+    super(
+      `the output of a successful step was not used in ${where}${ids[0]}, so the step may run again`,
+    );
+  }
 }

@@ -17,6 +17,7 @@ import { readJson, textFor } from '../terminal/events.ts';
 import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
+import { viewOf } from './interventions.ts';
 
 /** A `RepairError` with a hint that names commands and flags. */
 class NotRepairedError extends ClusterError {
@@ -67,7 +68,12 @@ export const repair: Command = {
         by: operatorOf(call),
         confirm: async (shown) => {
           const head = `${target} will be changed, and then resumed:`;
-          await confirm(call, [head, ...linesOf(call, shown), STAYS]);
+          await confirm(call, [
+            head,
+            ...linesOf(call, shown),
+            ...(await keptLinesOf(call, shown)),
+            STAYS,
+          ]);
           return true;
         },
       })
@@ -110,6 +116,15 @@ function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
   ];
   const hasHidden = !flags.reveal && lines.some((line) => line.includes(HIDDEN));
   return hasHidden ? [...lines, 'Add --reveal to see the hidden values.'] : lines;
+}
+
+async function keptLinesOf(call: Call, { invocations }: RepairPlan): Promise<readonly string[]> {
+  const { keptOutputs = [] } = (await viewOf(call)) ?? {};
+  return keptOutputs.map(({ id, key, isOutdated }) =>
+    !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged)
+      ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
+      : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`,
+  );
 }
 
 /** Prints a plan that is not applied. */

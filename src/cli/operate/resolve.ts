@@ -105,6 +105,9 @@ async function planOf(
   const only = found instanceof Error ? undefined : found;
   const shownKey = call.flags['idempotency-key'] ?? only?.key;
   const lines = shownKey ? [plan, `idempotency key: ${shownKey}`] : [plan];
+  const kept = view.keptOutputs?.find((each) => each.key === only?.key);
+  if (kept)
+    lines.push(`The call has succeeded. This replaces its kept output ${oneLine(kept.output)}.`);
   const idempotencyKey = shownKey ?? only?.idempotencyKey;
   if (!only?.entity) return { lines, idempotencyKey };
   const effect = only.isChild

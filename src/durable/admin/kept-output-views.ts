@@ -1,4 +1,4 @@
-import { shown } from '../../inventory/redaction.ts';
+import { HIDDEN, shown } from '../../inventory/redaction.ts';
 import type { InstanceView } from '../../inventory/view.ts';
 import type { RecordForm } from '../executor/record-form.ts';
 import type { Envelope } from '../record/envelope.ts';
@@ -16,7 +16,8 @@ export function keptOutputsIn(
     key: kept.key,
     attempt: kept.attempt,
     isOutdated: kept.version !== version,
-    output: shown(form.outside.read(kept.output), isSecret, secrets),
+    // A sequence stores an output under the name of its step, where that name would hide it.
+    output: isSecret(kept.name) ? HIDDEN : shown(form.outside.read(kept.output), isSecret, secrets),
   }));
   return keptOutputs ? { keptOutputs } : {};
 }

@@ -20,9 +20,11 @@ export class LateAttempts {
     this.#bytes = outputs.reduce((sum, { output }) => sum + output.length, 0);
     this.#running = new Set(open);
     this.#attempts = open.map((attempt) =>
-      attempt.detach((call, result) => {
+      attempt.detach((call, output) => {
         this.#running.delete(attempt);
-        if ('output' in result) this.#keep(call, result.output);
+        if (output === 'unstorable')
+          this.#discard(call, 'a halt keeps only plain data of up to 1 MiB');
+        else if (output !== 'none') this.#keep(call, output);
         parts.wake();
       }),
     );
@@ -46,15 +48,8 @@ export class LateAttempts {
     for (const call of this.unstored) this.#discard(call, 'its node could not store it in time');
   }
 
-  #keep(call: StepCall, value: unknown): void {
+  #keep(call: StepCall, output: Uint8Array): void {
     const { host, assignment } = this.#parts;
-    let output: Uint8Array;
-    try {
-      output = host.form.outside.write(value, STEPS.progressLimits);
-    } catch {
-      // The codec's error is not passed on, because its path may quote the output.
-      return this.#discard(call, 'a halt keeps only plain data of up to 1 MiB');
-    }
     if (this.#bytes + output.length > STEPS.maxKeptOutputBytes)
       return this.#discard(call, 'a halt keeps at most 4 MiB of outputs');
     this.#bytes += output.length;

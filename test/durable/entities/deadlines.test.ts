@@ -10,15 +10,14 @@ const note = (word: string) => ({ actions: { type: 'note', params: word } }) as 
 /** n1 serves an auction whose deadline is in 60 s, and n2 posts. */
 async function start() {
   const fix = { isDeployed: false };
+  const check = step(async () => fix.isDeployed || Promise.reject(new Error('a bug')), {
+    retries: 0,
+  });
   const machine = setup({
     types: { context: {} as { log: string[] } },
-    actors: { check: step(async () => {}) },
+    actors: { check },
     actions: {
       note: assign(({ context }, word: string) => ({ log: [...context.log, word] })),
-      verify: assign(() => {
-        if (fix.isDeployed) return {};
-        throw new Error('a bug');
-      }),
     },
   }).createMachine({
     context: { log: [] },
@@ -29,7 +28,7 @@ async function start() {
       open: { on: { check: 'checking', paid: note('paid') } },
       checking: {
         meta: { defer: ['paid'] },
-        invoke: { src: 'check', onDone: { target: 'open', actions: 'verify' } },
+        invoke: { src: 'check', onDone: 'open' },
       },
     },
   });

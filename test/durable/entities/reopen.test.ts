@@ -229,6 +229,7 @@ test('started entities, entry actions, stopped children and past deadlines are r
   });
   const options = { from: 'over', to: 'target' };
   expect(await risks(options)).toEqual([
+    'ticker',
     'start:mails',
     'entry',
     'entry:target',
@@ -378,4 +379,12 @@ test('a plan does not apply to a later ending that no step has preceded', async 
     return true;
   };
   expect(await reopen({ ...options, confirm })).toMatchObject({ reason: 'changed' });
+});
+
+test('a sequence refuses a change outside its input and results', async () => {
+  const { reopen } = await stoppedMailing(false);
+  expect(await reopen({ from: 'failed', to: 'send', changes: { to: 'ann' } })).toMatchObject({
+    reason: 'bad_target',
+    message: expect.stringContaining('so put "to" there'),
+  });
 });

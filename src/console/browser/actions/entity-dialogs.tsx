@@ -37,7 +37,13 @@ async function retry(entity: Entity, body: object) {
   return reported(outcome, `${idOf(entity)} is running again.`);
 }
 
-export function RetryDialog({ entity, error }: { entity: Entity; error: string }) {
+interface RetryProps {
+  entity: Entity;
+  error: string;
+  notes?: readonly string[];
+}
+
+export function RetryDialog({ entity, error, notes = [] }: RetryProps) {
   return (
     <Dialog
       title={`Retry ${idOf(entity)}`}
@@ -50,6 +56,9 @@ export function RetryDialog({ entity, error }: { entity: Entity; error: string }
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
         it halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated.
       </p>
+      {notes.map((note) => (
+        <p key={note}>{note}</p>
+      ))}
       <RetryFields />
     </Dialog>
   );

@@ -162,7 +162,11 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
                 work={view.work}
               />
             ) : (
-              <RetryDialog entity={cause} error={cause.error} />
+              <RetryDialog
+                entity={cause}
+                error={cause.error}
+                notes={view.keptOutputs.map(({ text }) => text)}
+              />
             )
           }
         >
@@ -217,7 +221,7 @@ function Data({ view, isEntity }: { view: InstanceView; isEntity: boolean }) {
       )}
       {view.keptOutputs.map((kept) => (
         <Card key={kept.id} title="Kept output">
-          <p>{kept.text}</p>
+          <p class="remark">{kept.text}</p>
           <Tree value={kept.output} />
         </Card>
       ))}

@@ -131,11 +131,11 @@ export class ReopenCommand implements Command {
     if (stateAt(machine, from).type !== 'final')
       return refuse('other_state', `${preview(from)} is not a final state`);
     const target = targetOf(machine, to);
-    const { body } = this.#enter(runner, machine, target, before).record();
+    const { body, messages } = this.#enter(runner, machine, target, before).record();
     const after = host.form.read(Buffer.from(body));
     const { incompatibilities } = reconcileRecord(after, assignment.kind.version, assignment.kind);
     if (incompatibilities.some(halts)) throw unreadable(null, incompatibilities.filter(halts));
-    const plan = planOf(before, after, risksOf(machine, target, after), this.#parts);
+    const plan = planOf(before, after, risksOf(machine, target, after, messages), this.#parts);
     if (stamp === null) return reply(plan);
     if (stamp !== plan.stamp) return refuse('changed', 'it or its plan has changed meanwhile');
     const { asks, replies } = this.#enter(runner, machine, target, before);
@@ -177,6 +177,11 @@ export class ReopenCommand implements Command {
     const copy = form.outside.read(form.outside.write(changes));
     const [parts, part = ''] = [partsOf(machine), ...to];
     if (!parts) return merged(stored, copy);
+    const stray = Object.keys(changes).find((name) => !['input', 'results', 'each'].includes(name));
+    if (stray !== undefined)
+      throw new Error(
+        `a sequence has its data in \`input\` and \`results\`, so put ${preview(stray)} there`,
+      );
     const changed = merged(withItemsOf(parts, stored as SequenceContext, part), copy);
     const time = { now: () => clock.wallNow() };
     return withClock(time, () => reopenedContext(parts, changed as SequenceContext, part));

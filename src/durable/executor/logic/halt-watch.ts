@@ -18,15 +18,16 @@ export interface Resumption {
   readonly outputs?: readonly OfferedOutput[] | undefined;
 }
 
-export type AttemptResult = { readonly output: unknown } | { readonly error: unknown };
+/** The encoded output of an attempt that has ended. It is `none` after an error or an abort. */
+export type AttemptOutput = Uint8Array | 'unstorable' | 'none';
 
 /** An attempt that has started, and whose outcome is not stored. */
 export interface OpenAttempt {
   /**
-   * Lets the attempt outlive its machine. Unless it is aborted, `ended` gets its result, at once if
+   * Lets the attempt outlive its machine. Unless it is aborted, `ended` gets its output, at once if
    * it already has one.
    */
-  detach(ended: (call: StepCall, result: AttemptResult) => void): DetachedAttempt;
+  detach(ended: (call: StepCall, output: AttemptOutput) => void): DetachedAttempt;
 }
 
 export interface DetachedAttempt {

@@ -18,15 +18,26 @@ export interface OfferedOutput {
 export class OutputReplay {
   /** The output of a repeatable step that the machine is taking, or has failed on. */
   taking: KeptOutput | null = null;
+  /** The latest such output since the last write, which may make the record unstorable. */
+  lastTaken: KeptOutput | null = null;
+  readonly hasUnusable: boolean;
   #offered: readonly OfferedOutput[];
   #discarded: readonly OfferedOutput[] = [];
 
   constructor(offered: readonly OfferedOutput[]) {
     this.#offered = offered;
+    this.hasUnusable = offered.some(({ obstacle }) => obstacle !== null);
   }
 
   outputFor(call: StepCall): KeptOutput | undefined {
     return this.#offered.find(({ kept, obstacle }) => !obstacle && isSameCall(kept, call))?.kept;
+  }
+
+  take(kept: KeptOutput, isRepeatable: boolean): void {
+    this.ended(kept);
+    if (!isRepeatable) return;
+    this.taking = kept;
+    this.lastTaken = kept;
   }
 
   /** The call has ended with an output, which is the kept one or that of an operator. */
@@ -47,8 +58,9 @@ export class OutputReplay {
     return this.#offered.length > 0 ? this.#offered.map(({ kept }) => kept) : undefined;
   }
 
-  /** The warnings for the outputs that the last envelope has dropped unused. */
-  get discarded(): readonly Error[] {
+  /** Called after a write. Returns a warning for each output that it has dropped unused. */
+  stored(): readonly Error[] {
+    this.lastTaken = null;
     return this.#discarded.map(
       ({ kept, obstacle }) => new OutputDiscardedError(kept, CAUSES[obstacle ?? 'unwanted']),
     );

@@ -11,6 +11,19 @@ import { startWork } from '../restore.ts';
 /** The fields that the executor and inspectors look for in any event. */
 const PROBED_FIELDS: readonly string[] = ['replyTo', 'toJSON'];
 
+/**
+ * The event that once led to the state is not stored. Each use of it throws, or a payment could
+ * start with the amount `undefined`.
+ */
+const LOST_EVENT = new Proxy<EventObject>(
+  { type: INIT_EVENT },
+  {
+    get: (_, name) => refuseRead(name),
+    has: (_, name) => refuseRead(name),
+    ownKeys: () => refuseRead(),
+  },
+);
+
 export function reopenedRecord(
   record: EntityRecord,
   machine: AnyStateMachine,
@@ -41,36 +54,31 @@ function stopped(child: StoredChild): StoredChild {
 export function enterStates(root: AnyActorRef, machine: AnyStateMachine): void {
   const [tree, host] = [new ActorTree(root), hostOf(root)];
   const entered = activeStatesOf(root.getSnapshot());
-  withLostEvent((event) => {
-    startWork({ at: [], delays: entered.flatMap(aftersOf), invocations: [] }, tree, host, event);
-    if (entered.some(({ always }) => always)) root.send(event);
-    const snapshot = root.getSnapshot();
-    if (snapshot.status !== 'active') return;
-    const invocations = activeStatesOf(snapshot)
-      .flatMap((node) => node.invoke.map((definition, index) => ({ definition, node, index })))
-      .filter(({ node, definition }) => entered.includes(node) && !snapshot.children[definition.id])
-      .map((each) => ({ ...each, logic: logicAt(machine, `${each.definition.src}`) ?? undefined }));
-    startWork({ at: [], delays: [], invocations }, tree, host, event);
-  });
+  startWork({ at: [], delays: entered.flatMap(aftersOf), invocations: [] }, tree, host, LOST_EVENT);
+  if (entered.some(({ always }) => always)) runAlways(root);
+  const snapshot = root.getSnapshot();
+  if (snapshot.status !== 'active') return;
+  const invocations = activeStatesOf(snapshot)
+    .flatMap((node) => node.invoke.map((definition, index) => ({ definition, node, index })))
+    .filter(({ node, definition }) => entered.includes(node) && !snapshot.children[definition.id])
+    .map((each) => ({ ...each, logic: logicAt(machine, `${each.definition.src}`) ?? undefined }));
+  startWork({ at: [], delays: [], invocations }, tree, host, LOST_EVENT);
 }
 
-/**
- * The event that once led to the state is not stored. Reading a field of it is refused, or a
- * payment could start with the amount `undefined`.
- */
-function withLostEvent(run: (event: EventObject) => void): void {
+/** XState and the executor read this event too, so only its missing fields are refused. */
+function runAlways(root: AnyActorRef): void {
   let field: string | undefined;
   const get = (event: EventObject, name: string | symbol) => {
     if (typeof name === 'string' && !(name in event) && !PROBED_FIELDS.includes(name))
       field ??= name;
     return Reflect.get(event, name);
   };
-  try {
-    // XState selects no transition for this type, not even `*`, and only evaluates `always`.
-    run(new Proxy({ type: INIT_EVENT }, { get }));
-  } catch (error) {
-    if (field === undefined) throw error;
-  }
-  if (field !== undefined)
-    throw new Error(`the machine reads event.${field} there, and that event is not stored`);
+  // XState selects no transition for this type, not even `*`, and only evaluates `always`.
+  root.send(new Proxy({ type: INIT_EVENT }, { get }));
+  if (field !== undefined) refuseRead(field);
+}
+
+function refuseRead(field?: string | symbol): never {
+  const what = typeof field === 'string' ? `event.${field}` : 'its event';
+  throw new Error(`the machine reads ${what} there, and that event is not stored`);
 }

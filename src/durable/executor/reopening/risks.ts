@@ -1,10 +1,13 @@
 /** What an operator has to accept before an entity is reopened. */
+
 import type { AnyStateMachine } from 'xstate';
 import { fieldsOf } from '../../../fields.ts';
+import { spawnedNameOf } from '../../../xstate/actions.ts';
 import { isMachine, logicAt, type StateNode } from '../../../xstate/machines.ts';
 import { kindStartedBy } from '../../machine/start-entity.ts';
 import { rulesOf } from '../../machine/step.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
+import { type Outgoing, readMessage } from '../../record/message.ts';
 import { partsOf } from '../../sequence/parts.ts';
 import { pathString } from '../migration/reconcile-states.ts';
 import { reachableFrom, type Target, transitionsOf } from './targets.ts';
@@ -12,8 +15,9 @@ import { reachableFrom, type Target, transitionsOf } from './targets.ts';
 /**
  * Something that the option `accept` must name. These names exist:
  *
- * - The name of each actor that the machine can invoke from the target onwards, whatever its guards
- *   say, and of each `start` part of a sequence. An inline actor has its id.
+ * - The name of each actor that the machine can invoke, or name in `spawnChild`, from the target
+ *   onwards, whatever its guards say, and of each `start` part of a sequence. An inline actor has
+ *   its id.
  * - `start:KIND` for each `startEntity` that it can reach.
  * - `entry:STATE` for a target whose entry actions do not run, and `entry` for those of the root.
  * - `stopped:ID` for a spawned child, which stays stopped.
@@ -25,29 +29,39 @@ export interface ReopenRisk {
   readonly text: string;
 }
 
-/** `record` is the one that the reopening would store. */
+/** `record` and `messages` are those that the reopening would store. */
 export function risksOf(
   machine: AnyStateMachine,
   { nodes }: Target,
   record: EntityRecord,
+  messages: readonly Outgoing[],
 ): readonly ReopenRisk[] {
   const risks = new Map<string, string>();
   const isSequence = partsOf(machine) !== undefined;
+  const mayRun = (src: string, id: string) =>
+    risks.set(src.startsWith('xstate.') ? id : src, repetitionText(machine, src));
+  const mayStart = (kind: string, name = `start:${kind}`) =>
+    risks.set(name, `may start entities of ${kind} again`);
   for (const node of reachableFrom(nodes)) {
-    for (const { id, src } of node.invoke) {
-      const name = String(src);
-      risks.set(name.startsWith('xstate.') ? id : name, repetitionText(machine, name));
+    for (const { id, src } of node.invoke) mayRun(String(src), id);
+    for (const action of actionsIn(node, machine)) {
+      const [kind, spawned] = [kindStartedBy(action), spawnedNameOf(action)];
+      if (kind) mayStart(kind, isSequence ? node.key : undefined);
+      if (spawned) mayRun(spawned, spawned);
     }
-    for (const kind of kindsStartedIn(node, machine))
-      risks.set(isSequence ? node.key : `start:${kind}`, `may start entities of ${kind} again`);
   }
+  // The chart does not show what functions enqueue, but the first write has what they do at once.
+  for (const { kind, body } of isSequence ? [] : messages)
+    if (readMessage(body).type === 'create') mayStart(kind);
   for (const node of isSequence ? [] : nodes) {
     if ([node.config.entry ?? []].flat().length === 0) continue;
     const name = node.parent ? `entry:${pathString(node)}` : 'entry';
     risks.set(name, 'these entry actions do not run, so a timer that they start is missing');
   }
-  for (const [id, { snapshot }] of Object.entries(record.root.children ?? {}))
+  for (const [id, { src, snapshot }] of Object.entries(record.root.children ?? {})) {
+    if (snapshot.status === 'active') mayRun(src, id);
     if (snapshot.status === 'stopped') risks.set(`stopped:${id}`, 'this child stays stopped');
+  }
   if (record.delays.some(({ due }) => due <= record.at))
     risks.set(':overdue', 'a deadline has passed, so its delay fires at once');
   if (record.parent) risks.set(':parent', 'the parent gets no second output');
@@ -64,12 +78,12 @@ function repetitionText(machine: AnyStateMachine, src: string): string {
   return `${atMostOnce ? 'has `atMostOnce`, and ' : ''}may run again, ${how}`;
 }
 
-function kindsStartedIn(node: StateNode, machine: AnyStateMachine): readonly string[] {
+function actionsIn(node: StateNode, machine: AnyStateMachine): readonly unknown[] {
   const transitions = [...transitionsOf(node), ...(node.type === 'compound' ? [node.initial] : [])];
   const actions = [...node.entry, ...node.exit, ...transitions.flatMap((each) => each.actions)];
-  return actions.flatMap((action) => {
-    if (typeof action === 'function') return kindStartedBy(action) ?? [];
+  return actions.map((action) => {
+    if (typeof action === 'function') return action;
     const name = typeof action === 'string' ? action : String(fieldsOf(action).type);
-    return kindStartedBy(machine.implementations.actions[name]) ?? [];
+    return machine.implementations.actions[name];
   });
 }

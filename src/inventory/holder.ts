@@ -10,7 +10,15 @@ export interface QueuedStep {
 
 /** In the order of the path from `due` to a running entity, which ARCHITECTURE.md describes. */
 export type Holder =
-  | { readonly type: 'ownership' | 'wake_queue' | 'load_window' | 'max_awake' | 'isolation' }
+  | {
+      readonly type:
+        | 'ownership'
+        | 'wake_queue'
+        | 'load_window'
+        | 'max_awake'
+        | 'isolation'
+        | 'new_event';
+    }
   /** `error` is that of the failed read or write, if the node has kept it. */
   | { readonly type: 'backoff'; readonly error: string | null }
   | { readonly type: 'permit'; readonly steps: readonly QueuedStep[] }
@@ -29,6 +37,7 @@ const TEXTS = {
   max_awake: 'all slots of maxAwake are taken by other entities',
   isolation:
     'it waits for its turn in crash isolation, since a process died or lost its lease during its work',
+  new_event: 'its next event waits for a node whose machine knows that type',
   backoff: 'a read or write of its record has failed, and is retried after a backoff',
 } as const;
 

@@ -1,7 +1,9 @@
 // One node that serves entities, in a child process. Runs the commands of its parent.
+
 import { defineKind, entities } from '../../dist/durable/index.js';
 import { LocalCluster, systemPorts } from '../../dist/parts.js';
 import { customerMachine, orderMachine, WAY_DOWN, WAY_UP } from './machines.mjs';
+import { parcelKind } from './parcels.mjs';
 import { FaultyStore, storeOf, withoutTcp } from './stores.mjs';
 
 const ports = systemPorts();
@@ -26,7 +28,7 @@ cluster.events$.subscribe((event) => {
 });
 
 const commands = {
-  async start(config, { ledger, idleMs, version = 1, hasWayDown = false, ...options }) {
+  async start(config, { ledger, idleMs, version = 1, hasWayDown = false, release, ...options }) {
     store = new FaultyStore(storeOf(options), options.lossRate);
     sharesOnlyStore = (config.links ?? 'tcp') !== 'tcp';
     await cluster.start({ ...config, store });
@@ -46,6 +48,7 @@ const commands = {
     });
     const customers = entities(cluster, customerKind);
     const orders = entities(cluster, orderKind);
+    if (release) await entities(cluster, parcelKind(release)).started;
     await orders.started;
     await customers.started;
     return cluster.getLocalNodeId();

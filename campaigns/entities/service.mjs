@@ -37,15 +37,15 @@ export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /**
  * Runs `work` with the service, and ends all of it afterwards. `lossRate`: of the replies of the
- * store.
+ * store. With `release`, the nodes also serve that release of parcels.mjs.
  */
 export async function withService(setup, work) {
-  const { store = 'postgres', lossRate = 0, links = 'tcp' } = setup;
+  const { store = 'postgres', lossRate = 0, links = 'tcp', release } = setup;
   const { serving = links === 'tcp' ? NODES : FIVE_NODES } = setup;
   const folder = mkdtempSync(join(tmpdir(), 'chartmesh-entities-'));
   const server = store === 'postgres' ? await PostgresServer.start() : null;
   const options = {
-    ...{ ledger: join(folder, 'ledger'), idleMs: 2_000, lossRate },
+    ...{ ledger: join(folder, 'ledger'), idleMs: 2_000, lossRate, release },
     ...(server ? { postgres: server.options } : { sqlite: join(folder, 'entities.db') }),
   };
   const system = systemPorts();
@@ -59,9 +59,9 @@ export async function withService(setup, work) {
       );
       const configOf = (name) => ({ ...SETTINGS, links, nodeName: name, port: ports[name] });
       const nodes = {};
-      const start = async (name, release = {}) => {
+      const start = async (name, changes = {}) => {
         nodes[name] = boot(name, PROGRAM);
-        await nodes[name].start(configOf(name), { ...options, ...release });
+        await nodes[name].start(configOf(name), { ...options, ...changes });
       };
       await Promise.all(serving.map((name) => start(name)));
       await cluster.start({ ...configOf('asker'), store: storeOf(options) });
@@ -70,7 +70,17 @@ export async function withService(setup, work) {
       await orders.started;
       const interruptStore = () => (server ? crash(server) : lockFile(options.sqlite));
       const effects = () => readFileSync(options.ledger, 'utf8').trim().split('\n').map(JSON.parse);
-      await work({ nodes, serving, start, server, interruptStore, orders, customers, effects });
+      await work({
+        cluster,
+        nodes,
+        serving,
+        start,
+        server,
+        interruptStore,
+        orders,
+        customers,
+        effects,
+      });
     });
   } catch (error) {
     // The stop fails the load's open calls, and one of those errors would end the process first.

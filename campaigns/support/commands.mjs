@@ -17,6 +17,7 @@ export const COMMANDS = {
     'entities-limits': 'campaigns/entities/limits.mjs',
     'entities-locked': 'campaigns/entities/locked.mjs',
     'entities-rolling': 'campaigns/entities/rolling.mjs',
+    'entities-new-events': 'campaigns/entities/new-events.mjs',
     'entities-schedule': 'campaigns/entities/schedule.mjs',
     'entities-steps': 'campaigns/entities/steps.mjs',
     'entities-versions': 'campaigns/entities/versions.mjs',

@@ -71,7 +71,10 @@ export type EntityState<TMachine extends AnyActorLogic = AnyActorLogic> = Readon
 export interface Entities<TMachine extends AnyActorLogic = AnyActorLogic>
   extends AdminCalls,
     DeadLetterCalls {
-  /** Resolves when this node knows which nodes serve which entities. */
+  /**
+   * Resolves when this node knows which nodes serve which entities. With a higher `version`, it
+   * also waits up to five seconds for the older nodes to hand the kind over.
+   */
   readonly started: Promise<void>;
   /**
    * Returns a reference to the entity with this key. The call itself does not start the entity: an

@@ -39,6 +39,8 @@ export type TroubleCode =
   | 'SCHEDULE_MISSED'
   /** A feed fails or lags. Fix or start its handler. */
   | `FEED_FAILED_${string}`
+  /** Only other nodes know an event, so it waits while its kind moves there. Finish the deploy. */
+  | 'NEW_EVENT'
   /** No node takes the messages of a kind. Serve the kind, or fix its name. */
   | 'MESSAGES_WAIT'
   /** Deferred events are missing from their queue. Look at the dead letters. */

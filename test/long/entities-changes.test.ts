@@ -14,6 +14,13 @@ describePostgres('entities of real processes, on PostgreSQL', () => {
     await expectGoals('entities/versions.mjs', [], 200_000);
   });
 
+  test('deploys that send a new event lose none, and a rollback reports the rest', {
+    tags: 'full',
+    timeout: 300_000,
+  }, async () => {
+    await expectGoals('entities/new-events.mjs', [], 280_000);
+  });
+
   test('children give their output or are cancelled, through a kill and a deploy', async () => {
     await expectGoals('entities/children.mjs', ['--orders', '40', '--nodes', '1']);
   });

@@ -42,6 +42,10 @@ export class LeaseTable {
     return this.rows.filter(({ life }) => !this.#leaving.has(life));
   }
 
+  isLeaving(leaseId: LeaseId): boolean {
+    return this.#leaving.has(leaseId);
+  }
+
   get(leaseId: LeaseId): LeaseRow | undefined {
     return this.#leases.get(leaseId)?.row;
   }
@@ -149,14 +153,15 @@ function isSame(known: Watched | undefined, row: LeaseRow): boolean {
   return known !== undefined && servesSameKinds(known.row.serves, row.serves);
 }
 
-/** True if both lists have the same kinds with the same versions, retentions and feeds. */
+/** True if both lists have the same kinds with the same versions, retentions, feeds and events. */
 export function servesSameKinds(some: LeaseRow['serves'], others: LeaseRow['serves']): boolean {
   if (some.length !== others.length) return false;
-  return some.every(({ kind, version, forgetAfterMs, keepHistoryMs, feeds }) => {
+  return some.every(({ kind, version, forgetAfterMs, keepHistoryMs, feeds, events, yields }) => {
     const other = others.find((each) => each.kind === kind);
     const hasSameFeeds = other?.feeds?.join('/') === feeds?.join('/');
     const keepsSame =
       other?.forgetAfterMs === forgetAfterMs && other?.keepHistoryMs === keepHistoryMs;
-    return other?.version === version && keepsSame && hasSameFeeds;
+    const hasSameEvents = other?.events === events && other?.yields === yields;
+    return other?.version === version && keepsSame && hasSameFeeds && hasSameEvents;
   });
 }

@@ -42,6 +42,9 @@ export class OwnershipProtocol {
     const isAway = reach.reach.state === 'away';
     this.#hasReportedOutage ||= isAway;
     peers.send({ type: 'hello', life: leases.own, isReply, ...(isAway && { isAway }) }, node);
+    // A node that has joined since this one began to leave would hand the shards back.
+    if (leases.own !== null && leases.isLeaving(leases.own))
+      peers.send({ type: 'leaving', life: leases.own }, node);
   }
 
   /**

@@ -6,6 +6,7 @@
  * wrongly believes that it owns a shard, the store refuses its next read or write, and `refused` is
  * called.
  */
+
 import { type Actor, createActor } from 'xstate';
 import { chartClock } from '../../node/charts/chart-clock.ts';
 import type { Clock, Random } from '../../ports.ts';
@@ -14,11 +15,13 @@ import type { Served } from '../store/served.ts';
 import { ByKind } from '../support/by-kind.ts';
 import { Balancer } from './balancer.ts';
 import { ClonedStoreDetector } from './cloned-store.ts';
+import type { MachineEvents } from './event-lists.ts';
 import { HandOver } from './hand-over.ts';
 import { FIXED_LEASE_MS } from './lease.ts';
 import { type LeaseEvent, leaseMachine } from './lease-chart.ts';
 import { LeaseTable } from './lease-table.ts';
 import { MissingLinks } from './missing-links.ts';
+import { NewEvents } from './new-events.ts';
 import { OwnershipProtocol } from './ownership-protocol.ts';
 import { type OwnershipMesh, Peers } from './peers.ts';
 import { candidatesFor, isOld, versionOf } from './ranks.ts';
@@ -65,6 +68,8 @@ export interface OwnershipOptions {
   readonly stalled?: (stall: Stall, leaseMs: number) => void;
   /** Called after this node has taken a lease, or changed the kinds that the lease lists. */
   readonly registered?: () => void;
+  /** Called when the first event of a kind waits for `node`, whose machine knows its type. */
+  readonly yielded?: (kind: string, type: string, node: string) => void;
   /** Called with the active leases after each renewal. */
   readonly renewed?: (leases: readonly LeaseRow[]) => void;
 }
@@ -79,6 +84,8 @@ export interface ShardOwner {
 export class Ownership {
   readonly missingLinks: MissingLinks;
   readonly clonedStores: ClonedStoreDetector;
+  /** By kind. A kind whose logic has no states has no entry. */
+  readonly newEvents = new Map<string, NewEvents>();
   readonly #options: OwnershipOptions;
   readonly #timing: OwnershipTiming;
   readonly #leases: LeaseTable;
@@ -175,6 +182,7 @@ export class Ownership {
       siblings,
       shards: options.shards,
       reach: this.#reach,
+      newEvents: this.newEvents,
       registered: options.registered,
     });
     this.#protocol = new OwnershipProtocol({
@@ -248,6 +256,34 @@ export class Ownership {
       ...(feeds.length > 0 && { feeds }),
     });
     void this.#register();
+  }
+
+  /** Sets the event types of the kind's machine. Call it before `serve`. */
+  listEvents(kind: string, version: number, events: MachineEvents | undefined): void {
+    if (events === undefined) return void this.newEvents.delete(kind);
+    const newEvents = new NewEvents(kind, version, events, {
+      clock: this.#options.clock,
+      leases: this.#leases,
+      peers: this.#peers,
+      waiting: (type, node) => {
+        this.#options.yielded?.(kind, type, node);
+        void this.#register();
+      },
+    });
+    newEvents.update(true);
+    this.newEvents.set(kind, newEvents);
+  }
+
+  /** Whether a node with a lower version has shards of the kind that it will hand over. */
+  hasOlderOwner(kind: string, version: number): boolean {
+    const isOlder = (each: Served) =>
+      each.kind === kind && !isOld(each.version) && versionOf(each.version) < version;
+    const older = this.#leases.rows.filter(
+      ({ life, serves }) => life !== this.#leases.own && serves.some(isOlder),
+    );
+    return this.#shards
+      .ofKind(kind)
+      .some(({ leaseId }) => older.some(({ life }) => life === leaseId));
   }
 
   ownerOf(kind: string, shard: number): ShardOwner {
@@ -327,6 +363,7 @@ export class Ownership {
   /** Handles a message that another node passed to `OwnershipMesh.send`. */
   receive(message: unknown, from: string): void {
     this.#protocol.receive(message, from);
+    for (const each of this.newEvents.values()) each.update(false);
   }
 
   #createLeaseChart(): Actor<typeof leaseMachine> {
@@ -370,6 +407,7 @@ export class Ownership {
       return this.#sendToChart({ type: 'ended' });
     }
     const isChanged = this.#leases.read(leases, clock.now());
+    for (const each of this.newEvents.values()) each.update(isChanged);
     this.#options.renewed?.(this.#leases.rows);
     this.#applyLease();
     this.#reach.confirm(sentAtMs);

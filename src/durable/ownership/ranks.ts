@@ -10,7 +10,9 @@
  *
  * `FACTOR` is a power of two, so the scaling loses no precision.
  */
+
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
+import type { Served } from '../store/served.ts';
 
 const FACTOR = 2 ** 60;
 
@@ -60,16 +62,29 @@ export function candidatesFor(
 ): readonly LeaseId[] {
   const serving = leases.flatMap(({ life, serves }) => {
     const served = serves.find((each) => each.kind === kind);
-    return served ? [{ life, rank: served.version }] : [];
+    return served ? [{ life, served, rank: served.version }] : [];
   });
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);
-  const ranked = serving.flatMap(({ life, rank }) => {
-    if (!isUpgraded || rank >= FACTOR) return { life, rank };
+  const ranked = serving.flatMap(({ life, served, rank }) => {
+    if (!isUpgraded || rank >= FACTOR) return { life, served, rank };
     // Leave out the nodes of old releases, which cannot read the kind's records of format 2. A node
     // of a new release gets here if its rank is still scaled down (`version / FACTOR`). Scale it up
     // (`version * FACTOR`), so that all remaining ranks are comparable.
-    return isOld(rank) ? [] : { life, rank: rank * FACTOR * FACTOR };
+    return isOld(rank) ? [] : { life, served, rank: rank * FACTOR * FACTOR };
   });
   const highest = Math.max(...ranked.map(({ rank }) => rank));
-  return ranked.filter(({ rank }) => rank === highest).map(({ life }) => life);
+  return withoutYielding(ranked.filter(({ rank }) => rank === highest)).map(({ life }) => life);
+}
+
+/**
+ * Leaves out the machines that yield (see `new-events.ts`), unless no other remains. Nodes up to
+ * 0.4.0 are then left out too, since they would hand the shards back to the yielding nodes.
+ */
+function withoutYielding<T extends { readonly served: Served }>(all: readonly T[]): readonly T[] {
+  const yielding = all.flatMap(({ served }) => (served.yields ? [served.events] : []));
+  if (yielding.length === 0) return all;
+  const rest = all.filter(
+    ({ served: { events } }) => events !== undefined && !yielding.includes(events),
+  );
+  return rest.length > 0 ? rest : all;
 }

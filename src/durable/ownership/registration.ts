@@ -3,6 +3,7 @@ import { type LeaseId, randomId, type StoreSession } from '../store/entity-store
 import type { Served } from '../store/served.ts';
 import { pause } from '../support/timers.ts';
 import { type LeaseTable, servesSameKinds } from './lease-table.ts';
+import type { NewEvents } from './new-events.ts';
 import { isOld, rankOf } from './ranks.ts';
 import type { ReachWatch } from './reach-watch.ts';
 import type { OwnershipTiming } from './timing.ts';
@@ -17,6 +18,7 @@ export interface RegistrationNeeds {
   readonly timing: OwnershipTiming;
   readonly leases: LeaseTable;
   readonly reach: ReachWatch;
+  readonly newEvents: ReadonlyMap<string, NewEvents>;
   /**
    * The ids of this node's own leases, one for each store object. At startup, the node ends any
    * lease that has its name and is not in this set, as a leftover of an earlier run. So an id must
@@ -67,7 +69,8 @@ export class Registration {
     return [...this.#kinds].map(([kind, { version, ...options }]) => {
       const hasOld = served.some((each) => each.kind === kind && isOld(each.version));
       const rank = rankOf(version, hasOld && this.#upgraded.has(kind));
-      return { kind, version: rank, leaseMs, knowsMoves: true, ...options };
+      const events = this.#needs.newEvents.get(kind)?.announced;
+      return { kind, version: rank, leaseMs, knowsMoves: true, ...options, ...events };
     });
   }
 

@@ -28,6 +28,7 @@ export function holderOf(holders: Holders): Holder | null {
   if (entity?.isLeaving) return { type: 'ownership' };
   if (entity && slots?.isWaiting(entity)) return { type: 'max_awake' };
   if (entity?.waitsInIsolation) return { type: 'isolation' };
+  if (entity?.hasHeldEvent) return { type: 'new_event' };
   const backoff = entity?.backoff;
   if (backoff) {
     return { type: 'backoff', error: backoff.cause ? explainedText(backoff.cause) : null };

@@ -2,6 +2,7 @@
 
 import type { NodeRun } from '../../actors/actors.ts';
 import type { EntityRef } from '../../actors/refs/entity-ref.ts';
+import { NewEventError } from '../../errors/new-event.ts';
 import { isSecretName } from '../../inventory/redaction.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type { Warning } from '../../node/charts/node-config.ts';
@@ -165,6 +166,7 @@ export class StoreParts {
         inventory: node.inventory,
         inspect: node.inspect ? redactingInspector(node.inspect, isSecret) : undefined,
         refTo,
+        newEventsOf: (kind) => this.ownership.newEvents.get(kind),
         retentions,
         troubled,
         halted: (...halt) => reporter.entityHalted(...halt),
@@ -200,6 +202,7 @@ export class StoreParts {
       mesh: { send: host.say, probe: host.probe },
       unmet: (other) => nodeRun.warn?.([missingLinkWarning(nodeId, other, name)]),
       overridden: (other) => nodeRun.warn?.([fixedLeaseWarning(other, timing.leaseMs)]),
+      yielded: (kind, type, other) => troubled(kind, new NewEventError(kind, type, other)),
       renewed: (leases) => retentions.renewed(leases),
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
       registered: () => void this.moves?.recheck(() => this.table.kinds, host.taken),

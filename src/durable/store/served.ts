@@ -30,6 +30,15 @@ export interface Served {
   readonly keepHistoryMs?: number | null;
   /** The feeds that this node declares, if any. Releases up to 0.2.0 neither read nor write it. */
   readonly feeds?: readonly string[];
+  /**
+   * The event types of this node's machine (`ownership/event-lists.ts`). Releases up to 0.4.0
+   * neither read nor write it, nor the next two fields.
+   */
+  readonly events?: string;
+  /** When this node began to serve the kind, in milliseconds since 1970. */
+  readonly startedAt?: number;
+  /** Set while nodes with these `events` leave the kind to nodes that know further types. */
+  readonly yields?: true;
   /** Set by releases that obey the marks of `chartmesh move`, which 0.2.0 does not. */
   readonly knowsMoves?: true;
 }

@@ -49,6 +49,12 @@ export interface EntityHost extends ExpiryHost {
   readonly inventory: Inventory | null;
   /** Receives the XState inspection events of entities. Undefined without the option `inspect`. */
   readonly inspect?: Inspect | undefined;
+  /** Decides which events wait for a node with a newer machine. */
+  newEventsOf?(
+    kind: string,
+  ):
+    | { readonly areExpected: boolean; holds(type: string, storedAt: number | undefined): boolean }
+    | undefined;
   refTo(kind: string, key: string): EntityRef;
   /**
    * Called after a write has inserted messages into the inbox, to notify their receivers. It is

@@ -1,0 +1,20 @@
+import { preview } from '../../../errors.ts';
+import { type Entry, queueOf } from '../requests/queue.ts';
+import type { EntityParts } from './entity-parts.ts';
+import { fromRow } from './incoming.ts';
+
+/** Why the entry's event waits for another node (see `new-events.ts`); null if it can run here. */
+export function holdOf(entry: Entry, { host, assignment, record }: EntityParts): Error | null {
+  const { kind } = assignment;
+  const newEvents = host.newEventsOf?.(kind.name);
+  if (!newEvents?.areExpected || record.row?.columns.status === 'done') return null;
+  const { request } = entry;
+  const row = request.type === 'row' && queueOf(entry) === undefined ? request.row : undefined;
+  const content = row ? fromRow(entry, row, kind, host) : request;
+  if (content.type !== 'event') return null;
+  const { event, isCreation } = 'incoming' in content ? content.incoming : content;
+  if (isCreation || !newEvents.holds(event.type, row?.at)) return null;
+  return new Error(
+    `the event ${preview(event.type)} waits until the entity has moved to a node whose machine knows it`,
+  );
+}

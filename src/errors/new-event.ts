@@ -1,0 +1,14 @@
+import { ClusterError, preview } from '../errors.ts';
+
+/** This node has got an event that only the machine of another node knows. */
+export class NewEventError extends ClusterError {
+  readonly code = 'NEW_EVENT';
+  readonly hint =
+    'Finish the deploy. If the entity cannot move, such a post becomes a dead letter within five minutes.';
+
+  constructor(kind: string, type: string, node: string) {
+    super(
+      `This node's machine lacks the event ${preview(type)}, which ${node} knows. Such events wait, and ${kind} moves to the nodes that know them`,
+    );
+  }
+}

@@ -1,0 +1,54 @@
+/** A new event at version 1, while a node of 0.4.0 serves the kind too. */
+import { expect, test } from 'vitest';
+import type { AppScene } from './app.ts';
+import { describeRelease } from './release.ts';
+import { describeStores, stop } from './site.ts';
+
+async function program({ cluster, durable, xstate }: AppScene, knowsHold = false) {
+  const machine = xstate.createMachine({ on: { look: {}, ...(knowsHold && { hold: {} }) } });
+  const orders = durable.entities(
+    cluster,
+    durable.defineKind({ name: 'orders', machine, input: () => undefined }),
+  );
+  await orders.started;
+  return {
+    ask: (key: string, type: string) =>
+      orders
+        .get(key)
+        .ask({ type }, { timeoutMs: 30_000 })
+        .then(
+          () => 'taken',
+          ({ reason }) => reason,
+        ),
+  };
+}
+
+describeRelease('fb84526c', 'new events beside release', () => {
+  describeStores((openSite) => {
+    test('only the node of today yields, and no shard moves back and forth', async () => {
+      const site = await openSite();
+      const released = await site.startApp('fb84526c', 'a', program);
+      const old = await site.startApp('today', 'b', program);
+      const next = await site.startApp('today', 'c', program, { input: true });
+      const keyOn = await site.keysOf('orders', [released, old, next]);
+      const hold = (key: string) => released.call(({ ask }, each) => ask(each, 'hold'), key);
+      const shards = () =>
+        site.query(
+          'select name, epoch from chartmesh_shard join chartmesh_life using (cluster, life)',
+        );
+      const epochs = async () =>
+        (await shards()).reduce((sum, { epoch }) => sum + Number(epoch), 0);
+      const before = await epochs();
+
+      expect(await hold(keyOn(old))).toBe('taken');
+      await expect
+        .poll(async () => (await shards()).some(({ name }) => name === old.id))
+        .toBe(false);
+      expect(await hold(keyOn(released))).toBe('no_transition');
+      expect((await epochs()) - before).toBeLessThan(100);
+
+      await stop(next);
+      await site.keysOf('orders', [released, old]);
+    });
+  });
+});

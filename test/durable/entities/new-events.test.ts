@@ -1,0 +1,217 @@
+// @module-tag slow
+/** An event that only a newer node knows waits for that node. */
+import { expect, test } from 'vitest';
+import { assign, sendTo } from 'xstate';
+import { defineKind } from '../../../src/durable/index.ts';
+import { entity, reply, step } from '../../../src/machine.ts';
+import { deployOf, each, KEYS } from './deploy.ts';
+import { machineWith } from './kind-site.ts';
+
+const log = (word?: string) => ({
+  actions: assign(({ context, event }) => ({ log: [...context.log, word ?? event.type] })) as never,
+});
+const logs = (...words: string[]) => each({ context: { log: words } });
+
+/**
+ * The machines log the `old` or the `next` types. A step of `busyMs` keeps their shards in place.
+ */
+function deploy({
+  old = ['ship'],
+  next = ['ship', 'hold'],
+  busyMs = 0,
+  version = 1,
+  defer = [] as string[],
+}) {
+  return deployOf((isNew, clock) => {
+    const work = step(
+      ({ signal }) =>
+        new Promise<void>((resolve) => {
+          const timer = clock.setTimeout(resolve, busyMs);
+          signal.addEventListener('abort', () => clock.clearTimeout(timer));
+        }),
+      {
+        timeoutMs: 1e6,
+      },
+    );
+    const machine = machineWith(
+      { work },
+      {
+        context: { log: [] },
+        ...(busyMs > 0 && { invoke: { src: 'work', onDone: log('worked') } }),
+        after: { 20000: log('deadline') },
+        on: {
+          ...Object.fromEntries((isNew ? next : old).map((type) => [type, log()])),
+          who: { actions: reply(() => (isNew ? 'new' : 'old')) as never },
+          relay: { actions: sendTo(({ event }) => entity('orders', event.to), { type: 'hold' }) },
+        },
+        initial: 'open',
+        states: { open: { meta: { defer: isNew ? defer : [] } } },
+      },
+    );
+    return defineKind({
+      name: 'orders',
+      machine,
+      handOverMs: 10_000,
+      ...(isNew && version > 1 && { version: 2, migrate: { 1: {} } }),
+    });
+  });
+}
+
+type Deploy = Awaited<ReturnType<typeof deploy>>;
+const owners = async ({ ask }: Deploy, node = 'old2') =>
+  [...new Set(await ask(node, 'who'))].sort();
+
+test.for(['post', 'ask', 'message'] as const)('a %s waits, and the kind moves', async (way) => {
+  const site = await deploy({});
+  await site.start('new1');
+  if (way !== 'message') await site[way]('new1', 'hold');
+  else
+    await site.all((to) =>
+      site
+        .on('new1')
+        .get('o-0')
+        .post({ type: 'relay', to } as never),
+    );
+  await site.sim.advance(3_000);
+  expect(await site.states('new1')).toMatchObject(logs('hold'));
+  expect(site.warnings.sort()).toEqual(['old1 NEW_EVENT', 'old2 NEW_EVENT']);
+  expect([await site.letters('new1'), await owners(site)]).toEqual([[], ['new']]);
+});
+
+test('one event moves the kind from all old nodes, also after its own node has stopped', async () => {
+  const site = await deploy({});
+  await site.start('new1');
+  await site.sim.settle(site.on('new1').get('o-5').ask({ type: 'hold' }));
+  const [first, other] =
+    site.warnings[0] === 'old1 NEW_EVENT' ? ['old1', 'old2'] : ['old2', 'old1'];
+  await site.stop(first);
+  await site.sim.advance(3_000);
+  expect(await owners(site, other)).toEqual(['new']);
+});
+
+test('a type that no node lists is refused at once, and the placement stays', async () => {
+  const site = await deploy({ next: ['ship', 'hold', 'note.*'], busyMs: 8_000 });
+  await site.start('new1');
+  await site.sim.advance(1_000);
+  const now = site.sim.clock.now();
+  for (const type of ['hlod', 'note.added'])
+    expect(await site.ask('new1', type)).toMatchObject(each({ reason: 'no_transition' }));
+  expect(site.sim.clock.now() - now).toBeLessThan(150);
+  await site.sim.advance(10_000);
+  expect([await owners(site), site.warnings]).toEqual([expect.arrayContaining(['old']), []]);
+});
+
+test('a wildcard of the old machine takes the event', async () => {
+  const site = await deploy({ old: ['*'], next: ['*', 'hold'] });
+  await site.start('new1');
+  await site.ask('new1', 'hold');
+  expect([await site.states('new1'), site.warnings]).toMatchObject([logs('hold'), []]);
+});
+
+test('a type that the new machine only defers counts as known', async () => {
+  const site = await deploy({ next: ['ship', 'note.*'], defer: ['note.added'] });
+  await site.start('new1');
+  await site.post('new1', 'note.added');
+  await site.sim.advance(3_000);
+  expect([await site.letters('new1'), await owners(site)]).toEqual([[], ['new']]);
+});
+
+test.for([1, 2])(
+  'a step ends first, and later posts and delays keep their order (version %i)',
+  async (version) => {
+    const site = await deploy({ busyMs: 25_000, version });
+    await site.start('new1');
+    for (const type of ['hold', 'ship']) await site.post('new1', type);
+    const [late] = await site.ask('new1', 'who');
+    expect(late).toMatchObject({
+      reason: 'timeout',
+      cause: { message: expect.stringContaining('"hold" waits') },
+    });
+    await site.sim.advance(25_000);
+    expect(await site.states('new1')).toMatchObject(logs('worked', 'hold', 'ship', 'deadline'));
+  },
+);
+
+test.for([
+  [0, 'new', 2_000],
+  [25_000, 'old', 5_500],
+] as const)(
+  'a higher version is ready when it has its shards, or after 5 s',
+  async ([busyMs, owner, ms]) => {
+    const site = await deploy({ version: 2, busyMs });
+    const now = site.sim.clock.now();
+    await site.start('new1');
+    expect(site.sim.clock.now() - now).toBeLessThan(ms);
+    expect(await owners(site, 'new1')).toEqual([owner]);
+  },
+);
+
+test('a post waits for at most five minutes', async () => {
+  const site = await deploy({ busyMs: 900_000 });
+  await site.start('new1');
+  await site.post('new1', 'hold');
+  await site.sim.advance(295_000);
+  expect(await site.letters('new1')).toEqual([]);
+  await site.sim.advance(10_000);
+  expect(await site.letters('new1')).toEqual(each('no_transition'));
+});
+
+test('events wait for the restart of the only new node', async () => {
+  const site = await deploy({});
+  await site.start('new1');
+  await site.sim.advance(2_000);
+  site.sim.kill('new1', { power: false });
+  await site.sim.advance(5_000);
+  await site.post('old1', 'hold');
+  await site.sim.advance(40_000);
+  await site.start('new1');
+  await site.sim.advance(5_000);
+  expect(await site.states('new1')).toMatchObject(logs('hold', 'deadline'));
+});
+
+test('after a rollback, the old nodes serve all shards, and report the waiting events', async () => {
+  const site = await deploy({ busyMs: 10_000 });
+  await site.start('new1');
+  for (const type of ['hold', 'ship']) await site.post('new1', type);
+  await site.sim.advance(2_000);
+  await site.stop('new1');
+  await site.sim.advance(63_000);
+  expect(await site.letters('old1')).toEqual(each('no_transition'));
+  expect(await site.states('old1')).toMatchObject(logs('worked', 'ship', 'deadline'));
+  const many = Array.from({ length: 100 }, (_, at) => site.on('old1').create(`n-${at}`, undefined));
+  expect(await site.sim.settle(Promise.all(many))).toHaveLength(100);
+});
+
+test('a removed event is refused at once when the deploy has ended', async () => {
+  const site = await deploy({ old: ['ship', 'hold'], next: ['ship'] });
+  await site.start('new1');
+  await site.sim.advance(2_000);
+  await site.finish();
+  expect(await site.ask('new1', 'hold')).toMatchObject(each({ reason: 'no_transition' }));
+});
+
+test('after a rename only the earlier machine yields, even if one of its nodes restarts', async () => {
+  const site = await deploy({ old: ['pause'], next: ['hold'] });
+  await site.start('new1');
+  await site.stop('old2');
+  await site.start('old2');
+  await site.sim.advance(2_000);
+  await site.ask('new1', 'hold');
+  await site.sim.advance(2_000);
+  expect(await site.ask('old1', 'pause')).toMatchObject(each({ reason: 'no_transition' }));
+  expect([await site.states('new1'), await owners(site)]).toMatchObject([logs('hold'), ['new']]);
+});
+
+test('a node that joins during a stop hands no shard back to the stopping node', async () => {
+  const site = await deploy({ busyMs: 10_000 });
+  const stopped = site.sim.node('old1').cluster.stop();
+  await site.sim.advance(1_000);
+  await site.start('new1');
+  await site.sim.settle(stopped);
+  const session = await site.sim.settle(
+    site.sim.store.open('default', site.sim.node('new1').clock),
+  );
+  const epochs = (await site.sim.settle(session.shards())).map(({ epoch }) => epoch);
+  expect(Math.max(...epochs)).toBeLessThanOrEqual(4);
+  expect(await site.states('new1')).toHaveLength(KEYS.length);
+});

@@ -454,6 +454,16 @@ minutes after the last attempt.
   long_states       the state value is too long to be counted
   old_versions      records that are yet to be migrated
 
+\`doctor\` also reports these problems, which never change its exit code:
+
+  not_durable       a node has logged NOT_DURABLE, as for lost work or an async guard
+  left_behind       the kind has its own store, and the cluster's store has entities of it
+  versions_differ   the nodes serve the kind with different versions
+  feeds_differ      some nodes do not declare a feed that others do
+
+A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
+Nodes of 0.4.0 report only their versions.
+
 \`ls\` counts each final state up to 10,000. Above that it prints 10000+, and --json adds
 \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
 
@@ -477,9 +487,15 @@ and plain objects. Importing MODULE must not start a node or a server. With --js
 of each kind is one line. Progress goes to standard error. If the kinds are in several
 databases, run the command for each database, and name its kinds with --kind.
 
-They exit with 1 if an entity would be unreadable, or if only other clusters in the store have
-entities of a kind, which suggests a wrong --cluster-name. With --strict they also do so for a
-warning in a report, and for a kind without entities. The notes of a report never fail it.
+They exit with 1 if an entity would be unreadable or stranded, or if only other clusters in the
+store have entities of a kind, which suggests a wrong --cluster-name. With --strict they also
+do so for a warning in a report, and for a kind without entities. --strict turns two notes into
+warnings: work that will not start, and a finished entity in an active state. Other notes never
+fail it.
+
+If a kind has migrations, \`migrate\` reads it twice. Before it writes, it prints the fields that
+they empty or remove to standard error, except with --json. With --strict it writes nothing to
+a kind whose migration empties a field. It does not migrate stranded entities.
 
 With --skip-finished, they take time in proportion to the unfinished entities. Finished ones
 keep their version, so run once without it before you remove a migration.

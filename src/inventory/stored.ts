@@ -5,6 +5,7 @@
 import type { Cause } from './causes.ts';
 import type { Chart } from './chart.ts';
 import type { InstanceFilter, InstanceRows } from './instances.ts';
+import type { KindWarnings } from './kind-warnings.ts';
 import type { ScheduleStatus } from './schedules.ts';
 import type { PendingShortening } from './shortening.ts';
 import type { InstanceView } from './view.ts';
@@ -118,6 +119,9 @@ export interface StoredInstances {
   readonly version: number;
   /** The pattern and the zone of the kind's `schedule` on this node. */
   readonly schedule?: string | undefined;
+  /** The feeds that the kind declares on this node. */
+  readonly feeds?: readonly string[];
+  readonly warnings?: KindWarnings;
   totals(): Promise<StoredTotals>;
   /** A part of `totals` that needs no count of the healthy entities. */
   trouble(): Promise<StoredTrouble>;

@@ -65,3 +65,19 @@ export function spawnedNameOf(action: unknown): string | null {
   const src: unknown = typeof action === 'function' && Reflect.get(action, 'src');
   return typeof src === 'string' ? src : null;
 }
+
+/** The arguments of one of XState's own actions, any of which may be a callback. */
+export function argumentsOf(action: unknown): readonly unknown[] {
+  if (typeof action !== 'function' || !('resolve' in action)) return [];
+  return [...Object.values(action), ...Object.values(fieldsOf(fieldsOf(action).assignment))];
+}
+
+export function isAssign(action: unknown): boolean {
+  return fieldsOf(action).type === 'xstate.assign';
+}
+
+/** The guards that an `and`, `or` or `not` combines. */
+export function operandsOf(guard: unknown): readonly unknown[] {
+  const { guards } = fieldsOf(guard);
+  return Array.isArray(guards) ? guards : [];
+}

@@ -27,7 +27,8 @@ import { News } from './news.ts';
 import { type NodeLists, Streams } from './streams.ts';
 import { Troubles } from './troubles.ts';
 
-type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'>;
+type ReportPorts = Pick<ClusterPorts, 'clock' | 'random' | 'warn' | 'print'> &
+  Partial<Pick<ClusterPorts, 'actors'>>;
 type ReportConfig = Pick<
   ResolvedConfig,
   'inspect' | 'logger' | 'limits' | 'nodeName' | 'secretNames' | 'store'
@@ -132,6 +133,8 @@ export class Reports implements CoreOwner {
     this.#defaultLog?.event(event);
     this.#alarms.check(event);
     this.troubles.note(event);
+    if (event.type === 'entity.troubled')
+      this.#ports.actors?.inventory?.entityTroubled(event.entity, event.error);
     this.news.add(event);
     this.streams.events.next(event);
   }

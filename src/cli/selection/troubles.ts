@@ -93,6 +93,21 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
       const remedy = "Only that of the scheduler's node applies. Finish the deploy.";
       return { trouble, kind, count: 1, says, causes: [], remedy };
     }
+    case 'not_durable':
+    case 'left_behind': {
+      const says = `${finding.entity}: ${finding.text}`;
+      return { trouble, kind, count: 1, says, causes: [], remedy: finding.remedy };
+    }
+    case 'versions_differ': {
+      const says = `${kind}: the nodes have different versions: ${finding.versions}`;
+      const remedy = 'The nodes with the highest version take all its entities. Finish the deploy.';
+      return { trouble, kind, count: 1, says, causes: [], remedy };
+    }
+    case 'feeds_differ': {
+      const says = `${kind}: the feed ${finding.feed} is not declared on ${finding.nodes.join(', ')}`;
+      const remedy = `Finish the deploy. A new feed may have missed transitions, so then run: chartmesh backfill ${name} ${quoted(finding.feed)}`;
+      return { trouble, kind, count: 1, says, causes: [], remedy };
+    }
     case 'halted':
       return one(
         finding.count,

@@ -114,6 +114,21 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
         place,
       };
     }
+    case 'not_durable':
+    case 'left_behind': {
+      const title = `${finding.entity}: ${finding.text}`;
+      return { kind: 'note', title, detail: finding.remedy, since: null, place };
+    }
+    case 'versions_differ': {
+      const title = `The nodes have different versions of ${name}`;
+      const detail = `${finding.versions}. Finish the deploy`;
+      return { kind: 'note', title, detail, since: null, place };
+    }
+    case 'feeds_differ': {
+      const title = `Not all nodes declare the feed ${finding.feed} of ${name}`;
+      const detail = `It is missing on ${finding.nodes.join(', ')}. Finish the deploy, then run chartmesh backfill if the feed is new`;
+      return { kind: 'note', title, detail, since: null, place };
+    }
     case 'failed_attempts': {
       const { step, attempts, since, key, error } = finding;
       const title = `${several(attempts, 'failed attempt')} of the step ${step} in ${name}`;

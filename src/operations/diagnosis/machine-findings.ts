@@ -2,8 +2,10 @@
  * Decides what is a problem in a kind or another machine. The commands word these findings in
  * `cli/selection/troubles.ts`, and the console in `console/problems/broken.ts`.
  */
+
 import type { Cause } from '../../inventory/causes.ts';
 import type { FailingStep } from '../../inventory/failing-steps.ts';
+import { distinctWarnings, type KindWarning } from '../../inventory/kind-warnings.ts';
 import type { PendingShortening } from '../../inventory/shortening.ts';
 import {
   type FeedLag,
@@ -48,6 +50,11 @@ export type MachineFinding = { readonly machine: string } & (
   | { readonly type: 'schedule_paused'; readonly since: number }
   /** `patterns` names each pattern with its nodes. */
   | { readonly type: 'schedules_differ'; readonly patterns: string }
+  | ({ readonly type: 'not_durable' | 'left_behind' } & KindWarning)
+  /** `versions` names each version with its nodes. */
+  | { readonly type: 'versions_differ'; readonly versions: string }
+  /** `nodes` lack the feed, which other nodes declare. */
+  | { readonly type: 'feeds_differ'; readonly feed: string; readonly nodes: readonly string[] }
   | { readonly type: 'long_states' | 'old_versions'; readonly count: number }
 );
 
@@ -90,6 +97,8 @@ export function ownFindingsOf(total: MachineTotal, now: number): readonly Machin
       .filter((feed) => isLagging(feed, now))
       .map((feed) => ({ type: 'feed', machine, ...feed }) as const),
     ...scheduleFindingsOf(total),
+    ...warningsOf(total),
+    ...differencesOf(total),
     { type: 'long_states', machine, count: total.states[LONG_STATE]?.count ?? 0 },
     { type: 'old_versions', machine, count: oldVersions ?? 0 },
   ];
@@ -103,7 +112,38 @@ export function isFault(type: MachineFinding['type']): boolean {
 
 /** Whether the finding fails `doctor --strict`. A pause is deliberate, and a deploy passes. */
 export function failsStrictly(type: MachineFinding['type']): boolean {
-  return isFault(type) && type !== 'schedule_paused' && type !== 'schedules_differ';
+  return (
+    isFault(type) && !isAboutCode(type) && type !== 'schedule_paused' && type !== 'schedules_differ'
+  );
+}
+
+/** Findings in the code that nodes run. They change no exit code, and `ls` omits them. */
+export function isAboutCode(type: MachineFinding['type']): boolean {
+  return ['not_durable', 'left_behind', 'versions_differ', 'feeds_differ'].includes(type);
+}
+
+function warningsOf({ machine, serving = [] }: MachineTotal): readonly MachineFinding[] {
+  return distinctWarnings(serving.flatMap(({ warnings = [] }) => warnings)).map((warning) => {
+    const type = warning.code === 'ENTITIES_LEFT_BEHIND' ? 'left_behind' : 'not_durable';
+    return { type, machine, ...warning };
+  });
+}
+
+function differencesOf({ machine, serving = [] }: MachineTotal): readonly MachineFinding[] {
+  const found: MachineFinding[] = [];
+  const versions = [...new Set(serving.map(({ version }) => version))].map((version) => {
+    const nodes = serving.filter((each) => each.version === version).map(({ node }) => node);
+    return `${version} on ${nodes.join(', ')}`;
+  });
+  if (versions.length > 1)
+    found.push({ type: 'versions_differ', machine, versions: versions.join('; ') });
+  for (const feed of new Set(serving.flatMap(({ feeds = [] }) => feeds))) {
+    const nodes = serving
+      .filter(({ feeds }) => feeds?.includes(feed) === false)
+      .map(({ node }) => node);
+    if (nodes.length > 0) found.push({ type: 'feeds_differ', machine, feed, nodes });
+  }
+  return found;
 }
 
 function scheduleFindingsOf({

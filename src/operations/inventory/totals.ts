@@ -1,7 +1,7 @@
 /** The counts of all nodes together. */
 import { mergedFailing } from '../../inventory/failing-steps.ts';
 import { MAX_ROWS } from '../../inventory/instances.ts';
-import type { MachineCounts, StateCounts } from '../../inventory/inventory.ts';
+import type { MachineCounts, ServedKind, StateCounts } from '../../inventory/inventory.ts';
 import { isStored } from '../../inventory/machine-id.ts';
 import {
   type StoredState,
@@ -48,6 +48,8 @@ export interface MachineTotal extends MachineCounts {
   readonly shards: Readonly<Record<string, number>>;
   /** The nodes that have a `schedule` for the kind, by its pattern. Missing if there are none. */
   readonly schedules?: Readonly<Record<string, readonly NodeId[]>>;
+  /** How each node serves the kind. A node of 0.4.0 reports only its version. */
+  readonly serving?: readonly (Partial<ServedKind> & { readonly node: NodeId })[];
   /** Those with the highest `version` come first. */
   readonly nodes: readonly NodeId[];
 }
@@ -86,7 +88,10 @@ export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] 
     const own = { ...counts, states: Object.fromEntries(states) };
     const sum = present ? sumOf(present, own) : own;
     const all = [...(present?.nodes ?? []), node];
-    const { schedule } = counts;
+    const { schedule, served, version = served?.version } = counts;
+    const serving = version !== undefined && {
+      serving: [...(present?.serving ?? []), { node, version, ...served }],
+    };
     const scheduled = schedule !== undefined && {
       schedules: joined(present?.schedules ?? {}, { [schedule]: [node] }, (a, b) => [...a, ...b]),
     };
@@ -94,6 +99,7 @@ export function totalsOf(nodes: readonly NodeCounts[]): readonly MachineTotal[] 
       ...sum,
       ...NOT_STORED,
       ...scheduled,
+      ...serving,
       total: sum.running,
       nodes: all,
     });

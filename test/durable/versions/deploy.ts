@@ -102,7 +102,9 @@ export class Deploy {
 
 /** The keys of the entities that would halt, according to a report. */
 export function haltingIn({ findings }: Report): readonly string[] {
-  const halting = findings.filter(({ reason }) => reason !== 'not_started');
+  const halting = findings.filter(
+    ({ reason }) => !['not_started', 'stranded', 'finished'].includes(reason),
+  );
   return [...new Set(halting.flatMap(({ keys }) => keys))].sort();
 }
 

@@ -1,23 +1,29 @@
 /**
  * Finds the mistakes in a machine's definition that XState and the compiler accept. A node warns of
- * them when it serves the kind, and `check` fails. `defineKind` does not throw for them, because
- * programs that contain one must keep starting.
+ * them when it serves the kind, and `check` reports them. `defineKind` does not throw for them,
+ * because programs that contain one must keep starting.
  */
+
 import type { AnyActorLogic, AnyStateMachine } from 'xstate';
 import { NotDurableError } from '../../../errors/machines.ts';
 import { preview } from '../../../errors.ts';
-import { delayNameOf } from '../../../xstate/actions.ts';
+import { fieldsOf } from '../../../fields.ts';
+import { argumentsOf, delayNameOf, isAssign, operandsOf } from '../../../xstate/actions.ts';
 import { coreOf, isMachine, type StateNode, statesOf } from '../../../xstate/machines.ts';
 import { actionsOf } from '../../compat/inline-actions.ts';
 import { childrenOf } from './action-names.ts';
 import { isValidDelay } from './valid-delays.ts';
 
 export interface Mistake {
-  readonly reason: 'invalid_delay' | 'duplicate_id';
-  /** The name of the delay, or the id. */
+  readonly reason: 'invalid_delay' | 'duplicate_id' | 'async_function';
+  /**
+   * The name of the delay, guard or action, or the id. For an inline function, that of its state.
+   */
   readonly name: string;
   readonly text: string;
   readonly remedy: string;
+  /** Set for an async function that may do no damage, so that `check` only warns. */
+  readonly isWarning?: boolean;
 }
 
 /** The mistakes of the logic and its child machines. */
@@ -33,6 +39,8 @@ export function mistakesOf(
   return [
     ...invalidDelaysIn(coreOf(logic), name),
     ...duplicateIdsIn(coreOf(logic), name),
+    ...asyncGuardsIn(coreOf(logic), name),
+    ...asyncActionsIn(coreOf(logic), name),
     ...children.flatMap(({ step, read }) => mistakesOf(read(), name + step, seen)),
   ];
 }
@@ -68,6 +76,84 @@ function invalidDelaysIn({ root, implementations }: AnyStateMachine, machine: st
     const text = `${place} uses the delay '${name}', which ${fault}`;
     return { reason: 'invalid_delay', name, text, remedy } as const;
   });
+}
+
+const ASYNC = {
+  reason: 'async_function',
+  remedy: 'remove `async`, and get the value from a step or from the event',
+} as const;
+
+const isAsync = (value: unknown) =>
+  Object.prototype.toString.call(value) === '[object AsyncFunction]';
+
+/** The name by which a state refers to a guard or action of `setup`; null for an inline one. */
+const nameOf = (use: unknown) =>
+  typeof use === 'function' ? null : String(fieldsOf(use).type ?? use);
+
+function asyncGuardsIn({ root, implementations }: AnyStateMachine, machine: string): Mistake[] {
+  const used = new Set<string>();
+  const withOperands = (guard: unknown): unknown[] => [
+    guard,
+    ...operandsOf(guard).flatMap(withOperands),
+  ];
+  const use = (guard: unknown) => {
+    for (const name of withOperands(guard).map(nameOf)) {
+      if (name === null || used.has(name)) continue;
+      used.add(name);
+      use(implementations.guards[name]);
+    }
+  };
+  const inline = statesOf(root).map(([path, { transitions, always = [] }]) => {
+    const guards = [...transitions.values(), always].flat().flatMap(({ guard }) => guard ?? []);
+    guards.forEach(use);
+    return {
+      name: machine + path,
+      place: `guard in state '${machine}${path}'`,
+      guards,
+      isWarning: false,
+    };
+  });
+  const named = Object.entries(implementations.guards).map(([name, guard]) => {
+    return {
+      name,
+      place: `guard '${name}' of '${machine}'`,
+      guards: [guard],
+      isWarning: !used.has(name),
+    };
+  });
+  return [...named, ...inline]
+    .filter(({ guards }) => guards.flatMap(withOperands).some(isAsync))
+    .map(({ name, place, isWarning }) => {
+      return {
+        ...ASYNC,
+        name,
+        isWarning,
+        text: `${place} is async, and its promise always counts as true`,
+      };
+    });
+}
+
+function asyncActionsIn({ root, implementations }: AnyStateMachine, machine: string): Mistake[] {
+  const inline = statesOf(root).flatMap(([path, state]) =>
+    actionsOf(state).map(([action]) => {
+      return {
+        name: machine + path,
+        place: `action in state '${machine}${path}'`,
+        action,
+        isUsed: true,
+      };
+    }),
+  );
+  const used = new Set(inline.map(({ action }) => nameOf(action)));
+  const named = Object.entries(implementations.actions).map(([name, action]) => {
+    return { name, place: `action '${name}' of '${machine}'`, action, isUsed: used.has(name) };
+  });
+  return [...named, ...inline]
+    .filter(({ action }) => argumentsOf(action).some(isAsync))
+    .map(({ name, place, action, isUsed }) => {
+      const text = `${place} has an async callback, which XState does not await`;
+      return { ...ASYNC, name, text, isWarning: !(isUsed && isAssign(action)) };
+    });
 }
 
 /** XState runs both invocations of an id, but lists only one, so a record would lose the other. */

@@ -24,7 +24,7 @@ interface Running {
   readonly definition: StateNode['invoke'][number] | undefined;
 }
 
-const convertsContext = ({ names, change }: Stage) =>
+export const convertsContext = ({ names, change }: Stage) =>
   change !== null || names.context !== undefined;
 
 /** Compares a stored input, after `inputs`, with the one that the new version would compute. */

@@ -1,0 +1,80 @@
+/** Finds the fields of a context that a migration removes, or has probably emptied by mistake. */
+import { isPlain } from '../../../fields.ts';
+import type { Incompatibility } from './incompatibilities.ts';
+
+const MAX_DEPTH = 8;
+/** Bounds the report of one entity, since an object that is keyed by ids has a path for each. */
+const MAX_FIELDS = 10;
+
+/** The paths in a context, such as `items[].price`. The items of a collection share one path. */
+export class ContextPaths {
+  readonly topLevel: readonly string[];
+  readonly defined = new Set<string>();
+  readonly empty = new Set<string>();
+  readonly invalid = new Set<string>();
+  /** One value of each innermost path, other than null. */
+  readonly leaves = new Map<string, unknown>();
+  readonly #seen = new Set<unknown>();
+
+  constructor(context: unknown) {
+    this.topLevel = isPlain(context) ? Object.keys(context) : [];
+    this.#add(context, 'context', 0);
+  }
+
+  #add(value: unknown, path: string, depth: number): void {
+    const parts = partsOf(value);
+    (value === undefined ? this.empty : this.defined).add(path);
+    if (Number.isNaN(value instanceof Date ? value.getTime() : value)) this.invalid.add(path);
+    else if (parts === null && value !== undefined && value !== null) this.leaves.set(path, value);
+    if (parts === null || depth === MAX_DEPTH || this.#seen.has(value)) return;
+    this.#seen.add(value);
+    for (const [suffix, part] of parts) this.#add(part, path + suffix, depth + 1);
+  }
+}
+
+function partsOf(value: unknown): (readonly [suffix: string, part: unknown])[] | null {
+  if (isPlain(value)) return Object.entries(value).map(([key, part]) => [`.${key}`, part]);
+  const isCollection = Array.isArray(value) || value instanceof Set || value instanceof Map;
+  return isCollection ? [...value.values()].map((part) => ['[]', part]) : null;
+}
+
+export function lostValues(before: ContextPaths, after: ContextPaths): Incompatibility[] {
+  // A new field without a value is merely optional, unless an old value has vanished too.
+  const hasLoss = hasVanishedValue(before, after);
+  const emptied = [...after.empty]
+    .filter((path) => !after.defined.has(path) && !before.empty.has(path))
+    .filter((path) => hasLoss || before.leaves.has(path));
+  const invalid = [...after.invalid].filter((path) => !before.invalid.has(path));
+  const kept = new Set(after.topLevel);
+  return [
+    invalid.map((path) => lostValue(path, 'NaN')),
+    emptied.map((path) => lostValue(path, 'undefined')),
+    before.topLevel.filter((name) => !kept.has(name)).map(removedField),
+  ].flatMap((found) => found.slice(0, MAX_FIELDS));
+}
+
+/** A correct rename adds a value for each one that it removes, and keeps strings as they are. */
+function hasVanishedValue(before: ContextPaths, after: ContextPaths): boolean {
+  const gone = [...before.leaves].filter(([path]) => !after.defined.has(path));
+  const added = [...after.leaves].filter(([path]) => !before.leaves.has(path));
+  const values = new Set(after.leaves.values());
+  return (
+    gone.length > added.length ||
+    gone.some(([, value]) => typeof value === 'string' && !values.has(value))
+  );
+}
+
+function lostValue(name: string, value: string): Incompatibility {
+  const text = `will get ${value} in \`${name}\` from the migration`;
+  const advice =
+    'check the names that the migration reads, since the next write destroys the old values; to empty a field on purpose, omit it or use null';
+  return { reason: 'lost_value', name, ofOne: `it ${text}`, ofMany: text, advice };
+}
+
+/** The words by which `migrate` recognises these notes in a report. */
+export const REMOVED_FIELD = 'will no longer have the field';
+
+function removedField(name: string): Incompatibility {
+  const text = `${REMOVED_FIELD} \`${name}\` after the migration`;
+  return { reason: 'removed_field', name, ofOne: `it ${text}`, ofMany: text };
+}

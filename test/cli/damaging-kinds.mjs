@@ -1,0 +1,16 @@
+/** A module of a user, whose migrations have mistakes. */
+import { defineKind } from 'chartmesh/durable';
+import { createMachine, fromPromise } from 'xstate';
+
+const kindOf = (name, open, migration = {}) => {
+  const config = { initial: 'open', states: { open, shipped: {} } };
+  const machine = createMachine(config, { actors: { ship: fromPromise(async () => {}) } });
+  return defineKind({ name, machine, version: 2, migrate: { 1: migration } });
+};
+const invoke = { id: 'ship', src: 'ship', onDone: 'shipped' };
+
+export const kinds = [
+  kindOf('misspelt', {}, { context: (old) => ({ to: old.cty }) }),
+  kindOf('stranded', { invoke }),
+  kindOf('movable', { invoke, on: { skip: 'shipped' } }),
+];

@@ -1,0 +1,177 @@
+/** What `check` and `migrateAll` say about changes under which entities load, but are damaged. */
+import { describe, expect, test } from 'vitest';
+import { and, assign, createMachine, enqueueActions, fromPromise, not, raise } from 'xstate';
+import { check, defineKind, memoryStore } from '../../../src/durable/index.ts';
+import { Deploy, kindOf, type LooseKind, linesOf } from './deploy.ts';
+
+const work = fromPromise(() => new Promise(() => {}));
+const chart = (config: object, parts: object = {}) =>
+  createMachine(
+    { on: { look: { actions: assign({}) } }, ...config },
+    { actors: { score: work, ship: work, watch: work }, ...parts },
+  );
+
+async function stored(kind: LooseKind, event = 'look') {
+  const deploy = new Deploy();
+  await deploy.serve(kind);
+  await deploy.sim.settle(deploy.tell('k', 'a', [event]));
+  deploy.kill();
+  return deploy;
+}
+
+describe('a removed step', () => {
+  const scoring = { initial: 'scoring', states: { scoring: { invoke: { src: 'score' } } } };
+  const invoke = { src: 'ship', onDone: 'shipped' };
+  const next = (shipping: object) => ({ initial: 'shipping', states: { shipping, shipped: {} } });
+  const moved = { states: { scoring: 'shipping' }, actors: { score: null } };
+
+  test.each([
+    ['a step', false, { invoke }, {}],
+    ['a delay', false, { after: { 5: 'shipped' } }, {}],
+    ['a step or an event', true, { invoke, on: { skip: 'shipped' } }, {}],
+    [
+      'a step or an always',
+      true,
+      { invoke, always: { guard: () => false, target: 'shipped' } },
+      {},
+    ],
+    ['a step or a pending delay', true, { invoke }, { after: { 1e9: '.shipped' } }],
+    ['a step beside running work', true, { invoke }, { invoke: { src: 'watch' } }],
+    ['nothing', true, { invoke: { src: 'ship' } }, {}],
+  ])('before a state that waits for %s: ok is %s', async (_, ok, shipping, root) => {
+    const states = { ...scoring.states, shipped: {} };
+    const deploy = await stored(kindOf('k', chart({ ...scoring, states, ...root })));
+    const report = await deploy.check(
+      kindOf('k', chart({ ...next(shipping), ...root }), { 1: moved }),
+    );
+    expect(report.findings.map(({ reason }) => reason)).toEqual(
+      ok ? ['not_started'] : ['not_started', 'stranded'],
+    );
+    expect(report.ok).toBe(ok);
+  });
+
+  test('strands the parent of a child machine, which only the corrected migration rewrites', async () => {
+    const parent = (child: object) =>
+      chart({ invoke: { src: 'child' } }, { actors: { child: chart(child) } });
+    const deploy = await stored(kindOf('k', parent(scoring)));
+    const migrate = (child: object) =>
+      deploy.migrate(kindOf('k', parent(next({ invoke })), { 1: { children: { child } } }));
+    const report = await migrate(moved);
+    expect(report).toMatchObject({ ok: false, outdated: 1, migrated: 0 });
+    expect(report.findings[1]?.remedy).toBe(
+      "add to migrate[1]: children: { 'child': { start: { actors: ['ship'] } } }",
+    );
+    expect(await migrate({ ...moved, start: { actors: ['ship'] } })).toMatchObject({
+      ok: true,
+      migrated: 1,
+    });
+  });
+
+  test('differs from a new delay for an entity at rest', async () => {
+    const deploy = await stored(kindOf('k', chart(next({}))));
+    const report = await deploy.check(kindOf('k', chart(next({ after: { 5: 'shipped' } }))));
+    expect(linesOf(report)).toEqual(['not_started 5: a']);
+  });
+});
+
+test('a finished entity in an active state is a finding, and still loads', async () => {
+  const machine = chart({
+    initial: 'open',
+    states: { open: { on: { end: 'over' } }, over: { type: 'final' } },
+  });
+  const deploy = await stored(kindOf('k', machine), 'end');
+  expect(linesOf(await deploy.check(kindOf('k', machine, { 1: {} })))).toEqual([]);
+  const revived = kindOf('k', machine, { 1: { states: { over: 'open' } } });
+  expect(await deploy.check(revived)).toMatchObject({
+    ok: true,
+    findings: [{ reason: 'finished', name: 'open', remedy: expect.stringContaining('`reopen`') }],
+  });
+  await deploy.serve(revived);
+  expect(await deploy.state('k', 'a')).toMatchObject({ status: 'done', value: 'open' });
+});
+
+describe('a migration of the context', () => {
+  type Old = Record<string, unknown>;
+  const checked = async (before: Old, context: (old: Old) => unknown) => {
+    const deploy = await stored(kindOf('k', chart({ context: before })));
+    return deploy.check(kindOf('k', chart({}), { 1: { context } }));
+  };
+
+  test.each<[string, Old, (old: Old) => unknown, string[]]>([
+    ['a misspelt rename', { n: 1 }, (old) => ({ count: old.m }), ['context.count']],
+    ['a typo beside a default', { city: 'Ur' }, (old) => ({ to: old.cty, tax: 0 }), ['context.to']],
+    ['an emptied field', { n: 1 }, (old) => ({ n: old.m, tax: 0 }), ['context.n']],
+    ['a change in place', { n: 1 }, (old) => Object.assign(old, { n: old.m }), ['context.n']],
+    ['a nested NaN', {}, (old) => ({ items: [{ n: Number(old.m) }] }), ['context.items[].n']],
+    ['an optional field', { n: 1 }, (old) => ({ cents: 100, note: old.note }), []],
+    [
+      'an optional field of items',
+      { l: [{ n: 1 }, {}] },
+      () => ({ l: [{ n: 1 }, { n: undefined }] }),
+      [],
+    ],
+    ['a stored NaN', { n: Number.NaN }, (old) => old, []],
+  ])('with %s', async (_, before, context, names) => {
+    const report = await checked(before, context);
+    expect(linesOf(report)).toEqual(names.map((name) => `lost_value ${name}: a`));
+    expect(report.ok).toBe(true);
+  });
+
+  test('has a note for a removed field', async () => {
+    expect(await checked({ n: 1, fax: 2 }, ({ n }) => ({ n }))).toMatchObject({
+      warnings: [],
+      notes: ['1 will no longer have the field `fax` after the migration'],
+    });
+  });
+});
+
+describe('an index', () => {
+  const indexed = (by: () => string | number): LooseKind =>
+    defineKind({ name: 'k', machine: chart({}), input: () => ({}), index: { by } });
+
+  test('that is corrected is rewritten once', async () => {
+    const deploy = await stored(indexed(() => 'ANN'));
+    const kind = indexed(() => 'ann');
+    expect(await deploy.check(kind)).toMatchObject({ outdated: 1 });
+    expect(await deploy.migrate(kind)).toMatchObject({ outdated: 1, migrated: 1 });
+    expect(await deploy.migrate(kind)).toMatchObject({ outdated: 0, migrated: 0 });
+  });
+
+  test('that reads the clock or fails outdates nothing', async () => {
+    const deploy = await stored(indexed(() => 'ANN'));
+    const seconds = () => Math.floor(Number(deploy.sim.store.simulation?.clock.now()) / 1_000);
+    expect(seconds()).toBeGreaterThan(0);
+    for (const by of [seconds, () => Number.NaN])
+      expect(await deploy.migrate(indexed(by))).toMatchObject({ outdated: 0, migrated: 0 });
+  });
+});
+
+describe('an async function', () => {
+  // TypeScript refuses most of these uses, but JavaScript does not.
+  const later = (async () => ({})) as never;
+  const may = { guards: { may: later } };
+  const save = { actions: { save: assign(later) } };
+
+  test.each<[string, object, object, number[]]>([
+    ['an inline guard', { guard: later }, {}, [1, 0]],
+    ['a named guard', { guard: { type: 'may' } }, may, [1, 0]],
+    ['an operand', { guard: 'all' }, { guards: { may: later, all: and([not('may')]) } }, [1, 0]],
+    ['an unused guard', {}, may, [0, 1]],
+    ['a named assign', { actions: 'save' }, save, [1, 0]],
+    ['a property of assign', { actions: assign({ n: later }) }, {}, [1, 0]],
+    ['an unused assign', {}, save, [0, 1]],
+    ['other callbacks', { actions: [enqueueActions(later), raise(later)] }, {}, [0, 2]],
+    ['an ordinary action', { actions: later }, {}, [0, 0]],
+  ])('as %s', async (_, go, parts, counts) => {
+    const { ok, findings, warnings } = await check(kindOf('k', chart({ on: { go } }, parts)), {
+      store: memoryStore(),
+    });
+    expect([findings.length, warnings.length]).toEqual(counts);
+    expect(ok).toBe(counts[0] === 0);
+  });
+
+  test('does not keep a node from serving the kind', async () => {
+    const { told } = await stored(kindOf('k', chart({ on: { look: { guard: 'may' } } }, may)));
+    expect(told).toEqual([expect.stringContaining("The guard 'may' of 'k' is async")]);
+  });
+});

@@ -62,10 +62,13 @@ export function judgeBirths({ history, find }, offers) {
 /** A halted entity takes no step until `retry` or `forget`. */
 export function judgeStandstill({ diary, history, find }) {
   const cures = history.calls.filter(({ how }) => how === 'retry' || how === 'forget');
+  // A retry also fails as `halted` if the entity has continued, and halted again before the reply.
+  const endOf = (call) =>
+    call.how === 'retry' && call.error?.reason === 'halted' ? call.endedAt : latestEffect(call);
   for (const { entity, at } of diary.halts) {
     if (entity !== history.entity) continue;
     const step = history.steps.find((each) => each.at > at);
-    const isCure = (call) => call.at <= step.at && latestEffect(call) >= at - WAY_MS;
+    const isCure = (call) => call.at <= step.at && endOf(call) >= at - WAY_MS;
     if (step && !cures.some(isCure))
       find('wrong', 'a halted entity went on', `${step.id} at ${step.at}`);
   }

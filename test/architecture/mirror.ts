@@ -11,6 +11,7 @@ const OWN_FOLDERS = [
   'durable/store/format-3',
   'durable/store/format-4',
   'durable/store/jobs-1',
+  'durable/store/outputs-1',
 ];
 
 /**

@@ -2,10 +2,15 @@
 import { defineKind } from 'chartmesh/durable';
 import { createMachine, fromPromise } from 'xstate';
 
-const kindOf = (name, open, migration = {}) => {
-  const config = { initial: 'open', states: { open, shipped: {} } };
+const kindOf = (name, shipping, migration = {}) => {
+  const config = { initial: 'shipping', states: { shipping, shipped: {} } };
   const machine = createMachine(config, { actors: { ship: fromPromise(async () => {}) } });
-  return defineKind({ name, machine, version: 2, migrate: { 1: migration } });
+  return defineKind({
+    name,
+    machine,
+    version: 2,
+    migrate: { 1: { states: { open: 'shipping' }, ...migration } },
+  });
 };
 const invoke = { id: 'ship', src: 'ship', onDone: 'shipped' };
 

@@ -145,7 +145,8 @@ export class HandOver {
     const { clock, timing, host, shards, events } = this.#needs;
     const to = departures[0]?.to ?? null;
     if (to !== null && !this.#isAvailable(to)) {
-      for (const departure of departures) this.#cancel(departure);
+      // Cancel all of them. Each further failed batch would postpone the next rebalance again.
+      for (const each of this.#departures.waiting) if (each.to === to) this.#cancel(each);
       events.failed();
       return false;
     }

@@ -32,6 +32,8 @@ interface Newer {
   readonly types: ReadonlySet<string>;
   /** The renewal count at first sight. A lease that keeps it may be left from an earlier run. */
   readonly firstBeat: number;
+  /** False for the previous machine, in a deploy that removes an event. */
+  readonly isSuccessor: boolean;
   isAlive: boolean;
   hasLeft: boolean;
   /** Null until the lease has ended. */
@@ -105,8 +107,8 @@ export class NewEvents {
       const row = leases.get(leaseId);
       newer.isAlive ||= row !== undefined && row.beat > newer.firstBeat;
       newer.hasLeft ||= leases.isLeaving(leaseId);
-      // A node that has stopped gracefully is awaited only if its types were in use.
-      const isAwaited = newer.isAlive && (this.#yields || !newer.hasLeft);
+      // A node that has stopped gracefully is awaited only if it has the later machine.
+      const isAwaited = newer.isAlive && (newer.isSuccessor || !newer.hasLeft);
       if (!row) newer.forgetAtMs ??= clock.now() + (isAwaited ? REMEMBERED_MS : 0);
       if (clock.now() >= (newer.forgetAtMs ?? Number.POSITIVE_INFINITY))
         this.#newer.delete(leaseId);
@@ -132,10 +134,11 @@ export class NewEvents {
     const isLater = (list: string) => startOf(list) > Math.min(this.#startedAt, startOf(own));
     for (const { life, name, beat, events, lead } of others) {
       const types = new Set(lead < 0 ? [] : onlyIn(events, own));
+      const isSuccessor = lead > 0 || isLater(events);
       // After a rename, each machine lacks a type of the other. Only the earlier one yields.
-      if (types.size > 0 && (lead > 0 || onlyIn(own, events).length === 0 || isLater(events))) {
+      if (types.size > 0 && (isSuccessor || onlyIn(own, events).length === 0)) {
         const seen = this.#newer.get(life) ?? { firstBeat: beat, isAlive: false, hasLeft: false };
-        this.#newer.set(life, { ...seen, node: name, types, forgetAtMs: null });
+        this.#newer.set(life, { ...seen, node: name, types, isSuccessor, forgetAtMs: null });
       } else this.#newer.delete(life);
     }
     // All nodes of a machine yield, or the shards would return when the first of them stops.

@@ -40,7 +40,9 @@ describeSqlite('a migration that does damage', () => {
     const cli = await commandFor('stranded');
     expect(await cli('check')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('  stranded: 1 in `open` will wait forever, since `ship`'),
+      stdout: expect.stringContaining(
+        '  stranded: 1 in `shipping` will wait forever, since `ship`',
+      ),
     });
   });
 
@@ -49,7 +51,7 @@ describeSqlite('a migration that does damage', () => {
     expect((await cli('check')).code).toBe(0);
     expect(await cli('check', '--strict')).toMatchObject({
       code: 1,
-      stdout: expect.stringContaining('  warning: 1 in `open` will not get'),
+      stdout: expect.stringContaining('  warning: 1 in `shipping` will not get'),
     });
   });
 });

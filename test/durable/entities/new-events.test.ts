@@ -156,11 +156,12 @@ test('a post waits for at most five minutes', async () => {
   expect(await site.letters('new1')).toEqual(each('no_transition'));
 });
 
-test('events wait for the restart of the only new node', async () => {
+test.for(['crash', 'stop'])('events wait for the only new node after its %s', async (end) => {
   const site = await deploy({});
   await site.start('new1');
   await site.sim.advance(2_000);
-  site.sim.kill('new1', { power: false });
+  if (end === 'stop') await site.stop('new1');
+  else site.sim.kill('new1', { power: false });
   await site.sim.advance(5_000);
   await site.post('old1', 'hold');
   await site.sim.advance(40_000);
@@ -186,6 +187,7 @@ test('a removed event is refused at once when the deploy has ended', async () =>
   const site = await deploy({ old: ['ship', 'hold'], next: ['ship'] });
   await site.start('new1');
   await site.sim.advance(2_000);
+  await site.ask('old1', 'hold');
   await site.finish();
   expect(await site.ask('new1', 'hold')).toMatchObject(each({ reason: 'no_transition' }));
 });
@@ -214,4 +216,18 @@ test('a node that joins during a stop hands no shard back to the stopping node',
   const epochs = (await site.sim.settle(session.shards())).map(({ epoch }) => epoch);
   expect(Math.max(...epochs)).toBeLessThanOrEqual(4);
   expect(await site.states('new1')).toHaveLength(KEYS.length);
+});
+
+test('an ask also waits for the new node if the old machine cannot read the entity', async () => {
+  const site = await deployOf((isNew) => {
+    const next = { open: { on: { hold: 'held' } }, held: { on: { release: 'open' } } };
+    const states = isNew ? next : { open: {} };
+    return defineKind({ name: 'orders', machine: machineWith({}, { initial: 'open', states }) });
+  });
+  await site.start('new1');
+  await site.ask('new1', 'hold');
+  await site.stop('new1');
+  await site.sim.advance(1_000);
+  await site.start('new1');
+  expect(await site.ask('new1', 'release')).toEqual(each(undefined));
 });

@@ -81,7 +81,7 @@ function add(table: EntityTable, id: string): Promise<Outcome> {
 test('no entity remains of a shard that is lost in the same tick', async () => {
   const { clock, random } = systemPorts();
   const store = await memoryStore().open('test', clock);
-  const owner = { leaseId: 1, isMine: () => true, serve: () => {} };
+  const owner = { leaseId: 1, isMine: () => true, serve: () => {}, listEvents: () => {} };
   const ownership: Pick<Ownership, keyof typeof owner> = owner;
   const ignore = () => {};
   const table = new EntityTable(

@@ -307,7 +307,7 @@ const CHANGES: readonly Change[] = [
   {
     what: 'a new invocation',
     after: { inNudged: { invoke: AUDIT } },
-    says: ['not_started audit: nudged', 'stranded audit: nudged'],
+    says: ['not_started audit: nudged'],
   },
   {
     what: 'a new invocation is started',
@@ -422,8 +422,7 @@ test.each(CHANGES.map((change, at) => [change.what, change, at] as const))(
     const [name, report, halted = []] = [`k${at}`, reports[at], unreadable[at]];
     expect(report && linesOf(report)).toEqual(says);
     expect(report && haltingIn(report)).toEqual(halted);
-    const isStranded = says.some((line) => line.startsWith('stranded'));
-    expect(report).toMatchObject({ ok: halted.length === 0 && !isStranded, total: 8 });
+    expect(report).toMatchObject({ ok: halted.length === 0, total: 8 });
 
     for (const key of KEYS) {
       const ranNow = runs.filter((run) => run.key.startsWith(`${name}/${key}/`));

@@ -137,10 +137,12 @@ describe('an index', () => {
     expect(await deploy.migrate(kind)).toMatchObject({ outdated: 0, migrated: 0 });
   });
 
-  test('that fails outdates nothing', async () => {
+  test('that reads the clock or fails outdates nothing', async () => {
     const deploy = await stored(indexed(() => 'ANN'));
-    const failing = indexed(() => Number.NaN);
-    expect(await deploy.migrate(failing)).toMatchObject({ outdated: 0, migrated: 0 });
+    const seconds = () => Math.floor(Number(deploy.sim.store.simulation?.clock.now()) / 1_000);
+    expect(seconds()).toBeGreaterThan(0);
+    for (const by of [seconds, () => Number.NaN])
+      expect(await deploy.migrate(indexed(by))).toMatchObject({ outdated: 0, migrated: 0 });
   });
 });
 

@@ -47,13 +47,13 @@ export async function deployOf(kindOf: (isNew: boolean, clock: Clock) => AnyKind
     start,
     stop,
     warnings,
-    post: (name: string, type: string) =>
+    post: (name: string, type: string) => all((key) => on(name).get(key).post({ type })),
+    ask: (name: string, type: string) =>
       all((key) =>
         on(name)
           .get(key)
-          .post({ type } as never),
+          .ask({ type } as never),
       ),
-    ask: (name: string, type: string) => all((key) => on(name).get(key).ask({ type })),
     states: (name: string) => all((key) => on(name).get(key).snapshot()),
     letters: async (name: string) =>
       (await settle(on(name).deadLetters())).map(({ reason }) => reason),

@@ -65,13 +65,7 @@ test.for(['post', 'ask', 'message'] as const)('a %s waits, and the kind moves', 
   const site = await deploy({});
   await site.start('new1');
   if (way !== 'message') await site[way]('new1', 'hold');
-  else
-    await site.all((to) =>
-      site
-        .on('new1')
-        .get('o-0')
-        .post({ type: 'relay', to } as never),
-    );
+  else await site.all((to) => site.on('new1').get('o-0').post({ type: 'relay', to }));
   await site.sim.advance(3_000);
   expect(await site.states('new1')).toMatchObject(logs('hold'));
   expect(site.warnings.sort()).toEqual(['old1 NEW_EVENT', 'old2 NEW_EVENT']);
@@ -81,7 +75,12 @@ test.for(['post', 'ask', 'message'] as const)('a %s waits, and the kind moves', 
 test('one event moves the kind from all old nodes, also after its own node has stopped', async () => {
   const site = await deploy({});
   await site.start('new1');
-  await site.sim.settle(site.on('new1').get('o-5').ask({ type: 'hold' }));
+  await site.sim.settle(
+    site
+      .on('new1')
+      .get('o-5')
+      .ask({ type: 'hold' } as never),
+  );
   const [first, other] =
     site.warnings[0] === 'old1 NEW_EVENT' ? ['old1', 'old2'] : ['old2', 'old1'];
   await site.stop(first);

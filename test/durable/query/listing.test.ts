@@ -168,8 +168,8 @@ test('an index function that fails is reported once, and only its value is missi
 
   const mended = kindWith([], { index: { mail: () => 'none', all: () => true } });
   await shop.deploy(mended);
-  expect(await shop.migrate(mended)).toMatchObject({ outdated: 5, migrated: 5, warnings: [] });
-  expect(await shop.keys({ where: { mail: 'none' } })).toBe('0 1 2 3 4');
+  expect(await shop.migrate(mended)).toMatchObject({ outdated: 6, migrated: 6, warnings: [] });
+  expect(await shop.keys({ where: { mail: 'none' } })).toBe('0 1 2 3 4 5');
 });
 
 describe('pages', () => {

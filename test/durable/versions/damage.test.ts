@@ -131,7 +131,7 @@ describe('an index', () => {
 
   test('that is corrected is rewritten once', async () => {
     const deploy = await stored(indexed(() => 'ANN'));
-    const kind = indexed(() => 'ann');
+    const kind = indexed(() => new Date(0).toISOString());
     expect(await deploy.check(kind)).toMatchObject({ outdated: 1 });
     expect(await deploy.migrate(kind)).toMatchObject({ outdated: 1, migrated: 1 });
     expect(await deploy.migrate(kind)).toMatchObject({ outdated: 0, migrated: 0 });
@@ -139,9 +139,8 @@ describe('an index', () => {
 
   test('that reads the clock or fails outdates nothing', async () => {
     const deploy = await stored(indexed(() => 'ANN'));
-    const seconds = () => Math.floor(Number(deploy.sim.store.simulation?.clock.now()) / 1_000);
-    expect(seconds()).toBeGreaterThan(0);
-    for (const by of [seconds, () => Number.NaN])
+    const [day, year] = [() => Math.floor(Date.now() / 86_400_000), () => new Date().getFullYear()];
+    for (const by of [day, year, Math.random, () => Number.NaN])
       expect(await deploy.migrate(indexed(by))).toMatchObject({ outdated: 0, migrated: 0 });
   });
 });

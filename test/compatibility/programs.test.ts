@@ -41,13 +41,16 @@ type New = { ask(options: { timeoutMs: number }): void };
 export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 `;
 
+/** Programs get these handles from `entities()`. */
+const NEW_METHODS = ['Entities.reopen', 'EntitiesOf.reopen'];
+
 /**
  * The required fields that each release lacks. Only a type that programs never build may gain one.
  * Those of `NodeInfo` are a breaking change of 0.4.0.
  */
 const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
-  e7da767b: ['NodeInfo.name', 'NodeInfo.metadata'],
-  [PREVIOUS]: [],
+  e7da767b: ['NodeInfo.name', 'NodeInfo.metadata', ...NEW_METHODS],
+  [PREVIOUS]: NEW_METHODS,
 };
 
 /** An application with compiler options and tests of its own. */

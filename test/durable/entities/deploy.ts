@@ -5,7 +5,7 @@ import { handleOf } from '../../../src/operations/handles.ts';
 import type { Clock } from '../../../src/ports.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
-export const KEYS = Array.from({ length: 12 }, (_, at) => `o-${at}`);
+const KEYS = Array.from({ length: 12 }, (_, at) => `o-${at}`);
 const NAMES = ['old1', 'old2', 'new1', 'new2'];
 
 /** Starts the old nodes, and creates an entity of the kind `orders` for each of `KEYS`. */

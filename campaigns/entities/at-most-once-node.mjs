@@ -2,7 +2,8 @@
 import { assign, setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { step } from '../../dist/machine.js';
-import { runCommands, startNode } from './user-node.mjs';
+import { runCommands } from '../support/run-commands.mjs';
+import { startNode } from './user-node.mjs';
 
 async function post({ input: { url }, signal }) {
   const { ok, status } = await fetch(url, { method: 'POST', signal });

@@ -4,7 +4,8 @@ import { setTimeout } from 'node:timers/promises';
 import { assign, setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { now, runEntity, step } from '../../dist/machine.js';
-import { runCommands, startNode } from './user-node.mjs';
+import { runCommands } from '../support/run-commands.mjs';
+import { startNode } from './user-node.mjs';
 
 const PACKING_MS = 100;
 /** A shipment outlives its `cancel` by this time, so that it would count a second one. */

@@ -2,7 +2,8 @@
 import { setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { limit, step } from '../../dist/machine.js';
-import { runCommands, startNode } from './user-node.mjs';
+import { runCommands } from '../support/run-commands.mjs';
+import { startNode } from './user-node.mjs';
 
 const provider = limit('provider', { concurrency: 10, rate: { count: 50, perMs: 1_000 } });
 

@@ -2,7 +2,8 @@
 import { setup } from 'xstate';
 import { defineKind } from '../../dist/durable/index.js';
 import { step } from '../../dist/machine.js';
-import { runCommands, startNode } from './user-node.mjs';
+import { runCommands } from '../support/run-commands.mjs';
+import { startNode } from './user-node.mjs';
 
 const callProvider = step(async ({ input: { url }, signal }) => {
   const response = await fetch(url, { method: 'POST', signal });

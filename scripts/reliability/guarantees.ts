@@ -19,7 +19,11 @@ export interface Guarantee {
 
 const EVENTS: Shown = ['wrong events', 'events lost, doubled or out of order'];
 const SEEDS: Shown = ['seeds that break an invariant', 'seeds that broke a promise'];
-const ROLLING: readonly Shown[] = [EVENTS, ['failed asks', 'asks that failed']];
+const ROLLING: readonly Shown[] = [
+  EVENTS,
+  ['failed asks', 'asks that failed'],
+  ['p99 of asks', 'answers: 99 % within'],
+];
 const SCALE: readonly Shown[] = [
   ['full mesh after the last `start()`', 'meshed after the last start()'],
   ['`nodeDown` everywhere after the kill', 'others after SIGKILL'],
@@ -105,6 +109,21 @@ commits, and entities then continue from their older state.`,
         shown: ROLLING,
       },
       'entities-versions': { about: 'A new version is deployed and rolled back', shown: [EVENTS] },
+      'entities-new-events': {
+        about: 'Three rolling deploys send a new event at once, and the last is rolled back',
+        shown: [
+          ['entities with a wrong event', 'deploys: entities with a lost'],
+          ['dead letters and failed calls before the rollback', 'deploys: dead letters'],
+          ['entities with an unreported wrong event after it', 'rollback: entities with an event'],
+        ],
+      },
+      'entities-schedule': {
+        about: 'A schedule runs through `kill -9`, an outage and a deploy that changes it',
+        shown: [
+          ['due times that ran once', 'times that ran each step once'],
+          ['runs of a missed or removed time', 'runs of the missed or the removed time'],
+        ],
+      },
       'entities-steps': {
         about: 'Steps run through table locks, a scale-up and a rolling deploy',
         shown: [['repeated steps', 'steps that called it more than once']],
@@ -124,6 +143,33 @@ commits, and entities then continue from their older state.`,
       rotation: {
         about: '50 nodes rotate their secret under load',
         shown: [['failed requests', 'failed requests']],
+      },
+    },
+  },
+  {
+    title: 'Rooms and singletons survive deploys',
+    text: `With \`handOver\`, [rooms and singletons](../cluster/rooms.md) keep their state and their delays when
+nodes join or stop, without a database. A crash loses only the machines of that node, which start
+afresh on another. These campaigns have no partitions or pauses, in which a machine can run twice.`,
+    campaigns: {
+      rooms: {
+        about: '100 rooms take requests through a scale-up, a rolling restart and `kill -9`',
+        shown: [
+          ['rooms with a wrong event in the deploy', 'deploy: rooms with a lost'],
+          ['failed requests in the deploy', 'deploy: failed requests'],
+          ['rooms of other nodes lost by the kill', 'kill: other rooms that lost state'],
+          ['p99 of requests', 'deploy: p99'],
+        ],
+      },
+      singletons: {
+        about: 'A singleton takes asks through two rolling restarts, and then two nodes are killed',
+        shown: [
+          ['overlapping actors', 'started while another ran'],
+          ['failed asks in the restarts', 'deploy: failed asks'],
+          ['actors below `minNodes`', 'actors below minNodes'],
+          ['p99 of asks', 'deploy: p99'],
+          ['failover after `kill -9`', 'until the next actor replies'],
+        ],
       },
     },
   },

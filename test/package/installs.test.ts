@@ -62,7 +62,9 @@ test('pnpm does, too, once the project allows it', {
 }, async () => {
   installManagers();
   const [url = ''] = /git\+\S+/.exec(withClone(blockOf('README.md', 'npm install git+'))) ?? [];
-  const files = { 'pnpm-workspace.yaml': withClone(blockOf('README.md', 'allowBuilds')) };
+  const files = {
+    'pnpm-workspace.yaml': withClone(blockOf('docs/start/installing.md', 'allowBuilds')),
+  };
   await expectInstalls({ ...pnpm({}), files }, url);
 });
 

@@ -70,6 +70,7 @@ describeUnless(problem, 'the first steps of a user', () => {
       followTutorial(folder, terminal),
       runShop(join(folder, 'readme'), terminalIn(join(folder, 'readme'))),
     ]);
+    await runWelcome(folder, terminal);
   }
 });
 
@@ -90,6 +91,12 @@ async function runShop(folder: string, terminal: Terminal) {
     cat second >&3`);
   expect(await shell.exit(), shell.log).toBe(0);
   expect(shell.stdout).toBe(session.replace(/^\$ .*\n/gm, ''));
+}
+
+async function runWelcome(folder: string, terminal: Terminal) {
+  writeFileSync(join(folder, 'welcome.mjs'), blockOf('README.md', '// welcome.mjs'));
+  const run = async () => (await terminal.run('node welcome.mjs')).stdout;
+  expect([await run(), await run()]).toEqual(['Welcome, Ada!\nAny questions, Ada?\n', '']);
 }
 
 async function followTutorial(folder: string, terminal: Terminal) {

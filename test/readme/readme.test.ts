@@ -1,5 +1,6 @@
 /**
- * The README: its programs run as written, and its limits and figures are those of the other pages.
+ * The README and the introductory pages: their programs run as written, and their limits and
+ * figures are those of the code and of the other pages.
  */
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -34,9 +35,9 @@ test('the cluster of the README prints what the README shows', { tags: 'slow' },
   expect([await a.exit(), a.stderr, b.stderr]).toEqual([0, '', '']);
 });
 
-test('the services of the README print what the README shows', { tags: 'slow' }, async () => {
-  const source = blockOf('README.md', '// greet.mjs');
-  const session = blockOf('README.md', '$ node greet.mjs')
+test('the first service of the guide prints what its page shows', { tags: 'slow' }, async () => {
+  const source = blockOf('docs/cluster/services.md', '// greet.mjs');
+  const session = blockOf('docs/cluster/services.md', '$ node greet.mjs')
     .replaceAll(/\b4003\b/g, `${await freePort()}`)
     .replaceAll(/\b4004\b/g, `${await freePort()}`);
   const [first = '', second = ''] = session.match(/(?<=^\$ node greet\.mjs )[^&\n]*\d/gm) ?? [];
@@ -64,10 +65,6 @@ test('each arrow in the charts of the README is a transition of a node', () => {
   expect(drawn.filter((arrow) => !real.includes(arrow))).toEqual([]);
 });
 
-test('the trace of the README is that of the tutorial, whose test runs it', () => {
-  expect(blockOf('README.md', 'Violated')).toBe(blockOf('docs/start/tutorial.md', 'Violated'));
-});
-
 test('the README names the supported versions of XState and RxJS', () => {
   const { xstate, rxjs } = JSON.parse(read('package.json')).peerDependencies;
   const text = section(readme, 'Installing').replace(/\s+/g, ' ');
@@ -75,15 +72,17 @@ test('the README names the supported versions of XState and RxJS', () => {
   expect(text).toContain(rxjs.replace(/^\^((\d+)\..*)/, 'RxJS $2, from $1'));
 });
 
-test('the README lists what can be imported', () => {
-  const listed = tableRows(section(readme, 'Installing')).map(([path = '']) => backticked(path)[0]);
+test('the page on installing lists what can be imported', () => {
+  const listed = tableRows(read('docs/start/installing.md')).map(
+    ([path = '']) => backticked(path)[0],
+  );
   const { exports }: { readonly exports: object } = JSON.parse(read('package.json'));
   const modules = Object.keys(exports).filter((path) => !path.endsWith('.json'));
   expect(listed.sort()).toEqual(modules.map((path) => path.replace('.', 'chartmesh')).sort());
 });
 
-test('the limits that the README names are the limits', () => {
-  const text = section(readme, 'Main limits').replace(/\s+/g, ' ');
+test('the limits that the overview names are the limits', () => {
+  const text = read('docs/start/overview.md').replace(/\s+/g, ' ');
   expect(text).toContain(
     `${LIMITS.maxNodes.toLocaleString('en')} known nodes, ` +
       `${FIXED.maxRecordBytes / 1_024} KiB in a record, ` +
@@ -101,12 +100,15 @@ test('each headline figure of the README is a ratio of two rates in docs/interna
       );
       return ours.map((cell, column) => rateOf(cell) / rateOf(theirs[column]));
     });
-  const figures = tableRows(section(readme, 'Headline figures'));
+  const figures = [...tableRows(section(readme, 'Headline figures'))];
   expect(figures.length).toBeGreaterThan(3);
+  figures.push(['asks', 'moleculer', /(\d+) times the rate of moleculer/.exec(readme)?.[1] ?? '']);
   // Both pages round their figures.
   const unfounded = figures.filter(
-    ([, rival = '', ratio]) =>
-      !ratiosTo(rival).some((found) => Math.abs(found / Number(ratio) - 1) < 0.06),
+    ([, rival = '', ...ratios]) =>
+      !ratios.every((ratio) =>
+        ratiosTo(rival).some((found) => Math.abs(found / Number(ratio) - 1) < 0.06),
+      ),
   );
   expect(unfounded).toEqual([]);
 });

@@ -198,6 +198,9 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
    * A process without the `store` asks a node before it posts with `tx`. With a `pg` client or an
    * adapter, a third statement marks the transaction first. A `tx` object of your own lacks that
    * protection, so await its posts before you roll back.
+   *
+   * A `tx` that leads to a copy of the database, with the same name on another server, is not
+   * detected. The event then goes to that copy.
    */
   readonly tx?: Transaction | SqliteDatabase | undefined;
   /**
@@ -268,6 +271,10 @@ export interface Filter<TKind extends AnyKind> {
    * do. The call fails as `outdated` while no new node runs, or if the new version has removed the
    * state or merged it with another. Each node accepts only the names of its own machine, so map a
    * name that comes from a client to a state in your route.
+   *
+   * A guest, or a node that does not serve the kind, filters by the names of whichever node
+   * answers. After a rollback, the commands' `--state` with the old name misses the entities that
+   * the newer version has stored, without a warning.
    */
   readonly in?: StatePath<TKind['machine']> | readonly StatePath<TKind['machine']>[];
   /**

@@ -30,6 +30,9 @@ export interface QueryObject {
  * - If the handler catches the error of a statement, the entry fails, unless a `rollback to` a
  *   savepoint follows.
  * - `begin`, `commit` and `rollback` are refused, and the entry fails.
+ * - A rollback to chartmesh's savepoint `chartmesh_step` is not detected, and neither is a
+ *   statement that ends the transaction and starts with nested comments. The handler's writes may
+ *   then repeat.
  * - The entry waits for statements that the handler does not await, and fails if one fails. It also
  *   waits for a `post` or `create` with this `tx`, which works on all stores.
  * - A statement after the handler has returned is refused, and reported as `late_query`.
@@ -56,6 +59,9 @@ export interface QueryObject {
  * a database that you passed to `sqliteStore`, and writes through that database find the file
  * locked while a handler waits. Parameters are `?` or `$1`. A boolean becomes 1 or 0, and a date
  * becomes its ISO string.
+ *
+ * An in-memory database has only one connection. A write through it joins the transaction of a
+ * waiting handler, and may be rolled back with it.
  *
  * **Memory and simulations.** That store runs no SQL: `query` records the statement, and resolves
  * to no rows. Register a listener with `onCommit` of `memoryStore()` or `sim.store`, or else

@@ -86,7 +86,7 @@ async function expectLists(store: EntityStore, { run, rows }: Sql): Promise<void
   expect([await orders.count(of2026), await orders.count()]).toEqual([0, 1]);
 
   await run('update chartmesh_entity set fields = null');
-  await run(blockOf('docs/production/known-limits.md', 'delete from chartmesh_field'));
+  await run(blockOf('docs/reference/kinds.md', 'delete from chartmesh_field'));
   await expect(orders.count(of2026)).rejects.toMatchObject({ reason: 'outdated' });
 }
 

@@ -106,6 +106,10 @@ export interface Migration<TMachine = AnyStateMachine> {
    *
    * Such a delay counts from the migration of each entity. Work that has already run since the
    * state was entered is not repeated.
+   *
+   * A rollback forgets the completed invocations that the old machine lacks. If this version then
+   * returns while an entity is still in that state, they run again, with new idempotency keys. So
+   * remove them from `start` first.
    */
   readonly start?: {
     readonly delays?: readonly DelayName<TMachine>[];

@@ -98,7 +98,7 @@ state, start with the machine's id, as in \`order.failed\`.
 halted one. In --cause, … is a wildcard.
 
 --key-prefix selects entities by the beginning of their key, and lists them in key order.
-Case matters. It needs nodes of release 0.4.0 or later, or no node at all.
+Case matters.
 
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
 sorted by key, and lacks the columns \`due\` and \`node\`.
@@ -462,7 +462,6 @@ minutes after the last attempt.
   feeds_differ      some nodes do not declare a feed that others do
 
 A node keeps the latest five different NOT_DURABLE warnings for as long as it serves the kind.
-Nodes of 0.4.0 report only their versions.
 
 \`ls\` counts each final state up to 10,000. Above that it prints 10000+, and --json adds
 \`isCapped\`. If the store of a kind does not answer, both commands say so, and fail.
@@ -529,9 +528,7 @@ but no data of this one. Run it as the owner of the tables.
 
 Stop the kind on all nodes first; other kinds keep running. After a node was killed, the command
 waits for that node's \`leaseMs\`. A node that was only paused can write no entity afterwards,
-but may repeat feed entries if it wakes during the move. The command refuses to run while a node
-of a release before 0.3.0 serves any kind from either database. Do not start such a node later:
-it would serve the kind empty.
+but may repeat feed entries if it wakes during the move.
 
 The command copies and verifies all rows, then deletes them from the source, page by page. No node
 can serve the kind until it ends, and afterwards only from the target. After an interruption, run

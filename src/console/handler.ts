@@ -52,8 +52,7 @@ export type ConsoleHandler<TExtra = unknown> = (
  *
  * A table has 25 rows a page, and a search shows 10 matches for each indexed field. An action on
  * all that match takes up to 100,000 entities, and runs while its dialog is open. The path of an
- * entity has the edges that its history recorded. An entry that a release up to 0.3.0 wrote has
- * none, and shows an edge only if no other is possible.
+ * entity has the edges that its history recorded.
  *
  * @example
  * ```ts

@@ -211,8 +211,6 @@ export interface CreateOptions extends Omit<EntityAskOptions, 'once'> {
    * - `replaceFinished` leaves a running entity as it is, and replaces a finished one. That is a
    *   `forget` and a `create` in one write, once the old entity's actions have run and its output
    *   has been sent. Of several concurrent calls, one replaces it. A guest needs `guestsMayManage`.
-   *   If the entity's node runs 0.2.0, the call fails as `not_served`, or with `tx` or
-   *   `wait: false` becomes a dead letter.
    */
   readonly ifExists?: 'keep' | 'replaceFinished' | undefined;
   /**
@@ -301,8 +299,6 @@ export interface Filter<TKind extends AnyKind> {
   /**
    * Only entities whose key begins with this string. Case matters, and no character is a wildcard.
    * The store reads only that range of its index of keys, except in a list with a `sort`.
-   *
-   * The call fails as `not_served` if a node of 0.3.0 or earlier answers it.
    */
   readonly keyPrefix?: string | undefined;
 }
@@ -334,8 +330,7 @@ export interface SortedPage<TSort extends string> {
   readonly below?: number | undefined;
   /**
    * The `cursor` of the last item of the previous page. It stays valid if that entity is gone.
-   * A cursor of another sort is refused, unless it was issued in a cluster with a release before
-   * 0.4.0.
+   * A cursor of another sort is refused.
    */
   readonly after?: string | undefined;
   /** The maximum number of items on the page. Default: 100. At most 1,000. */
@@ -524,7 +519,7 @@ export interface EntitiesOf<TKind extends AnyKind>
    *
    * **Pace.** It takes up to 250 entities at a time, and rests between pages. It waits while the
    * feed has a backlog of 2,000 entries, so a consumer must be running. It also waits while any
-   * node serves the kind without declaring the feed, or runs release 0.2.0. After `timeoutMs`
+   * node serves the kind without declaring the feed. After `timeoutMs`
    * without progress, it fails with a `FeedError` whose reason is `backlog` or `deploying`.
    *
    * **Interruptions.** The progress is stored with the entries. After an error or a crash, call
@@ -532,7 +527,7 @@ export interface EntitiesOf<TKind extends AnyKind>
    * calls share the work. A call after a completed backfill starts a new one, so do not make it at
    * each start of your application.
    *
-   * A guest needs `guestsMayManage`. Its call fails as `not_served` if it reaches a node of 0.2.0.
+   * A guest needs `guestsMayManage`.
    *
    * @throws InvalidEntityOptionError for a name that is not in `feeds`; EntityError, FeedError
    */
@@ -545,9 +540,8 @@ export interface EntitiesOf<TKind extends AnyKind>
    * transitions that were removed. It deletes in batches, and `timeoutMs` applies to each batch.
    *
    * Remove the feed from `feeds` on all nodes first. The call is refused while a running node
-   * declares it, except one of release 0.2.0 or earlier, which brings the feed back. The call can
-   * be repeated after a failure. Entities that are awake reload their state and repeat their
-   * running work, with the same idempotency keys.
+   * declares it. The call can be repeated after a failure. Entities that are awake reload their
+   * state and repeat their running work, with the same idempotency keys.
    *
    * @throws InvalidEntityOptionError, EntityError
    */

@@ -201,8 +201,8 @@ export interface Rules<THandle, TSchemas, TView, TAnswers, TDelay, TData, TProgr
    * `read` and this rule. Strings that grow anywhere in the result travel as their tails. If the
    * exposed reports of an entity exceed 50 kB, the interval is 1 ms for each kB.
    *
-   * Pages that poll, the handler's `read`, and nodes or clients of release 0.3.0 follow the stored
-   * reports, which are up to `reportMs` older. After a crash, a page goes back to them.
+   * Pages that poll and the handler's `read` follow the stored reports, which are up to `reportMs`
+   * older. After a crash, a page goes back to them.
    */
   readonly progress?: TProgress & ProgressRules<TProgress>;
 }

@@ -88,8 +88,7 @@ export function now(self?: ActorRefLike): number {
  * inputs and delays can read it, also in the transitions that follow by `always` or `raise`. Other
  * actions run after the write and get `now()`, so pass the value as a parameter.
  *
- * A deferred event keeps its time, unless 0.3.0 has deferred it. A dead letter that is resent gets
- * a new time.
+ * A deferred event keeps its time. A dead letter that is resent gets a new time.
  *
  * @example
  * ```ts

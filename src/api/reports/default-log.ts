@@ -11,6 +11,7 @@ import { troubleCodeOf } from '../../inspect/trouble-code.ts';
 import { unquotedText } from '../../inventory/quoted-secrets.ts';
 import { type IsSecret, redactedError } from '../../inventory/redaction.ts';
 import type { Clock, Timer } from '../../ports.ts';
+import { bugLocationOf } from './bug-location.ts';
 import { describe, singleLine } from './log.ts';
 
 export interface DefaultLogHost {
@@ -86,7 +87,8 @@ export class DefaultLog {
         return redactedError(text, undefined, isSecret);
       }
     };
-    print(`chartmesh [${code}] ${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`);
+    const text = `${describe(event, redact)}${remedy ? `. ${remedy}` : ''}`;
+    print(`chartmesh [${code}] ${text}${singleLine(thrownAt(event))}`);
   }
 
   #summarize(): void {
@@ -100,6 +102,18 @@ export class DefaultLog {
     const [code, scope] = [key.slice(0, end), singleLine(key.slice(end + 1))];
     const reports = count === 1 ? 'report' : 'reports';
     this.#host.print(`chartmesh [${code}] ${scope}: ${count} more ${reports} suppressed`);
+  }
+}
+
+/** A `logger` gets the whole stack with the error. One line has room for one frame. */
+function thrownAt(event: ClusterEvent): string {
+  if (event.type !== 'entity.halted' && event.type !== 'step.failed') return '';
+  try {
+    const location = bugLocationOf(event.error);
+    return location === undefined ? '' : ` Thrown at ${location}`;
+  } catch {
+    // The error is the application's own object, whose getters may throw.
+    return '';
   }
 }
 

@@ -14,10 +14,20 @@ function refuse(message: string): never {
   throw new Error(message);
 }
 
+function readReceipt(): never {
+  throw new TypeError('no receipt in\n    at forged (file.js:1:1)');
+}
+
 const order: AnyStateMachine = setup({
   actors: {
     charge: fromPromise(reject),
     call: step(reject, { retries: 1, minDelayMs: 1_000, maxDelayMs: 1_000 }),
+    parse: step(
+      function parsePage() {
+        return JSON.parse('<');
+      },
+      { retries: 0 },
+    ),
     work: step(async () => {}),
     load: step(({ progress = 'page 1', report }) => new Promise(() => report(progress)), {
       timeoutMs: 1_000,
@@ -33,6 +43,8 @@ const order: AnyStateMachine = setup({
         call: 'calling',
         work: 'working',
         load: 'loading',
+        book: 'booking',
+        parse: 'parsing',
         mail: { actions: 'mail' },
         text: { actions: 'text' },
         bad: { actions: assign(() => JSON.parse('')) },
@@ -42,6 +54,8 @@ const order: AnyStateMachine = setup({
     charging: { invoke: { src: 'charge', input: error } },
     calling: { invoke: { src: 'call', input: error, onError: 'open' } },
     working: { invoke: { src: 'work', onDone: 'open' } },
+    booking: { invoke: { src: 'work', onDone: { actions: assign(readReceipt) } } },
+    parsing: { invoke: { src: 'parse', onError: 'open' } },
     loading: { invoke: { src: 'load' } },
   },
 });
@@ -92,6 +106,15 @@ describe('one line has the entity, the cause and the remedy', () => {
     expect(lines).toEqual([
       `chartmesh [ENTITY_HALTED] entity orders/o-1 is halted: Error: fetch failed: ECONNRESET. ${RETRY}`,
     ]);
+  });
+
+  test.for([
+    ['book', /ENTITY_HALTED.* Thrown at readReceipt \(.*default-log\.test\.ts:\d+:\d+\)$/],
+    ['parse', /ATTEMPT_FAILED.* Thrown at \S*parsePage .*default-log\.test\.ts:\d+:\d+\)$/],
+  ] as const)('and the place of a programming error after %s', async ([type, line]) => {
+    const { lines, send } = await shop();
+    await send(['orders/o-1'], { type });
+    expect(lines).toEqual([expect.stringMatching(line)]);
   });
 
   test('of each dead letter, though `letter.dead` comes once for the kind', async () => {

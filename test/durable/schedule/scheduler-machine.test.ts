@@ -76,6 +76,19 @@ test('a deleted run is not repeated on a node whose clock is behind', {
   expect(await runsIn(1.5)).toEqual(['02:00']);
 });
 
+test('the history of a kind also shows when its schedule was paused, for 90 days', async () => {
+  const { site, kind, runsIn, tell } = await hourly({ history: { keepMs: Infinity } });
+  const scheduler = site.of({ ...kind, name: 'reports.schedule' }).get('main');
+  const pauses = async () =>
+    (await site.run(scheduler.history())).filter(({ event }) => event?.type === 'pause');
+  await tell('pause');
+  await runsIn(89 * 24);
+  expect(await pauses()).toHaveLength(1);
+  await runsIn(2 * 24);
+  await site.sim.advance(130_000);
+  expect(await pauses()).toEqual([]);
+});
+
 test('a pause survives a crash, drops its times, and allows manual runs', async () => {
   const { site, runsIn, tell } = await hourly();
   await tell('pause');

@@ -1,4 +1,4 @@
-/** The exact rules of the commands, which `chartmesh COMMAND --help` prints after the summary. */
+/** The exact rules of the commands, which `chartmesh COMMAND --help` prints. */
 
 export interface HelpTopic {
   readonly title: string;
@@ -101,7 +101,8 @@ halted one. In --cause, … is a wildcard.
 Case matters.
 
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
-sorted by key, and lacks the columns \`due\` and \`node\`.
+sorted by key. With either filter, the nodes do not report \`due\` and \`node\`: these columns
+show "unknown", and are null in JSON. \`show\` has both.
 
 If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a
 command that changes entities is refused.
@@ -351,7 +352,8 @@ part of a sequence, or one path for each parallel region, separated by commas.
 The command prints the number of entities and one plan, and then asks. It changes no entity
 whose plan has a risk that --accept does not name; --yes accepts none. The risks are the
 invocations and started entities that the machine can reach, skipped entry actions, stopped
-children, a deadline that has passed, and a parent.
+children, a deadline that has passed, a parent, and each field of the JSON that the context
+lacks, such as new:context.validDayz.
 
 Each entity is reopened once within 90 days, even if it has finished again. So the command
 is safe to repeat. A deliberate second round needs --once with a new name.

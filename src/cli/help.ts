@@ -84,15 +84,28 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --manage               lets the page act on entities; its address then has a token
   --timeout SECONDS      how long an answer may take. Default: 5, and 30 for \`drain\` and \`backfill\`
   --json                 one line of JSON for each result, and for an error
-  --help                 this summary; after a command, also the exact rules of that command
+  --help                 this summary; after a command, the exact rules of that command
   --version
 
 Joining the cluster may take 3 s, or 15 s with --store. --timeout sets that too, to at least 3 s.
 Exit codes: 0 success, 1 failure or problem found, 2 usage error, 3 cannot connect to a node.
 `;
 
-/** The summary of all commands, followed by the topics of one command. */
-export function helpFor(command: string): string {
+/**
+ * A terminal gets the usage and the topics of one command, the most specific first. A pipe gets
+ * the whole summary before the topics, since released scripts may read it.
+ */
+export function helpFor(command: string, isTerminal: boolean): string {
   const topics = HELP_TOPICS.filter(({ commands }) => commands?.includes(command) ?? true);
-  return [HELP, ...topics.map(({ title, text }) => `${title.toUpperCase()}${text}`)].join('\n');
+  if (!isTerminal) return [HELP, ...topics.map(sectionOf)].join('\n');
+  const usage = HELP.split('\n').filter((line) => line.startsWith(`  chartmesh ${command} `));
+  const breadth = ({ commands }: Topic) => commands?.length ?? Number.MAX_SAFE_INTEGER;
+  const sections = topics.toSorted((a, b) => breadth(a) - breadth(b)).map(sectionOf);
+  return [...usage, '', 'For all options, see chartmesh --help.', '', ...sections].join('\n');
+}
+
+type Topic = (typeof HELP_TOPICS)[number];
+
+function sectionOf({ title, text }: Topic): string {
+  return `${title.toUpperCase()}${text}`;
 }

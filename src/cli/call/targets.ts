@@ -9,13 +9,14 @@ import { announcedKinds, entities } from '../../durable/entities.ts';
 import { checkKey } from '../../durable/entity/kind/checked-strings.ts';
 import { shortened } from '../../errors/short-text.ts';
 import { preview } from '../../errors.ts';
+import { KEYED } from '../../inventory/machine-id.ts';
 import { NodeId } from '../../membership/node-id.ts';
 import { type Handle, handleOf } from '../../operations/handles.ts';
 import { type Numbered, readNumbered } from '../../operations/inventory/ids.ts';
 import { NotKnownError } from '../../operations/inventory/not-known.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
 import { silentIn } from '../../operations/inventory/totals.ts';
-import { NotFoundError, UsageError } from '../terminal/failures.ts';
+import { NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
 import type { BaseCall } from './call.ts';
 import { findNode } from './nodes.ts';
 
@@ -34,7 +35,11 @@ export async function findTarget(
 ): Promise<Target> {
   const ref = await findActor(guest, text, options);
   if (ref === undefined) {
-    const entity = await findEntity(guest, text);
+    const entity = await findEntity(guest, text).catch(async (error: unknown) => {
+      if (!(error instanceof NotFoundError && (await isKeyed(guest, text, options)))) throw error;
+      const hint = `It is a machine of \`actorHandler\`. For its state, run: chartmesh show ${quoted(text)}`;
+      throw new NotFoundError(error.message, hint);
+    });
     return { ...entity, entity };
   }
   return {
@@ -45,6 +50,12 @@ export async function findTarget(
       await guest.actors.whereis('any name', { on: ref.nodeId, timeoutMs });
     },
   };
+}
+
+async function isKeyed(guest: LocalCluster, text: string, options: AskOptions): Promise<boolean> {
+  if (!text.includes('/')) return false;
+  const { machines } = await new InventoryReader(guest).running(options);
+  return machines.some(({ machine }) => (KEYED + text).startsWith(`${machine}/`));
 }
 
 /** A name comes first, then a kind of entities, whose keys may be numbers, too. */

@@ -1,12 +1,17 @@
 /** `ls limits`, `pause` and `resume`. */
+
+import { announcedKinds } from '../../durable/entities.ts';
 import { limits, surveyLimits } from '../../durable/limits.ts';
 import type { Rate } from '../../durable/machine/limit.ts';
 import type { LimitStatus } from '../../durable/permits/limit-queries.ts';
+import { InvalidEntityOptionError } from '../../errors/durable.ts';
 import { ClusterError } from '../../errors.ts';
+import { schedulerIdOf, schedulerNameOf } from '../../inventory/schedules.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call, Command } from '../call/call.ts';
 import { operatorOf } from '../call/targets.ts';
 import { durationText, readDuration } from '../terminal/durations.ts';
+import { quoted } from '../terminal/failures.ts';
 
 class UnlistedLimitsError extends ClusterError {
   readonly code = 'UNLISTED_LIMITS';
@@ -58,7 +63,9 @@ export const pause: Command = {
     const { guest, target: name, options, printer } = call;
     const ms = call.event as number | undefined;
     const earlier = (await limits(guest).list(options)).find((each) => each.name === name)?.paused;
-    await limits(guest).pause(name, { ...options, ms, by: operatorOf(call) });
+    await limits(guest)
+      .pause(name, { ...options, ms, by: operatorOf(call) })
+      .catch((error: unknown) => pointToSchedule(call, 'pause', error));
     const end = ms === undefined ? 'until resumed' : `for ${durationText(ms)}`;
     const lines = [`the limit ${name} is paused ${end}`];
     if (earlier) lines.push(`this replaces the pause ${pauseText(earlier)}`);
@@ -68,8 +75,19 @@ export const pause: Command = {
 
 export const resume: Command = {
   takes: ['LIMIT'],
-  run: async ({ guest, target: name, options, printer }) => {
-    await limits(guest).resume(name, options);
+  run: async (call) => {
+    const { guest, target: name, options, printer } = call;
+    await limits(guest)
+      .resume(name, options)
+      .catch((error: unknown) => pointToSchedule(call, 'resume', error));
     printer.say([`the limit ${name} is resumed`], { limit: name });
   },
 };
+
+/** Rethrows `error`. If the unknown limit is a scheduled kind, it adds the command for that. */
+async function pointToSchedule({ guest, target }: Call, event: string, error: unknown) {
+  if (!(error instanceof InvalidEntityOptionError)) throw error;
+  if (!(await announcedKinds(guest)).includes(schedulerNameOf(target))) throw error;
+  const command = `chartmesh send ${quoted(schedulerIdOf(target))} ${event}`;
+  throw new InvalidEntityOptionError(`${error.reason}. To ${event} the schedule, run: ${command}`);
+}

@@ -76,7 +76,7 @@ export async function keptOutputLines(call: Call, [target = '']: ReadonlySet<str
 export class DiscardedOutputsError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    'The machine has thrown on the output again, or has another version. Check the provider for a second effect. The logs of the nodes have the idempotency keys.';
+    'The machine has thrown on the output again, as on a node without the fix, or its version or the input of the step has changed. Check the provider for a second effect. The logs of the nodes have the idempotency keys.';
 
   constructor(ids: readonly string[]) {
     const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';

@@ -14,6 +14,8 @@ import { readerFor } from '../selection/where.ts';
 import { NoEffectError, NotFoundError, UsageError } from '../terminal/failures.ts';
 import { counted, ProgressLine } from '../terminal/progress.ts';
 
+const MAX_NAMED = 20;
+
 export interface Action {
   /** Completes "522 entities will ...". */
   readonly will: string;
@@ -31,6 +33,8 @@ export interface Action {
   readonly warnsOfUnfinished?: boolean;
   /** Further lines for the question. `ids` has each selected entity, as `kind/key`. */
   preview?(ids: ReadonlySet<string>): Promise<readonly string[]>;
+  /** Further lines for the final summary. */
+  summary?(): readonly string[];
   /** Resolves to whether it had an effect. */
   on(handle: Handle, key: string): Promise<boolean>;
 }
@@ -93,7 +97,8 @@ export async function actOnMany(call: Call, action: Action): Promise<void> {
     line.clear();
     const result = bulk.result();
     const meaning = result.done > 0 && action.done ? [action.done] : [];
-    printer.say([tallyText(result, action), ...result.causes.map(causeLine), ...meaning], result);
+    const details = [...result.causes.map(causeLine), ...(action.summary?.() ?? [])];
+    printer.say([tallyText(result, action), ...details, ...meaning], result);
   }
   const { failed, noEffect } = bulk.counts;
   if (failed > 0) throw new SomeFailedError(failed, action);
@@ -169,6 +174,13 @@ function tallyText(counts: Bulk['counts'], { idle }: Action): string {
   const parts = Object.entries(others).filter(([, count]) => count > 0);
   const first = `${done.toLocaleString('en')} of ${entities(matched)} done`;
   return [first, ...parts.map(([what, count]) => counted(count, what, what))].join(', ');
+}
+
+/** A summary line that counts `ids` and names the first ones. Empty without any. */
+export function namingLines(ids: readonly string[], what: string): readonly string[] {
+  if (ids.length === 0) return [];
+  const names = [...ids.toSorted().slice(0, MAX_NAMED), ...(ids.length > MAX_NAMED ? ['…'] : [])];
+  return [`  ${ids.length.toLocaleString('en')} ${what}: ${names.join(', ')}`];
 }
 
 function causeLine({ cause, count, ids }: FailureGroup): string {

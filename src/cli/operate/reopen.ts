@@ -3,21 +3,25 @@ import { hasPlaceholder } from '../../durable/command-options.ts';
 import type { ReopenPlan } from '../../durable/entity/commands/reopen-plan.ts';
 import type { ReopenOptions } from '../../durable/reopen.ts';
 import { ReopenError } from '../../durable/reopen-error.ts';
-import { ClusterError } from '../../errors.ts';
+import { adviceFor } from '../../errors/unknown-name.ts';
+import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
 import { positionText } from '../../inventory/machine-record.ts';
 import { HIDDEN } from '../../inventory/redaction.ts';
+import { idsByPath } from '../../inventory/state-values.ts';
 import { handleOf } from '../../operations/handles.ts';
+import { InventoryReader } from '../../operations/inventory/reader.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
-import { entityIn, findEntity, operatorOf } from '../call/targets.ts';
+import { findEntity, operatorOf } from '../call/targets.ts';
 import { dueText } from '../terminal/durations.ts';
 import { readJson, textFor } from '../terminal/events.ts';
-import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
+import { NoEffectError, NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
-import { actOnMany, isMany } from './many.ts';
+import { actOnMany, isMany, namingLines } from './many.ts';
+import { reopenCheckingFields } from './new-fields.ts';
 import { differenceLine } from './repair.ts';
 
 /** A bulk run ends without a question if this many entities refuse before one has a plan. */
@@ -33,7 +37,7 @@ class UnacceptedError extends ClusterError {
   constructor(message: string, { risks }: ReopenPlan) {
     super(message);
     const names = quoted(risks.map(({ name }) => name).join(','));
-    this.hint = `Choose a later state, or accept each risk of the plan: --accept ${names}`;
+    this.hint = `Correct the changes, choose a later state, or accept each risk of the plan: --accept ${names}`;
   }
 }
 
@@ -72,17 +76,31 @@ function namesIn(list: string): readonly string[] {
 
 async function reopenOne(call: Call, options: ReopenOptions): Promise<void> {
   const { guest, target, printer } = call;
-  const { ref, handle } = await findEntity(guest, target);
+  const { handle } = await findEntity(guest, target);
   const ask = (plan: ReopenPlan) => confirm(call, planLines(target, plan)).then(() => true);
-  const { plan } = await handle
-    .reopen(ref.key, { ...options, confirm: ask })
-    .catch((error: unknown) => Promise.reject(explain(call, error, [])));
+  const { plan } = await reopenCheckingFields(handle, target, { ...options, confirm: ask }).catch(
+    (error: unknown) => Promise.reject(explain(call, error, [])),
+  );
   if (plan === null) return call.warn(new NoEffectError(`${target} was already reopened`, AGAIN));
   const { stamp: _, ...facts } = plan;
   printer.say([`${target} is reopened in ${positionText(plan.state)}`], { id: target, ...facts });
 }
 
-function reopenMany(call: Call, options: ReopenOptions): Promise<void> {
+/** A misspelt state selects no entity, so no node would refuse it. @throws NotFoundError */
+async function checkFrom({ guest, target, options }: Call, from: string): Promise<void> {
+  const reader = new InventoryReader(guest);
+  const { machines } = await reader.running(options);
+  const total = machines.find(({ machine }) => machine === `entity:${target}`);
+  const chart = total && (await reader.chart(total, options));
+  const paths = chart ? [...idsByPath(chart).keys()] : [];
+  if (paths.length === 0 || paths.includes(from)) return;
+  const problem = `${target} has no state ${preview(from)}; ${adviceFor(from, paths)}`;
+  throw new NotFoundError(problem, 'Pass the whole path of a final state to --from.');
+}
+
+async function reopenMany(call: Call, options: ReopenOptions): Promise<void> {
+  await checkFrom(call, options.from);
+  const skipped: string[] = [];
   const filter = { ...call.filter, state: call.filter.state ?? options.from };
   return actOnMany(
     { ...call, filter },
@@ -91,7 +109,13 @@ function reopenMany(call: Call, options: ReopenOptions): Promise<void> {
       idle: 'had already been reopened',
       idleHint: AGAIN,
       preview: (ids) => firstPlan(call, ids, options),
-      on: async (handle, key) => (await handle.reopen(key, options)).applied,
+      summary: () => namingLines(skipped, `skipped, and left in ${filter.state}`),
+      on: async (handle, key) => {
+        const id = `${call.target}/${key}`;
+        const { applied } = await reopenCheckingFields(handle, id, options);
+        if (!applied) skipped.push(id);
+        return applied;
+      },
     },
   );
 }
@@ -103,7 +127,7 @@ async function firstPlan(call: Call, ids: ReadonlySet<string>, options: ReopenOp
   const refusals: ReopenError[] = [];
   for (const id of ids) {
     try {
-      const { plan } = await handle.reopen(entityIn(id).key, { ...options, confirm: () => false });
+      const { plan } = await reopenCheckingFields(handle, id, { ...options, confirm: () => false });
       if (plan) return planLines(id, plan);
     } catch (error) {
       if (!(error instanceof ReopenError) || error.plan)

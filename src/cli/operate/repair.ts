@@ -7,6 +7,8 @@ import { RepairError } from '../../durable/repair-error.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
 import { HIDDEN } from '../../inventory/redaction.ts';
+import type { KeptOutputView } from '../../inventory/view.ts';
+import { attemptedCalls } from '../../operations/interventions.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -17,7 +19,7 @@ import { readJson, textFor } from '../terminal/events.ts';
 import { NoEffectError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
-import { viewOf } from './interventions.ts';
+import { DiscardedOutputsError, viewOf } from './interventions.ts';
 
 /** A `RepairError` with a hint that names commands and flags. */
 class NotRepairedError extends ClusterError {
@@ -59,6 +61,7 @@ export const repair: Command = {
       );
     }
     const { ref, handle } = await findEntity(guest, target);
+    let kept: readonly KeptOutputView[] = [];
     const { applied, plan } = await handle
       .repair(ref.key, changes, {
         ...options,
@@ -67,11 +70,12 @@ export const repair: Command = {
         reveal: call.flags.reveal,
         by: operatorOf(call),
         confirm: async (shown) => {
+          kept = (await viewOf(call))?.keptOutputs ?? [];
           const head = `${target} will be changed, and then resumed:`;
           await confirm(call, [
             head,
             ...linesOf(call, shown),
-            ...(await keptLinesOf(call, shown)),
+            ...kept.map((each) => keptLineOf(each, shown)),
             STAYS,
           ]);
           return true;
@@ -102,6 +106,7 @@ export const repair: Command = {
         moreEvents,
       },
     );
+    if (await hasDiscarded(call, kept, plan)) call.note(new DiscardedOutputsError([target]));
   },
 };
 
@@ -118,13 +123,24 @@ function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
   return hasHidden ? [...lines, 'Add --reveal to see the hidden values.'] : lines;
 }
 
-async function keptLinesOf(call: Call, { invocations }: RepairPlan): Promise<readonly string[]> {
-  const { keptOutputs = [] } = (await viewOf(call)) ?? {};
-  return keptOutputs.map(({ id, key, isOutdated }) =>
-    !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged)
-      ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
-      : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`,
-  );
+function isUsable({ key, isOutdated }: KeptOutputView, { invocations }: RepairPlan): boolean {
+  return !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged);
+}
+
+/** The reply to a repair does not tell this. A step that has taken its output is no longer open. */
+async function hasDiscarded(call: Call, kept: readonly KeptOutputView[], plan: RepairPlan) {
+  if (kept.length === 0) return false;
+  if (!kept.every((each) => isUsable(each, plan))) return true;
+  const view = await viewOf(call);
+  const open = view ? attemptedCalls(view) : [];
+  return kept.some(({ id, key }) => open.some((each) => each.id === id && each.key === key));
+}
+
+function keptLineOf(kept: KeptOutputView, plan: RepairPlan): string {
+  const { id } = kept;
+  return isUsable(kept, plan)
+    ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
+    : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`;
 }
 
 /** Prints a plan that is not applied. */

@@ -1,7 +1,7 @@
 /** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
 
 import { ClusterError } from '../../errors.ts';
-import { schedulerIdOf } from '../../inventory/schedules.ts';
+import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
 import { DURABLE } from '../../limits/durable.ts';
@@ -45,12 +45,19 @@ export function troublesIn(
   );
 }
 
+function unservedRemedy(kind: string): string {
+  const scheduled = scheduledKindOf(kind);
+  if (scheduled === null) return 'Their delays and messages wait. Start a node with this kind.';
+  const erase = `\`chartmesh forget ${quoted(schedulerIdOf(scheduled))}\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
+  return `Start a node with this kind, or with ${scheduled} if that is a cron job. To remove a renamed or deleted job, serve ${scheduled} once without \`schedule\`, and a kind ${kind} with \`createMachine({})\`. Then run ${erase}.`;
+}
+
 function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {
   const [says, remedy] =
     count > 0
       ? [
           `${kind}: ${count.toLocaleString('en')}${isCapped ? '+' : ''} in the store, and no node serves them`,
-          'Their delays and messages wait. Start a node with this kind.',
+          unservedRemedy(kind),
         ]
       : [
           `${kind}: messages wait for this kind, and no node serves it`,

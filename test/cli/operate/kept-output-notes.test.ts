@@ -1,16 +1,17 @@
 /** What the commands say before and after they discard an output that a halt has kept. */
 import { expect, test } from 'vitest';
+import { assign, createMachine } from 'xstate';
 import { defineKind, entities, memoryStore } from '../../../src/durable/index.ts';
-import { sequence } from '../../../src/machine.ts';
+import { sequence, step } from '../../../src/machine.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
 
 /** `bills/b` has halted after its step, in a function that throws until `world.isFixed`. */
-async function haltedBill(name = 'charge') {
+async function haltedBill(name = 'charge', atMostOnce = false) {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   const world = { charges: 0, isFixed: false };
   const machine = sequence()
-    .step(name as 'charge', async () => `receipt-${++world.charges}`)
+    .step(name as 'charge', async () => `receipt-${++world.charges}`, { atMostOnce })
     .sleep('grace', () => (world.isFixed ? 0 : JSON.parse('')))
     .done();
   const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
@@ -30,7 +31,8 @@ test.for(['bills/b', 'bills --halted --yes'])('`retry %s` reports a second call'
 });
 
 test.for([
-  ['retry bills --halted', 'A retry before the fix may call the step again.'],
+  ['retry bills --halted', 'Once the fix runs on every node'],
+  ['retry bills --halted', 'may call the step again, unless it has `atMostOnce`.'],
   ['resolve bills/b charge --error no', "This replaces its kept output 'receipt-1'."],
   ['repair bills/b {"input":{"zip":1}}', 'This repair discards its kept output'],
 ] as const)('`%s` names the output before it asks', async ([line, text]) => {
@@ -48,4 +50,52 @@ test('a cancelled sequence stores the kept output, without a second call', async
 test('`show` hides the output of a step whose name is that of a secret', async () => {
   const { cli } = await haltedBill('accessToken');
   expect((await cli('show bills/b')).stdout).toContain("accessToken: output '[hidden]'");
+});
+
+test('the summary of a bulk retry counts the second calls', async () => {
+  const { cli } = await haltedBill();
+  expect((await cli('retry bills --halted --yes')).stdout).toContain(
+    'done\n  1 may have called a successful step again: bills/b\n',
+  );
+});
+
+test('a bulk retry never repeats an `atMostOnce` step, and uses its output after the fix', async () => {
+  const { world, bill, cli } = await haltedBill('charge', true);
+  expect((await cli('retry bills --halted --yes')).stdout).not.toContain('step again');
+  world.isFixed = true;
+  expect(await cli('retry bills --halted --yes')).toMatchObject({ code: 0 });
+  expect([await bill.result(), world.charges]).toMatchObject([{ outcome: 'done' }, 1]);
+});
+
+test.for([
+  ['{"json":"1"}', 1],
+  ['{"json":"?"}', 2],
+  ['{"json":"1","cents":2}', 2],
+] as const)('`repair` with %s reports whether it repeats the step', async ([changes, calls]) => {
+  const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
+  let charges = 0;
+  const machine = createMachine(
+    {
+      context: { json: '', cents: 1 },
+      invoke: {
+        id: 'charge',
+        src: 'charge',
+        input: ({ context }) => context.cents,
+        onDone: { actions: assign({ cents: ({ context }) => JSON.parse(context.json) }) },
+      },
+    },
+    { actors: { charge: step(async () => ++charges) } },
+  );
+  const bill = await entities(node.cluster, defineKind({ name: 'bills', machine })).create('b');
+  await expect.poll(() => bill.snapshot()).toHaveProperty('halted');
+  const { code, stderr } = await callProgram([
+    'repair',
+    'bills/b',
+    changes,
+    '--yes',
+    '--seed',
+    node.id,
+  ]);
+  expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
+  await expect.poll(() => charges).toBe(calls);
 });

@@ -28,7 +28,7 @@ async function failedBills(guestsMayManage = true) {
     await Promise.all(amounts.map(([key]) => bills.get(key).result()));
     return called;
   };
-  return { charges, reopen };
+  return { node, charges, reopen };
 }
 
 const SURE = ['--accept', 'charge', '--yes'];
@@ -60,7 +60,9 @@ test('a bulk run counts repetitions separately, and names --once', async () => {
   const { reopen, charges } = await failedBills();
   expect((await reopen('bills', '--key-prefix', 'a', ...SURE)).stdout).toBe('1 of 1 entity done\n');
   const { stdout, stderr } = await reopen('bills', ...SURE);
-  expect(stdout).toBe('1 of 2 entities done, 1 had already been reopened\n');
+  expect(stdout).toBe(
+    '1 of 2 entities done, 1 had already been reopened\n  1 skipped, and left in failed: bills/a\n',
+  );
   expect(stderr).toMatch(/^2 entities of bills will be reopened\nThe plan for bills\/b:.*--once/s);
   expect(charges).toEqual([60, 70]);
   await reopen('bills', '--once', 'second', ...SURE);
@@ -87,4 +89,27 @@ test.for([
 ] as const)('%j is a usage error', async ([args, text]) => {
   const stderr = expect.stringContaining(text);
   expect(await callProgram(['reopen', ...args])).toMatchObject({ code: 2, stderr });
+});
+
+test.for(['bills/a', 'bills'])('`reopen %s` takes a new field for a risk', async (target) => {
+  const { reopen, charges } = await failedBills();
+  const args = [target, '{"input":{"cent":6}}'];
+  const refusal = {
+    code: 1,
+    stderr: expect.stringContaining("--accept 'charge,new:context.input.cent'"),
+  };
+  expect(await reopen(...args)).toMatchObject(refusal);
+  expect(await reopen(...args, ...SURE)).toMatchObject(refusal);
+  expect(charges).toEqual([]);
+  await reopen(...args, ...SURE, '--accept', 'new:context.input.cent');
+  expect(charges).toContain(60);
+});
+
+test.for([
+  ['faild', 'charge', 'no state "faild"; did you mean "failed"?'],
+  ['failed', 'pay', 'no state "pay"; it has charge, '],
+] as const)('--from %s --to %s fails, and names states', async ([from, to, text]) => {
+  const { node } = await failedBills();
+  const args = ['reopen', 'bills', '--from', from, '--to', to, '--seed', node.id];
+  expect(await callProgram(args)).toMatchObject({ code: 1, stderr: expect.stringContaining(text) });
 });

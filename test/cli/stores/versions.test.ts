@@ -31,6 +31,13 @@ async function storedRooms(): Promise<string> {
 }
 
 describeSqlite('with a file of SQLite', () => {
+  test('`check` does not doubt the name of a cron job without runs', { tags: 'slow' }, async () => {
+    const args = ['check', pathOf('../sweep-kind.mjs'), '--store', await storedRooms()];
+    expect((await callProgram(args)).stdout).toContain(
+      '"default", which is normal before its first scheduled run\n',
+    );
+  });
+
   test('`check` prints sentences, fails for an incompatibility, and does not change the file', {
     tags: 'slow',
   }, async () => {

@@ -388,3 +388,15 @@ test('a sequence refuses a change outside its input and results', async () => {
     message: expect.stringContaining('so put "to" there'),
   });
 });
+
+test.for([
+  ['over', ['entry:target']],
+  ['target', ['start:mails', 'entry:target']],
+] as const)(
+  "the target's entry can start entities only on a way back: %s",
+  async ([back, names]) => {
+    const target = { entry: startEntity('mails', () => []), on: { go: 'next' } };
+    const { risks } = await finished({ states: { target, next: { on: { go: back } } } });
+    expect(await risks({ from: 'over', to: 'target' })).toEqual(names);
+  },
+);

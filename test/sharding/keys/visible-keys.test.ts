@@ -35,6 +35,7 @@ test('the inspector, ls and show find a machine by its key, which is no actor nu
   expect((await run('ls')).stdout).toMatch(/keyed:room +chatting +2/);
   expect((await run('ls', 'actors', 'room')).stdout).toMatch(/room\/lobby +chatting/);
   expect((await run('show', 'room/lobby')).stdout).toContain('chatting');
+  expect((await run('snapshot', 'room/lobby')).stderr).toContain('run: chartmesh show room/lobby');
   expect((await run('send', 'room/1', 'say', '--timeout', '1')).code).toBe(1);
 });
 

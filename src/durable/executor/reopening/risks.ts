@@ -10,7 +10,7 @@ import type { EntityRecord } from '../../record/entity-record.ts';
 import { type Outgoing, readMessage } from '../../record/message.ts';
 import { partsOf } from '../../sequence/parts.ts';
 import { pathString } from '../migration/reconcile-states.ts';
-import { reachableFrom, type Target, transitionsOf } from './targets.ts';
+import { enterableFrom, type Target, transitionsOf } from './targets.ts';
 
 /**
  * Something that the option `accept` must name. These names exist:
@@ -42,9 +42,10 @@ export function risksOf(
     risks.set(src.startsWith('xstate.') ? id : src, repetitionText(machine, src));
   const mayStart = (kind: string, name = `start:${kind}`) =>
     risks.set(name, `may start entities of ${kind} again`);
-  for (const node of reachableFrom(nodes)) {
+  const enterable = enterableFrom(nodes);
+  for (const node of new Set([...nodes, ...enterable])) {
     for (const { id, src } of node.invoke) mayRun(String(src), id);
-    for (const action of actionsIn(node, machine)) {
+    for (const action of actionsIn(node, machine, isSequence || enterable.has(node))) {
       const [kind, spawned] = [kindStartedBy(action), spawnedNameOf(action)];
       if (kind) mayStart(kind, isSequence ? node.key : undefined);
       if (spawned) mayRun(spawned, spawned);
@@ -78,9 +79,14 @@ function repetitionText(machine: AnyStateMachine, src: string): string {
   return `${atMostOnce ? 'has `atMostOnce`, and ' : ''}may run again, ${how}`;
 }
 
-function actionsIn(node: StateNode, machine: AnyStateMachine): readonly unknown[] {
+function actionsIn(
+  node: StateNode,
+  machine: AnyStateMachine,
+  mayEnter: boolean,
+): readonly unknown[] {
   const transitions = [...transitionsOf(node), ...(node.type === 'compound' ? [node.initial] : [])];
-  const actions = [...node.entry, ...node.exit, ...transitions.flatMap((each) => each.actions)];
+  const entry = mayEnter ? node.entry : [];
+  const actions = [...entry, ...node.exit, ...transitions.flatMap((each) => each.actions)];
   return actions.map((action) => {
     if (typeof action === 'function') return action;
     const name = typeof action === 'string' ? action : String(fieldsOf(action).type);

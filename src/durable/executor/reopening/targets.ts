@@ -18,7 +18,9 @@ export function stateAt(machine: AnyStateMachine, path: string): StateNode {
   if (node) return node;
   const paths = [...known.keys()];
   const meant = paths.find((each) => each.endsWith(`.${path}`)) ?? nearest(path, paths);
-  const advice = meant ? ` (did you mean ${preview(meant)}?)` : '';
+  const advice = meant
+    ? ` (did you mean ${preview(meant)}?)`
+    : `; it has ${paths.filter(Boolean).join(', ')}`;
   throw new Error(`the machine has no state ${preview(path)}${advice}`);
 }
 
@@ -49,20 +51,24 @@ export function transitionsOf({ transitions, always = [] }: StateNode): AnyTrans
   return [...transitions.values(), always].flat();
 }
 
-/** The active states, and all that a chain of transitions may enter. Guards are ignored. */
-export function reachableFrom(active: readonly StateNode[]): readonly StateNode[] {
-  const found = new Set(active);
-  for (const source of found) {
+/** The states that a chain of transitions may enter, or enter again. Guards are ignored. */
+export function enterableFrom(active: readonly StateNode[]): ReadonlySet<StateNode> {
+  const [sources, found] = [new Set(active), new Set<StateNode>()];
+  const enter = (node: StateNode) => {
+    sources.add(node);
+    found.add(node);
+  };
+  for (const source of sources) {
     for (const target of transitionsOf(source).flatMap((each) => each.target ?? [])) {
       const first: StateNode = (target.type === 'history' && target.parent) || target;
       let top = first;
       for (let inner = first; inner.parent; inner = inner.parent) {
         const staysInRegion = inner !== first && isBelow(source, inner);
         if (inner.parent.type === 'parallel' && !staysInRegion) top = inner.parent;
-        found.add(inner.parent);
+        enter(inner.parent);
       }
-      for (const [, node] of statesOf(top)) found.add(node);
+      for (const [, node] of statesOf(top)) enter(node);
     }
   }
-  return [...found];
+  return found;
 }

@@ -1,0 +1,62 @@
+/** A command that cannot do what was meant names a way that works. */
+import { expect, test } from 'vitest';
+import { createMachine } from 'xstate';
+import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
+import { cron } from '../../src/machine.ts';
+import { callProgram } from '../support/call-program.ts';
+import { LocalNode } from '../support/local-node.ts';
+
+const machine = createMachine({ initial: 'open', states: { open: { after: { 3600000: {} } } } });
+
+async function start(store = memoryStore()) {
+  const { cluster, id } = await LocalNode.start({ store, guestsMayManage: true });
+  const cli = (line: string) => callProgram([...line.split(' '), '--seed', id]);
+  return { store, cluster, cli };
+}
+
+async function withSweep() {
+  const node = await start();
+  const schedule = cron('0 3 29 2 *', 'UTC');
+  const sweep = entities(node.cluster, defineKind({ name: 'sweep', machine, schedule }));
+  await sweep.started;
+  await entities(node.cluster, { name: 'sweep.schedule' }).get('main').ask({ type: 'run' });
+  await expect.poll(() => sweep.count()).toBe(1);
+  return node;
+}
+
+test('`pause` and `resume` of a scheduled kind name the event for its scheduler', async () => {
+  const { cli } = await withSweep();
+  for (const verb of ['pause', 'resume']) {
+    const line = `send sweep.schedule/main ${verb}`;
+    expect(await cli(`${verb} sweep`)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(line),
+    });
+    expect(await cli(line)).toMatchObject({ code: 0, stderr: '' });
+  }
+});
+
+test('the remedy of `doctor` removes a deleted cron job for good', { tags: 'slow' }, async () => {
+  const { store, cluster } = await withSweep();
+  await cluster.stop();
+  const diagnosis = async () => {
+    const node = await start(store);
+    await entities(node.cluster, defineKind({ name: 'other', machine })).started;
+    return (await node.cli('doctor').finally(() => node.cluster.stop())).stdout;
+  };
+  const lines = (await diagnosis()).match(/forget [^`]+/g) ?? [];
+  expect(lines).toEqual(['forget sweep.schedule/main', 'forget sweep --older 0s']);
+  const node = await start(store);
+  await entities(node.cluster, defineKind({ name: 'sweep', machine })).started;
+  await entities(node.cluster, defineKind({ name: 'sweep.schedule', machine: createMachine({}) }))
+    .started;
+  for (const line of lines) expect(await node.cli(`${line} --yes`)).toMatchObject({ code: 0 });
+  await node.cluster.stop();
+  expect(await diagnosis()).toMatch(/^no problem/);
+});
+
+test('a list by --key-prefix does not show an unknown deadline as none', async () => {
+  const { cli } = await withSweep();
+  expect((await cli('ls entities sweep --key-prefix 2')).stdout).toMatch(/unknown +unknown/);
+  expect((await cli('ls entities sweep')).stdout).not.toContain('unknown');
+});

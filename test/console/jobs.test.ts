@@ -2,6 +2,7 @@
 /** Schedules, unawaited children and many kinds, in the console and in `doctor`. */
 import { expect, test } from 'vitest';
 import { setup, spawnChild } from 'xstate';
+import type { Place } from '../../src/console/protocol/place.ts';
 import type { Live, MachineView, Overview } from '../../src/console/protocol/views.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { cron, runEntity, sequence } from '../../src/machine.ts';
@@ -72,6 +73,39 @@ test('a user who may send to a kind pauses and runs its schedule', async () => {
   expect(await cli('send', 'reports.schedule/main', 'resume')).toMatchObject({ code: 0 });
   await expect.poll(problems).toEqual([]);
   expect(await reports.count()).toBe(1);
+});
+
+test('a scheduled kind lists its latest runs first, on each page', async () => {
+  const { cluster } = await started();
+  const reports = entities(cluster, reportsAt('0 3 29 2 *'));
+  for (let year = 1990; year <= 2016; year += 1) {
+    await (await reports.create(`${year}-01-01T03:00:00.000Z`)).result();
+  }
+  const { view } = consoleOf(cluster);
+  const table = async (filters: Place) => {
+    const { page } = await view<MachineView>('machine', { ...place, ...filters });
+    if ('failure' in page) throw new Error(page.failure);
+    return { ...page, years: page.rows.map(({ key }) => key.slice(0, 4)) };
+  };
+  const first = await table({});
+  expect([first.years[0], first.isDescending]).toEqual(['2016', true]);
+  expect((await table({ after: first.next ?? '' })).years).toEqual(['1991', '1990']);
+  expect((await table({ status: 'done' })).years[0]).toBe('2016');
+  expect((await table({ sort: '@key' })).years[0]).toBe('1990');
+  expect((await table({ status: 'halted' })).sort).toBe('@age');
+});
+
+test('the overview has halted kinds first, then blocked ones, then the rest by name', async () => {
+  const { cluster } = await started();
+  for (const name of ['b', 'a', 'hooks']) await entities(cluster, failing(name, 'gone')).started;
+  const machine = setup({ actors: { hook: runEntity('hooks', { cancel: null }) } }).createMachine({
+    initial: 'calling',
+    states: { calling: { invoke: { src: 'hook', input: { key: 'h' }, onDone: {} } } },
+  });
+  await entities(cluster, defineKind({ name: 'c', machine })).create('o');
+  const order = async () =>
+    (await consoleOf(cluster).view<Overview>('overview')).machines.map((each) => each.machine);
+  await expect.poll(order).toEqual(['entity:hooks', 'entity:c', 'entity:a', 'entity:b']);
 });
 
 test('nodes with different patterns are reported', async () => {

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { setup } from 'xstate';
+import { assign, setup } from 'xstate';
 import { type ConsoleUser, consoleHandler } from '../../src/console/index.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
 import { step } from '../../src/machine.ts';
@@ -269,6 +269,31 @@ describeBrowser('the console in a browser', () => {
     await page.getByText('payouts/p is running again.').waitFor();
     expect(calls).toEqual(['ann', 'bob', 'ann', 'ann']);
     await payouts.forget('p');
+  });
+
+  test('a step whose output a halt has kept is shown as succeeded', async () => {
+    const bug = () => {
+      throw new TypeError('no receipt');
+    };
+    const machine = setup({ actors: { charge: step(async () => 'r-1') } }).createMachine({
+      invoke: { id: 'charge', src: 'charge', onDone: { actions: assign(bug) } },
+    });
+    const topups = entities(shop.cluster, defineKind({ name: 'topups', machine }));
+    await topups.create('t');
+    const page = await open('/entities/topups/t');
+    await expect
+      .poll(() => textsOf(page, '.waits li > div:first-of-type'))
+      .toEqual(['charge succeeded; its output is kept']);
+    await topups.forget('t');
+  });
+
+  test('the kinds that all nodes have in common are collapsed', async () => {
+    const page = await open('/cluster');
+    await expect
+      .poll(() => textsOf(page, '.kinds'))
+      .toEqual([expect.stringMatching(/^\d+ kinds$/)]);
+    await page.locator('.kinds summary').click();
+    await expect.poll(() => textsOf(page, '.served li')).toContain('orders v1');
   });
 
   test('on call pauses a limit, finds it among the problems, and resumes it', async () => {

@@ -9,7 +9,7 @@ import { type Call, chartOf, missingMachine, totalOf } from './call.ts';
 import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
-import { listRows, withBlockers } from './rows.ts';
+import { listRows, withBlockers, withLatestRunsFirst } from './rows.ts';
 import { summaryOf } from './states.ts';
 
 const LISTED = 25;
@@ -62,7 +62,7 @@ function versionsOf({ scene: { counts, names }, place }: Call): MachineView['ver
 
 /** The store cannot filter by cause, so a page may have no match although later ones do. */
 async function pageOf(call: Call, chart: Chart): Promise<RowPage> {
-  const { place } = call;
+  const place = withLatestRunsFirst(call, chart);
   const first = () => listRows(call, chart, place, LISTED);
   const filter = `${totalOf(call, place.machine)?.version} ${queryOf(place)}`;
   let page = await (place.outdated ? call.world.scanned(filter, first) : first());

@@ -50,7 +50,24 @@ export async function listRows(
       ? await call.world.source.list(query, PATIENTLY)
       : await listByIndex(call, chart, { ...place, status, sort }, limit);
   const matching = rows.filter(({ halted }) => !cause || hasCause(halted ?? '', cause));
-  return { rows: matching.map((row) => rowOf(call, chart, row)), next, sort };
+  return {
+    rows: matching.map((row) => rowOf(call, chart, row)),
+    next,
+    sort,
+    ...(sort !== BY_AGE && place.descending && { isDescending: true }),
+  };
+}
+
+/**
+ * The place of a table, with the latest runs of a scheduled kind first: their keys are their times.
+ * A filter for unfinished or old runs keeps its order, in which the longest wait comes first.
+ */
+export function withLatestRunsFirst(call: Call, chart: Chart): Place {
+  const { place } = call;
+  const { machine, sort, state, status = 'done', cause, older } = place;
+  if (sort || cause || older || !totalOf(call, machine)?.schedules) return place;
+  const isOpen = chart.states.some(({ id, type }) => id === state && type !== 'final');
+  return isOpen || status !== 'done' ? place : { ...place, sort: BY_KEY, descending: '1' };
 }
 
 function sortOf(place: Place): string {

@@ -82,7 +82,7 @@ test('during a deploy, the views say who has which version', { tags: 'slow' }, a
   expect((await view<ClusterView>('cluster', {})).nodes).toMatchObject([
     {
       release: expect.stringMatching(/^\d+\.\d+/),
-      kinds: [{ kind: 'orders', version: 2, isOlder: false }],
+      kinds: [{ kind: 'orders', version: 2, isOlder: false, differs: true }],
     },
     { kinds: [{ kind: 'orders', version: 1, isOlder: true }] },
   ]);

@@ -1,6 +1,6 @@
 /** The nodes, their links, and their latest events. */
 import { useMemo } from 'preact/hooks';
-import type { ClusterView, Headline } from '../../protocol/views.ts';
+import type { ClusterView, Headline, NodeKind } from '../../protocol/views.ts';
 import { Age, Badge, Card, Empty, Heading, Scroller } from '../parts/elements.tsx';
 import { href } from '../parts/navigation.ts';
 import { counted, NODE_CHARTS, number } from '../parts/words.ts';
@@ -85,24 +85,57 @@ function NodeTable({ nodes }: { nodes: Nodes }) {
               {Object.entries(metadata).map(([name, value]) => (
                 <small key={name} class="metadata soft">{`${name}: ${value}`}</small>
               ))}
-              <ul class="served" aria-label={`Kinds of ${id}`}>
-                {kinds?.map(({ kind, version, isOlder }) => {
-                  const text = version === null ? kind : `${kind} v${version}`;
-                  return (
-                    <li key={kind}>
-                      {isOlder ? <Badge tone="warn">{`${text}, older`}</Badge> : text}
-                    </li>
-                  );
-                })}
-              </ul>
+              <Kinds node={id} kinds={kinds ?? []} />
             </td>
-            <td>{release ?? '–'}</td>
-            <td class="numeric">{instances === null ? '–' : number(instances)}</td>
-            <td class="numeric">{upSince === null ? '–' : <Age since={upSince} />}</td>
+            <td>{release ?? 'unknown'}</td>
+            <td class="numeric">{instances === null ? 'unknown' : number(instances)}</td>
+            <td class="numeric">{upSince === null ? 'unknown' : <Age since={upSince} />}</td>
           </tr>
         ))}
       </tbody>
     </table>
+  );
+}
+
+/** The kinds that are the same on all nodes are collapsed, so that a deploy stands out. */
+function Kinds({ node, kinds }: { node: string; kinds: readonly NodeKind[] }) {
+  // During a deploy, a handler of an earlier release may answer, without `differs` and the events.
+  const notable = kinds.filter(
+    (each) => each.differs || each.isOlder || each.missingEvents?.length,
+  );
+  const others = kinds.filter((each) => !notable.includes(each));
+  return (
+    <>
+      {notable.length > 0 && (
+        <ul class="served" aria-label={`Kinds in which ${node} differs`}>
+          {notable.map((each) => (
+            <Kind key={each.kind} {...each} />
+          ))}
+        </ul>
+      )}
+      {others.length > 0 && (
+        <details class="kinds">
+          <summary>{counted(others.length, notable.length > 0 ? 'more kind' : 'kind')}</summary>
+          <ul class="served" aria-label={`Kinds of ${node}`}>
+            {others.map((each) => (
+              <Kind key={each.kind} {...each} />
+            ))}
+          </ul>
+        </details>
+      )}
+    </>
+  );
+}
+
+function Kind({ kind, version, isOlder, missingEvents = [] }: NodeKind) {
+  const name = version === null ? kind : `${kind} v${version}`;
+  const lacks = missingEvents.length;
+  if (!isOlder && lacks === 0) return <li>{name}</li>;
+  return (
+    <li>
+      <Badge tone="warn">{isOlder ? `${name}, older` : name}</Badge>
+      {lacks > 0 && ` lacks ${counted(lacks, 'event')}: ${missingEvents.join(', ')}`}
+    </li>
   );
 }
 

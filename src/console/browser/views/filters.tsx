@@ -22,6 +22,7 @@ export function Filters({ view, place }: { view: MachineView; place: Place }) {
   const ages = [...new Set([...AGES_MS, Number(place.older ?? AGES_MS[0])])];
   const states = view.states.map(({ id, path }): Choice => [id, path]);
   const order = 'sort' in view.page ? view.page.sort : (place.sort ?? '@key');
+  const isDescending = place.descending || 'isDescending' in view.page;
   return (
     <div class="filters">
       {isStored && (
@@ -52,7 +53,7 @@ export function Filters({ view, place }: { view: MachineView; place: Place }) {
       {isStored && (
         <Select
           label="Order"
-          value={`${place.descending && order !== '@age' ? '-' : '+'}${order}`}
+          value={`${isDescending && order !== '@age' ? '-' : '+'}${order}`}
           choices={ordersOf(view, place)}
           choose={(value) =>
             go(changed({ sort: value.slice(1), descending: value[0] === '-' ? '1' : undefined }))

@@ -23,7 +23,13 @@ export function WaitingCard({ view, entity }: { view: InstanceView; entity: Enti
     <Card title="Waiting for">
       <ul class="waits">
         {work.map((each) => (
-          <WorkItem key={each.id} work={each} entity={entity} isHalted={isHalted} />
+          <WorkItem
+            key={each.id}
+            work={each}
+            entity={entity}
+            isHalted={isHalted}
+            hasSucceeded={view.keptOutputs?.some(({ id }) => id === each.id)}
+          />
         ))}
         {childMachines.map(({ id, machine, state }) => (
           <Item key={id} icon="chart" aside={state}>
@@ -86,9 +92,11 @@ interface WorkProps {
   work: Work;
   entity: Entity | null;
   isHalted: boolean;
+  /** Whether a halt has kept the output of the step. */
+  hasSucceeded: boolean;
 }
 
-function WorkItem({ work, entity, isHalted }: WorkProps) {
+function WorkItem({ work, entity, isHalted, hasSucceeded }: WorkProps) {
   const { awaited, lastError, progress, idempotencyKey, status } = work;
   // A running attempt cannot be resolved. For a child that is halted, resolve the child's own step.
   const isResolvable = awaited ? isHalted : idempotencyKey && (isHalted || status !== 'running');
@@ -119,7 +127,10 @@ function WorkItem({ work, entity, isHalted }: WorkProps) {
   }
   return (
     <Item icon="step" aside={resolve}>
-      <b>{labelOf(work)}</b> <span class="soft">{attemptOf(work, isHalted)}</span>
+      <b>{labelOf(work)}</b>{' '}
+      <span class="soft">
+        {isHalted && hasSucceeded ? 'succeeded; its output is kept' : attemptOf(work, isHalted)}
+      </span>
       {lastError !== null && !isHalted && <small class="cause">Last error: {lastError}</small>}
       {progress !== undefined && <Tree value={{ progress }} />}
     </Item>

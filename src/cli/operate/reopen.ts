@@ -14,14 +14,13 @@ import { InventoryReader } from '../../operations/inventory/reader.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { BaseCall, Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
-import { findEntity, operatorOf } from '../call/targets.ts';
+import { entityIn, findEntity, operatorOf } from '../call/targets.ts';
 import { dueText } from '../terminal/durations.ts';
 import { readJson, textFor } from '../terminal/events.ts';
 import { NoEffectError, NotFoundError, quoted, UsageError } from '../terminal/failures.ts';
 import { oneLine, printable } from '../terminal/printer.ts';
 import { counted } from '../terminal/progress.ts';
 import { actOnMany, isMany, namingLines } from './many.ts';
-import { reopenCheckingFields } from './new-fields.ts';
 import { differenceLine } from './repair.ts';
 
 /** A bulk run ends without a question if this many entities refuse before one has a plan. */
@@ -76,11 +75,11 @@ function namesIn(list: string): readonly string[] {
 
 async function reopenOne(call: Call, options: ReopenOptions): Promise<void> {
   const { guest, target, printer } = call;
-  const { handle } = await findEntity(guest, target);
+  const { ref, handle } = await findEntity(guest, target);
   const ask = (plan: ReopenPlan) => confirm(call, planLines(target, plan)).then(() => true);
-  const { plan } = await reopenCheckingFields(handle, target, { ...options, confirm: ask }).catch(
-    (error: unknown) => Promise.reject(explain(call, error, [])),
-  );
+  const { plan } = await handle
+    .reopen(ref.key, { ...options, confirm: ask })
+    .catch((error: unknown) => Promise.reject(explain(call, error, [])));
   if (plan === null) return call.warn(new NoEffectError(`${target} was already reopened`, AGAIN));
   const { stamp: _, ...facts } = plan;
   printer.say([`${target} is reopened in ${positionText(plan.state)}`], { id: target, ...facts });
@@ -111,9 +110,8 @@ async function reopenMany(call: Call, options: ReopenOptions): Promise<void> {
       preview: (ids) => firstPlan(call, ids, options),
       summary: () => namingLines(skipped, `skipped, and left in ${filter.state}`),
       on: async (handle, key) => {
-        const id = `${call.target}/${key}`;
-        const { applied } = await reopenCheckingFields(handle, id, options);
-        if (!applied) skipped.push(id);
+        const { applied } = await handle.reopen(key, options);
+        if (!applied) skipped.push(`${call.target}/${key}`);
         return applied;
       },
     },
@@ -127,7 +125,7 @@ async function firstPlan(call: Call, ids: ReadonlySet<string>, options: ReopenOp
   const refusals: ReopenError[] = [];
   for (const id of ids) {
     try {
-      const { plan } = await reopenCheckingFields(handle, id, { ...options, confirm: () => false });
+      const { plan } = await handle.reopen(entityIn(id).key, { ...options, confirm: () => false });
       if (plan) return planLines(id, plan);
     } catch (error) {
       if (!(error instanceof ReopenError) || error.plan)

@@ -15,7 +15,7 @@ import type { Execution } from '../../executor/execution.ts';
 import { halts, unreadable } from '../../executor/migration/incompatibilities.ts';
 import { reconcileRecord } from '../../executor/migration/reconcile.ts';
 import { enterStates, reopenedRecord } from '../../executor/reopening/entering.ts';
-import { risksOf } from '../../executor/reopening/risks.ts';
+import { newFieldsIn, risksOf } from '../../executor/reopening/risks.ts';
 import { stateAt, type Target, targetOf } from '../../executor/reopening/targets.ts';
 import { withClock } from '../../machine/now.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
@@ -126,7 +126,7 @@ export class ReopenCommand implements Command {
   /** Returns null if the runner's machine is reopened, and must be stored. */
   #reopen(runner: CommandMachine, machine: AnyStateMachine, before: EntityRecord): Outcome | null {
     const { host, assignment } = this.#parts;
-    const { from, to, stamp } = this.#request.reopening;
+    const { from, to, changes, stamp } = this.#request.reopening;
     // A parallel region would match each ending.
     if (stateAt(machine, from).type !== 'final')
       return refuse('other_state', `${preview(from)} is not a final state`);
@@ -135,7 +135,11 @@ export class ReopenCommand implements Command {
     const after = host.form.read(Buffer.from(body));
     const { incompatibilities } = reconcileRecord(after, assignment.kind.version, assignment.kind);
     if (incompatibilities.some(halts)) throw unreadable(null, incompatibilities.filter(halts));
-    const plan = planOf(before, after, risksOf(machine, target, after, messages), this.#parts);
+    const risks = [
+      ...risksOf(machine, target, after, messages),
+      ...newFieldsIn(changes, before.root.context),
+    ];
+    const plan = planOf(before, after, risks, this.#parts);
     if (stamp === null) return reply(plan);
     if (stamp !== plan.stamp) return refuse('changed', 'it or its plan has changed meanwhile');
     const { asks, replies } = this.#enter(runner, machine, target, before);

@@ -1,7 +1,7 @@
 /** What an operator has to accept before an entity is reopened. */
 
 import type { AnyStateMachine } from 'xstate';
-import { fieldsOf } from '../../../fields.ts';
+import { fieldsOf, isPlain } from '../../../fields.ts';
 import { spawnedNameOf } from '../../../xstate/actions.ts';
 import { isMachine, logicAt, type StateNode } from '../../../xstate/machines.ts';
 import { kindStartedBy } from '../../machine/start-entity.ts';
@@ -21,6 +21,7 @@ import { enterableFrom, type Target, transitionsOf } from './targets.ts';
  * - `start:KIND` for each `startEntity` that it can reach.
  * - `entry:STATE` for a target whose entry actions do not run, and `entry` for those of the root.
  * - `stopped:ID` for a spawned child, which stays stopped.
+ * - `new:context.PATH` for each field of `changes` that the context lacks.
  * - `:overdue` for a deadline that has already passed.
  * - `:parent` for the parent of a `runEntity`, which gets no second output.
  */
@@ -67,6 +68,19 @@ export function risksOf(
     risks.set(':overdue', 'a deadline has passed, so its delay fires at once');
   if (record.parent) risks.set(':parent', 'the parent gets no second output');
   return [...risks].map(([name, text]) => ({ name, text }));
+}
+
+/** A misspelt field in `changes` would use up the one reopening, so each new field is a risk. */
+export function newFieldsIn(changes: unknown, stored: unknown, path = 'context'): ReopenRisk[] {
+  if (!isPlain(changes) || !isPlain(stored)) return [];
+  return Object.entries(changes).flatMap(([field, value]) =>
+    Object.hasOwn(stored, field)
+      ? newFieldsIn(value, stored[field], `${path}.${field}`)
+      : {
+          name: `new:${path}.${field}`,
+          text: 'the context has no such field, so check its spelling',
+        },
+  );
 }
 
 function repetitionText(machine: AnyStateMachine, src: string): string {

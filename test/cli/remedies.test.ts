@@ -7,6 +7,7 @@ import { callProgram } from '../support/call-program.ts';
 import { LocalNode } from '../support/local-node.ts';
 
 const machine = createMachine({ initial: 'open', states: { open: { after: { 3600000: {} } } } });
+const schedule = cron('0 3 29 2 *', 'UTC');
 
 async function start(store = memoryStore()) {
   const { cluster, id } = await LocalNode.start({ store, guestsMayManage: true });
@@ -16,7 +17,6 @@ async function start(store = memoryStore()) {
 
 async function withSweep() {
   const node = await start();
-  const schedule = cron('0 3 29 2 *', 'UTC');
   const sweep = entities(node.cluster, defineKind({ name: 'sweep', machine, schedule }));
   await sweep.started;
   await entities(node.cluster, { name: 'sweep.schedule' }).get('main').ask({ type: 'run' });
@@ -44,13 +44,12 @@ test('the remedy of `doctor` removes a deleted cron job for good', { tags: 'slow
     await entities(node.cluster, defineKind({ name: 'other', machine })).started;
     return (await node.cli('doctor').finally(() => node.cluster.stop())).stdout;
   };
-  const lines = (await diagnosis()).match(/forget [^`]+/g) ?? [];
-  expect(lines).toEqual(['forget sweep.schedule/main', 'forget sweep --older 0s']);
+  const lines = (await diagnosis()).match(/(?:send|forget) [^`]+/g) ?? [];
+  expect(lines).toEqual(['send sweep.schedule/main pause', 'forget sweep --older 0s']);
   const node = await start(store);
-  await entities(node.cluster, defineKind({ name: 'sweep', machine })).started;
-  await entities(node.cluster, defineKind({ name: 'sweep.schedule', machine: createMachine({}) }))
-    .started;
-  for (const line of lines) expect(await node.cli(`${line} --yes`)).toMatchObject({ code: 0 });
+  await entities(node.cluster, defineKind({ name: 'sweep', machine, schedule })).started;
+  for (const line of [`${lines[0]}`, `${lines[1]} --yes`])
+    expect(await node.cli(line)).toMatchObject({ code: 0 });
   await node.cluster.stop();
   expect(await diagnosis()).toMatch(/^no problem/);
 });

@@ -48,8 +48,8 @@ export function troublesIn(
 function unservedRemedy(kind: string): string {
   const scheduled = scheduledKindOf(kind);
   if (scheduled === null) return 'Their delays and messages wait. Start a node with this kind.';
-  const erase = `\`chartmesh forget ${quoted(schedulerIdOf(scheduled))}\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
-  return `Start a node with this kind, or with ${scheduled} if that is a cron job. To remove a renamed or deleted job, serve ${scheduled} once without \`schedule\`, and a kind ${kind} with \`createMachine({})\`. Then run ${erase}.`;
+  const retire = `\`chartmesh send ${quoted(schedulerIdOf(scheduled))} pause\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
+  return `Start a node with this kind, or with ${scheduled} if that is a cron job. To retire the job and erase its runs, then run ${retire}.`;
 }
 
 function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {

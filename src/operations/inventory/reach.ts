@@ -26,6 +26,8 @@ export class Reach {
   readonly #tried = new Map<NodeId, { at: number; run: Association | undefined }>();
   /** When the cluster still had each node. */
   readonly #present = new Map<NodeId, number>();
+  /** The connections under way. A concurrent call would otherwise miss their nodes. */
+  readonly #connecting = new Set<Promise<unknown>>();
 
   constructor(cluster: ReadCluster, host: ActorInternals) {
     this.#cluster = cluster;
@@ -55,7 +57,9 @@ export class Reach {
         await this.#cluster.connect(id, options).catch(() => {});
       }
     };
-    await Promise.all(Array.from({ length: MAX_CONNECTS }, connectNext));
+    const own = Promise.all(Array.from({ length: MAX_CONNECTS }, connectNext));
+    this.#connecting.add(own);
+    await Promise.all(this.#connecting).finally(() => this.#connecting.delete(own));
     const run = this.#host.actors.openLife;
     const members = (run?.nodes() ?? []).map(({ id }) => id);
     return (only?.filter((id) => members.includes(id)) ?? members).flatMap((id) => {

@@ -7,6 +7,9 @@ import { isPlain } from '../fields.ts';
 import { HIDDEN } from '../inventory/redaction.ts';
 import { FIXED } from '../limits.ts';
 
+/** A private option: a list that gets each entity whose retry or repair discards a kept output. */
+export const DISCARDING = Symbol('discarding');
+
 type Rule = readonly [isValid: (value: unknown) => boolean, expected: string, need?: 'required'];
 
 export type OptionRules = Readonly<Record<string, Rule>>;

@@ -1,14 +1,12 @@
 /** `repair`: changes the context of a halted entity, and lets it go on. */
 
-import { hasPlaceholder } from '../../durable/command-options.ts';
+import { DISCARDING, hasPlaceholder } from '../../durable/command-options.ts';
 import type { PlannedWork, RepairPlan } from '../../durable/entity/repair/plan.ts';
 import type { Difference } from '../../durable/entity/repair/value-differences.ts';
 import { RepairError } from '../../durable/repair-error.ts';
 import { ClusterError, preview } from '../../errors.ts';
 import { isPlain } from '../../fields.ts';
 import { HIDDEN } from '../../inventory/redaction.ts';
-import type { KeptOutputView } from '../../inventory/view.ts';
-import { attemptedCalls } from '../../operations/interventions.ts';
 import { systemClock } from '../../system/clock.ts';
 import type { Call, Command } from '../call/call.ts';
 import { confirm } from '../call/confirm.ts';
@@ -61,21 +59,21 @@ export const repair: Command = {
       );
     }
     const { ref, handle } = await findEntity(guest, target);
-    let kept: readonly KeptOutputView[] = [];
+    const discarding: string[] = [];
+    const request = { ...options, [DISCARDING]: discarding };
     const { applied, plan } = await handle
       .repair(ref.key, changes, {
-        ...options,
+        ...request,
         inputs,
         newKeys: call.flags['new-key'],
         reveal: call.flags.reveal,
         by: operatorOf(call),
         confirm: async (shown) => {
-          kept = (await viewOf(call))?.keptOutputs ?? [];
           const head = `${target} will be changed, and then resumed:`;
           await confirm(call, [
             head,
             ...linesOf(call, shown),
-            ...kept.map((each) => keptLineOf(each, shown)),
+            ...(await keptLinesOf(call, shown)),
             STAYS,
           ]);
           return true;
@@ -106,7 +104,7 @@ export const repair: Command = {
         moreEvents,
       },
     );
-    if (await hasDiscarded(call, kept, plan)) call.note(new DiscardedOutputsError([target]));
+    if (discarding.length > 0) call.note(new DiscardedOutputsError(discarding));
   },
 };
 
@@ -123,24 +121,13 @@ function linesOf({ flags }: Call, plan: RepairPlan): readonly string[] {
   return hasHidden ? [...lines, 'Add --reveal to see the hidden values.'] : lines;
 }
 
-function isUsable({ key, isOutdated }: KeptOutputView, { invocations }: RepairPlan): boolean {
-  return !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged);
-}
-
-/** The reply to a repair does not tell this. A step that has taken its output is no longer open. */
-async function hasDiscarded(call: Call, kept: readonly KeptOutputView[], plan: RepairPlan) {
-  if (kept.length === 0) return false;
-  if (!kept.every((each) => isUsable(each, plan))) return true;
-  const view = await viewOf(call);
-  const open = view ? attemptedCalls(view) : [];
-  return kept.some(({ id, key }) => open.some((each) => each.id === id && each.key === key));
-}
-
-function keptLineOf(kept: KeptOutputView, plan: RepairPlan): string {
-  const { id } = kept;
-  return isUsable(kept, plan)
-    ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
-    : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`;
+async function keptLinesOf(call: Call, { invocations }: RepairPlan): Promise<readonly string[]> {
+  const { keptOutputs = [] } = (await viewOf(call)) ?? {};
+  return keptOutputs.map(({ id, key, isOutdated }) =>
+    !isOutdated && invocations.some((each) => each.key?.value === key && !each.isChanged)
+      ? `${id} has succeeded, and takes its kept output unless the machine throws on that again.`
+      : `${id} has already succeeded. This repair discards its kept output, so the step may run a second time.`,
+  );
 }
 
 /** Prints a plan that is not applied. */

@@ -70,18 +70,24 @@ test('a bulk retry never repeats an `atMostOnce` step, and uses its output after
 test.for([
   ['{"json":"1"}', 1],
   ['{"json":"?"}', 2],
+  ['{"validOutput":2}', 2],
   ['{"json":"1","cents":2}', 2],
 ] as const)('`repair` with %s reports whether it repeats the step', async ([changes, calls]) => {
   const node = await LocalNode.start({ store: memoryStore(), guestsMayManage: true });
   let charges = 0;
   const machine = createMachine(
     {
-      context: { json: '', cents: 1 },
+      context: { json: '', cents: 1, validOutput: 0 },
       invoke: {
         id: 'charge',
         src: 'charge',
         input: ({ context }) => context.cents,
-        onDone: { actions: assign({ cents: ({ context }) => JSON.parse(context.json) }) },
+        onDone: {
+          actions: assign({
+            cents: ({ context, event }) =>
+              event.output === context.validOutput ? 0 : JSON.parse(context.json),
+          }),
+        },
       },
     },
     { actors: { charge: step(async () => ++charges) } },

@@ -26,9 +26,11 @@ export class RepairCommand implements Command {
     return answer ?? 'resume';
   }
 
-  run({ startFailure }: CommandMachine): Outcome {
+  run({ execution, startFailure }: CommandMachine): Outcome {
     if (startFailure) return failed('threw', 'no', startFailure.cause);
-    return answered({ value: this.isActive });
+    const { reportsDiscard } = this.launchOptions.repair;
+    const discards = reportsDiscard && this.isActive && execution?.replay?.hasUnusable;
+    return answered({ value: discards ? 'discarded' : this.isActive });
   }
 
   /** A repair needs no note, because it is an entry of the history. */

@@ -17,5 +17,7 @@ export interface Repair {
   readonly stamp: string | null;
   /** If true, the plan does not redact secret fields. */
   readonly reveals?: boolean;
+  /** If true, the reply may be `discarded`. Callers up to 0.4.0 take only `true` as a success. */
+  readonly reportsDiscard?: boolean;
   readonly by: string | null;
 }

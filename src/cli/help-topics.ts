@@ -102,7 +102,7 @@ Case matters.
 
 --where needs a kind. The value 17 matches both the number and the string. Such a list is
 sorted by key. With either filter, the nodes do not report \`due\` and \`node\`: these columns
-show "unknown", and are null in JSON. \`show\` has both.
+show "unknown" in a terminal, are empty in a pipe, and are null in JSON. \`show\` has both.
 
 If a filter other than --where is repeated, \`ls\` takes the last value and warns, and a
 command that changes entities is refused.

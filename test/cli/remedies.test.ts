@@ -1,6 +1,8 @@
 /** A command that cannot do what was meant names a way that works. */
+
 import { expect, test } from 'vitest';
 import { createMachine } from 'xstate';
+import { run } from '../../src/cli/run.ts';
 import { defineKind, entities, memoryStore } from '../../src/durable/index.ts';
 import { cron } from '../../src/machine.ts';
 import { callProgram } from '../support/call-program.ts';
@@ -12,7 +14,7 @@ const schedule = cron('0 3 29 2 *', 'UTC');
 async function start(store = memoryStore()) {
   const { cluster, id } = await LocalNode.start({ store, guestsMayManage: true });
   const cli = (line: string) => callProgram([...line.split(' '), '--seed', id]);
-  return { store, cluster, cli };
+  return { store, cluster, cli, id };
 }
 
 async function withSweep() {
@@ -54,8 +56,15 @@ test('the remedy of `doctor` removes a deleted cron job for good', { tags: 'slow
   expect(await diagnosis()).toMatch(/^no problem/);
 });
 
-test('a list by --key-prefix does not show an unknown deadline as none', async () => {
-  const { cli } = await withSweep();
-  expect((await cli('ls entities sweep --key-prefix 2')).stdout).toMatch(/unknown +unknown/);
-  expect((await cli('ls entities sweep')).stdout).not.toContain('unknown');
+test('in a terminal, a list by --key-prefix does not show an unknown deadline as none', async () => {
+  const { cli, id } = await withSweep();
+  const inTerminal = async (line: string) => {
+    const texts: string[] = [];
+    const stdout = { isTTY: true, write: (text: string) => void texts.push(text) };
+    await run([...line.split(' '), '--seed', id], { env: {}, stdout, stderr: stdout });
+    return texts.join('');
+  };
+  expect(await inTerminal('ls entities sweep --key-prefix 2')).toMatch(/unknown +unknown/);
+  expect(await inTerminal('ls entities sweep')).not.toContain('unknown');
+  expect((await cli('ls entities sweep --key-prefix 2')).stdout).not.toContain('unknown');
 });

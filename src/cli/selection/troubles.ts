@@ -49,7 +49,7 @@ function unservedRemedy(kind: string): string {
   const scheduled = scheduledKindOf(kind);
   if (scheduled === null) return 'Their delays and messages wait. Start a node with this kind.';
   const retire = `\`chartmesh send ${quoted(schedulerIdOf(scheduled))} pause\` and \`chartmesh forget ${quoted(scheduled)} --older 0s\``;
-  return `Start a node with this kind, or with ${scheduled} if that is a cron job. To retire the job and erase its runs, then run ${retire}.`;
+  return `Start a node with this kind, or with ${scheduled} if that is a cron job, whose latest missed time then runs. To retire the job and erase its runs, serve it once with an empty step, and run ${retire}.`;
 }
 
 function unservedTrouble({ kind, count, isCapped }: Unserved): KindTrouble {

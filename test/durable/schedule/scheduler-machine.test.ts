@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { unservedIn } from '../../../src/durable/admin/unserved.ts';
-import { check, defineKind, entities } from '../../../src/durable/index.ts';
+import { check, defineKind, entities, type HistoryEntry } from '../../../src/durable/index.ts';
 import { cron, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
@@ -79,8 +79,8 @@ test('a deleted run is not repeated on a node whose clock is behind', {
 test('the history of a kind also shows when its schedule was paused, for 90 days', async () => {
   const { site, kind, runsIn, tell } = await hourly({ history: { keepMs: Infinity } });
   const scheduler = site.of({ ...kind, name: 'reports.schedule' }).get('main');
-  const pauses = async () =>
-    (await site.run(scheduler.history())).filter(({ event }) => event?.type === 'pause');
+  const history = (): Promise<readonly HistoryEntry[]> => site.run(scheduler.history());
+  const pauses = async () => (await history()).filter(({ event }) => event?.type === 'pause');
   await tell('pause');
   await runsIn(89 * 24);
   expect(await pauses()).toHaveLength(1);

@@ -77,8 +77,9 @@ export function newFieldsIn(changes: unknown, stored: unknown, path = 'context')
     Object.hasOwn(stored, field)
       ? newFieldsIn(value, stored[field], `${path}.${field}`)
       : {
-          name: `new:${path}.${field}`,
-          text: 'the context has no such field, so check its spelling',
+          // The command line separates the accepted names by commas.
+          name: `new:${path}.${field}`.replaceAll(',', '%2C'),
+          text: 'adds a field that the context lacks; check its spelling',
         },
   );
 }

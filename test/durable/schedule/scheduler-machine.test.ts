@@ -79,8 +79,9 @@ test('a deleted run is not repeated on a node whose clock is behind', {
 test('the history of a kind also shows when its schedule was paused, for 90 days', async () => {
   const { site, kind, runsIn, tell } = await hourly({ history: { keepMs: Infinity } });
   const scheduler = site.of({ ...kind, name: 'reports.schedule' }).get('main');
-  const history = (): Promise<readonly HistoryEntry[]> => site.run(scheduler.history());
-  const pauses = async () => (await history()).filter(({ event }) => event?.type === 'pause');
+  const history = (): Promise<readonly HistoryEntry[]> => scheduler.history();
+  const pauses = async () =>
+    (await site.run(history())).filter(({ event }) => event?.type === 'pause');
   await tell('pause');
   await runsIn(89 * 24);
   expect(await pauses()).toHaveLength(1);

@@ -109,7 +109,9 @@ export class Audit {
     soon(watch, overdueMs);
     if (this.#verdicts.isBlind(watch, word)) this.#note(watch, 'D9', `does not doubt ${word.id}`);
     if (word.heldUntilMs === null) return;
-    const lateMs = word.heldUntilMs + 1 + this.#frozenMs(watch, word.upAtMs);
+    // A starting node emits no `nodeUp` until it is running, even if the hold has ended.
+    const dueMs = Math.max(word.heldUntilMs, watch.statusAtMs);
+    const lateMs = dueMs + 1 + this.#frozenMs(watch, word.upAtMs);
     if (now > lateMs) this.#note(watch, 'D13', `${word.id} is held back for too long`);
     soon(watch, lateMs);
   }

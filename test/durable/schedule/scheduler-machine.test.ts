@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { createMachine } from 'xstate';
 import { unservedIn } from '../../../src/durable/admin/unserved.ts';
-import { check, defineKind, entities, type HistoryEntry } from '../../../src/durable/index.ts';
+import { check, defineKind, entities } from '../../../src/durable/index.ts';
 import { cron, sequence } from '../../../src/machine.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 import { KindSite } from '../entities/kind-site.ts';
@@ -79,15 +79,14 @@ test('a deleted run is not repeated on a node whose clock is behind', {
 test('the history of a kind also shows when its schedule was paused, for 90 days', async () => {
   const { site, kind, runsIn, tell } = await hourly({ history: { keepMs: Infinity } });
   const scheduler = site.of({ ...kind, name: 'reports.schedule' }).get('main');
-  const history = (): Promise<readonly HistoryEntry[]> => scheduler.history();
-  const pauses = async () =>
-    (await site.run(history())).filter(({ event }) => event?.type === 'pause');
+  const history = () => site.run(scheduler.history());
+  const pause = expect.objectContaining({ event: expect.objectContaining({ type: 'pause' }) });
   await tell('pause');
   await runsIn(89 * 24);
-  expect(await pauses()).toHaveLength(1);
+  expect(await history()).toContainEqual(pause);
   await runsIn(2 * 24);
   await site.sim.advance(130_000);
-  expect(await pauses()).toEqual([]);
+  expect(await history()).toEqual([]);
 });
 
 test('a pause survives a crash, drops its times, and allows manual runs', async () => {

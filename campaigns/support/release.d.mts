@@ -1,4 +1,11 @@
-export type Release = '1a1867f' | '66eb89d5' | '1e0283a1' | '121bcbef' | 'e7da767b' | 'fb84526c';
+export type Release =
+  | '1a1867f'
+  | '66eb89d5'
+  | '1e0283a1'
+  | '121bcbef'
+  | 'e7da767b'
+  | 'fb84526c'
+  | 'e189fb79';
 
 export declare const RELEASES: readonly Release[];
 export declare function releaseFolder(release: Release, checkout?: string): string;

@@ -20,6 +20,7 @@ const COMMITS = {
   '121bcbef': '121bcbefb535580d472dbec372ddbeb464a5d23e',
   e7da767b: 'e7da767b6d60bf653ee74882d2fe2dfc3c28c80a',
   fb84526c: 'fb84526cc6c642ee6aeaab2ebe2833158b1716a6',
+  e189fb79: 'e189fb7967c39f8d7212924f98e668a6bb3cab32',
 };
 /** The build reads these files; the tests use the examples and their expected output. */
 const PARTS = [

@@ -18,12 +18,7 @@ const ALIASES: Record<string, string> = {};
 const CHANGED_INTERNALS: Record<string, string> = {};
 
 /** Tests that expect a wrong result, each with that result. The changelog has its correction. */
-const EXEMPTIONS: Record<string, string> = {
-  'test/sharding/carriers/mesh/runs.test.ts > a request is refused at once when the send queue is full (unhandled error)':
-    'a stop failed the keyed requests that were under way',
-  'test/durable/entities/deadlines.test.ts > also after a halt, and a post for a later state is deferred':
-    'a halt discarded the output of a step, so a post stayed deferred during the second call',
-};
+const EXEMPTIONS: Record<string, string> = {};
 
 describeRelease(PREVIOUS, 'the tests of release', () => {
   function open(): ReleasedSuite {

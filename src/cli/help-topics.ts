@@ -490,7 +490,7 @@ databases, run the command for each database, and name its kinds with --kind.
 
 They exit with 1 if an entity would be unreadable or stranded, or if only other clusters in the
 store have entities of a kind, which suggests a wrong --cluster-name. With --strict they also
-do so for a warning in a report, and for a kind without entities. While entities are outdated,
+do so for a warning in a report, and for a kind without entities. If any has another version,
 --strict turns two notes into warnings: work that will not start, and a finished entity in an
 active state. Other notes never fail it.
 

@@ -18,4 +18,12 @@ export const kinds = [
   kindOf('misspelt', {}, { context: (old) => ({ to: old.cty }) }),
   kindOf('stranded', { invoke }),
   kindOf('movable', { invoke, on: { skip: 'shipped' } }),
+  defineKind({
+    name: 'indexed',
+    machine: createMachine({
+      initial: 'open',
+      states: { open: { after: { 1000: 'late' } }, late: {} },
+    }),
+    index: { city: ({ context }) => context.city },
+  }),
 ];

@@ -46,6 +46,17 @@ describeSqlite('a migration that does damage', () => {
     });
   });
 
+  test.for(['check', 'migrate'])(
+    '`%s --strict` passes a new delay beside a new index',
+    async (command) => {
+      const cli = await commandFor('indexed');
+      expect(await cli(command, '--strict')).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('  note: 1 in `open` will not get'),
+      });
+    },
+  );
+
   test('other work that does not start fails only `--strict`', async () => {
     const cli = await commandFor('movable');
     expect((await cli('check')).code).toBe(0);

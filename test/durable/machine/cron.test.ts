@@ -1,5 +1,5 @@
 /** `cron`, in plain XState and in simulated nodes. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, createActor, createMachine, SimulatedClock, setup } from 'xstate';
 import { cron } from '../../../src/machine.ts';
 import { Site } from '../entities/site.ts';
@@ -30,6 +30,9 @@ test.each([
   ['30 2,14 * * *', PRAGUE, '2027-10-31T00:00Z', '10-31T00:30 10-31T13:30 11-01T01:30'],
   // A frequent schedule runs in both hours.
   ['*/30 * * * *', PRAGUE, '2027-10-31T00:10Z', '10-31T00:30 10-31T01:00 10-31T01:30'],
+  ['0 15 8 * * 1', 'UTC', '2027-01-01T00:00Z', '01-04T08:15 01-11T08:15 01-18T08:15'],
+  [' 00  */20 * * * *', 'UTC', '2027-01-01T00:00Z', '01-01T00:20 01-01T00:40 01-01T01:00'],
+  ['@daily', 'UTC', '2027-01-01T00:00Z', '01-02T00:00 01-03T00:00 01-04T00:00'],
   // Chile skips midnight, and Lord Howe half an hour.
   ['0 0 * * *', 'America/Santiago', '2027-09-03T12:00Z', '09-04T04:00 09-05T04:00 09-06T03:00'],
   ['15 2 * * *', 'Australia/Lord_Howe', '2027-10-01T00:00Z', '10-01T15:45 10-02T15:30 10-03T15:15'],
@@ -42,13 +45,33 @@ test.each([
   ['0 3 * * *', '', 'timeZone'],
   ['0 3 * * *', undefined, 'timeZone'],
   ['0 0 30 2 *', 'UTC', 'pattern'],
-  ['0 0 3 * * *', 'UTC', 'pattern'],
   ['0 25 * * *', 'UTC', 'pattern'],
   ['2027-01-01T03:00:00', 'UTC', 'pattern'],
   [3, 'UTC', 'pattern'],
 ])('refuses %j in %j at once', (pattern, zone, path) => {
   const wrong = expect.objectContaining({ name: 'InvalidArgumentError', path });
   expect(() => cron(pattern as string, zone as string)).toThrow(wrong);
+});
+
+test.each([
+  ['30 0 3 * * *', 'the seconds, must be 0'],
+  ['0 18 * * ? *', 'the year of AWS'],
+  ['0 0 18 ? * 6', 'write weekdays as names'],
+  ['0 0 18 * * * 2030', 'the year'],
+  ['CRON_TZ=UTC 0 3 * * *', 'the second argument'],
+  ['', 'must have five fields'],
+])('the refusal of %j has its remedy', (pattern, remedy) => {
+  expect(() => cron(pattern, 'UTC')).toThrow(remedy);
+});
+
+test('a misleading abbreviation of a zone is reported once, and keeps its meaning', () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  for (const zone of ['UTC', 'CET', 'Asia/Dhaka', 'bst']) cron('0 9 * * *', zone);
+  expect(timesOf('0 9 * * *', 'BST', '2027-07-01T00:00Z')).toMatch(/^07-01T03:00/);
+  expect(warn.mock.calls).toEqual([
+    [expect.stringMatching(/'BST' as Asia.Dhaka.*Europe.London/), { code: 'CHARTMESH_TIME_ZONE' }],
+  ]);
 });
 
 /** Counts the nights. Each report takes a second. The simulation begins with the year 2026. */

@@ -4,7 +4,7 @@ import { ClusterError, preview } from '../errors.ts';
 export class NewEventError extends ClusterError {
   readonly code = 'NEW_EVENT';
   readonly hint =
-    'Finish the deploy. If the entity cannot move, such a post becomes a dead letter within five minutes.';
+    'Finish the deploy. If the entity cannot move, such a post becomes a dead letter five minutes after its running steps have ended.';
 
   constructor(kind: string, type: string, node: string) {
     super(

@@ -91,6 +91,12 @@ export class HandOver {
     this.#departures.setGracePeriod(gracePeriodMs, kind);
   }
 
+  /** Whether the shard's hand-over waits for a running attempt. */
+  awaitsAttempt(kind: string, shard: number): boolean {
+    const isWaiting = this.#departures.get({ kind, shard })?.stage === 'waiting';
+    return isWaiting && this.#needs.host.isPinned?.(kind, shard) === true;
+  }
+
   /** Drops all pending hand-overs. Called when this node's lease has ended. */
   clear(): void {
     this.#departures.clear();

@@ -12,7 +12,7 @@ import { versionOf } from './ranks.ts';
 
 /** The types of a lost lease still count for this long, since its node may restart. */
 const REMEMBERED_MS = 60_000;
-/** A post or a message waits for this long, and is then refused. */
+/** A post or a message is refused after this time, which excludes attempts that delay the move. */
 const MAX_WAIT_MS = 300_000;
 /** How long a peer may take to list a kind in its lease, after it has announced that kind. */
 const LISTING_MS = 5_000;
@@ -21,6 +21,8 @@ export interface NewEventsNeeds {
   readonly clock: Clock;
   readonly leases: LeaseTable;
   readonly peers: Peers;
+  /** Whether the shard is being handed over, and only has to wait for a running attempt. */
+  awaitsAttempt(shard: number): boolean;
   /** Called for the first event that waits for `node`. `yields` may have changed. */
   waiting(type: string, node: string): void;
 }
@@ -51,6 +53,8 @@ export class NewEvents {
   readonly #unlisted = new Map<string, number>();
   /** When the first event had to wait, in milliseconds since 1970. Null if none has. */
   #waitingSince: number | null = null;
+  /** For each shard, when an attempt was last seen to delay its move, in the same unit. */
+  readonly #delayedAt = new Map<number, number>();
   #yields = false;
 
   constructor(kind: string, version: number, own: MachineEvents, needs: NewEventsNeeds) {
@@ -81,10 +85,11 @@ export class NewEvents {
   }
 
   /** Whether the event must wait. `storedAt` is set for one from the inbox. */
-  holds(type: string, storedAt: number | undefined): boolean {
+  holds(type: string, storedAt: number | undefined, shard: number): boolean {
     if (this.#own.knows(type)) return false;
     const hash = hashOfType(type);
-    const newer = [...this.#newer.values()].find(({ types }) => types.has(hash));
+    const knowing = [...this.#newer.values()].filter(({ types }) => types.has(hash));
+    const [newer] = knowing;
     if (newer === undefined) {
       this.#dropListed();
       return this.#unlisted.size > 0;
@@ -95,7 +100,11 @@ export class NewEvents {
       this.#yields = true;
       this.#needs.waiting(type, newer.node);
     }
-    return now < Math.max(storedAt ?? now, this.#waitingSince) + MAX_WAIT_MS;
+    // The attempt's timeout bounds this wait, since a shard that must move starts no other attempt.
+    const isAwaited = knowing.some((each) => each.isSuccessor && each.forgetAtMs === null);
+    if (isAwaited && this.#needs.awaitsAttempt(shard)) this.#delayedAt.set(shard, now);
+    const delayedAt = this.#delayedAt.get(shard) ?? 0;
+    return now < Math.max(storedAt ?? now, this.#waitingSince, delayedAt) + MAX_WAIT_MS;
   }
 
   /** Called after each read of the leases, and after each message about a lease. */
@@ -115,6 +124,7 @@ export class NewEvents {
     }
     if (this.#newer.size > 0) return;
     this.#waitingSince = null;
+    this.#delayedAt.clear();
     this.#yields = false;
   }
 

@@ -265,6 +265,7 @@ export class Ownership {
       clock: this.#options.clock,
       leases: this.#leases,
       peers: this.#peers,
+      awaitsAttempt: (shard) => this.#handOver.awaitsAttempt(kind, shard),
       waiting: (type, node) => {
         this.#options.yielded?.(kind, type, node);
         void this.#register();

@@ -1,8 +1,9 @@
 // @module-tag slow
 /** An event that only a newer node knows waits for that node. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, sendTo } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
+import { HandOver } from '../../../src/durable/ownership/hand-over.ts';
 import { entity, reply, step } from '../../../src/machine.ts';
 import { deployOf, each } from './deploy.ts';
 import { machineWith } from './kind-site.ts';
@@ -149,8 +150,19 @@ test.for([
   },
 );
 
-test('a post waits for at most five minutes', async () => {
-  const site = await deploy({ busyMs: 900_000 });
+test('a post outlasts an attempt that delays the move', async () => {
+  const site = await deploy({ busyMs: 400_000 });
+  await site.start('new1');
+  await site.post('new1', 'hold');
+  await site.sim.advance(405_000);
+  expect(await site.letters('new1')).toEqual([]);
+  expect(await site.states('new1')).toMatchObject(logs('worked', 'hold', 'deadline'));
+});
+
+test('a post waits for at most five minutes if the move fails', async () => {
+  const site = await deploy({});
+  const move = vi.spyOn(HandOver.prototype, 'send').mockImplementation(() => {});
+  onTestFinished(() => move.mockRestore());
   await site.start('new1');
   await site.post('new1', 'hold');
   await site.sim.advance(295_000);

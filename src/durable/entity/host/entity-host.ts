@@ -50,10 +50,11 @@ export interface EntityHost extends ExpiryHost {
   /** Receives the XState inspection events of entities. Undefined without the option `inspect`. */
   readonly inspect?: Inspect | undefined;
   /** Decides which events wait for a node with a newer machine. */
-  newEventsOf?(
-    kind: string,
-  ):
-    | { readonly areExpected: boolean; holds(type: string, storedAt: number | undefined): boolean }
+  newEventsOf?(kind: string):
+    | {
+        readonly areExpected: boolean;
+        holds(type: string, storedAt: number | undefined, shard: number): boolean;
+      }
     | undefined;
   refTo(kind: string, key: string): EntityRef;
   /**

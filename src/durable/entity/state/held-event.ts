@@ -13,7 +13,7 @@ export function holdOf(entry: Entry, { host, assignment, record }: EntityParts):
   const content = row ? fromRow(entry, row, kind, host) : request;
   if (content.type !== 'event') return null;
   const { event, isCreation } = 'incoming' in content ? content.incoming : content;
-  if (isCreation || !newEvents.holds(event.type, row?.at)) return null;
+  if (isCreation || !newEvents.holds(event.type, row?.at, assignment.shard)) return null;
   return new Error(
     `the event ${preview(event.type)} waits until the entity has moved to a node whose machine knows it`,
   );

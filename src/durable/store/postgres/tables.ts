@@ -58,6 +58,9 @@ const RESTORE_ID = 'insert into chartmesh_store default values on conflict do no
  */
 const NOT_PERMITTED = ['42501', '3F000'];
 const LOCK_TIMEOUT = '55P03';
+const SYNTAX_ERROR = '42601';
+/** The schema uses `create or replace trigger`. */
+const MIN_MAJOR_VERSION = 14;
 
 /**
  * Finds the store's tables, and creates or upgrades them if necessary.
@@ -86,6 +89,7 @@ export async function prepareTables(
       if (isDone) break;
       const state = StoreError.is(error) ? stateOf(error.cause) : null;
       if (state !== null && NOT_PERMITTED.includes(state)) throw notPermitted(found, schema, error);
+      if (state === SYNTAX_ERROR) await checkVersion(connections, error);
       if (state !== LOCK_TIMEOUT || clock.now() >= until) throw error;
       await new Promise<void>((resolve) => void clock.setTimeout(resolve, DURABLE.upgradePauseMs));
     }
@@ -142,6 +146,14 @@ export async function checkUsable(connections: Connections): Promise<void> {
     `its tables have format ${format}, and this release knows format ${POSTGRES_FORMAT}`,
     'Upgrade chartmesh on this node.',
   );
+}
+
+async function checkVersion(connections: Connections, cause: unknown): Promise<void> {
+  const [[number] = []] = await query(connections, `select current_setting('server_version_num')`);
+  const major = Math.floor(Number(number) / 10_000);
+  if (major >= MIN_MAJOR_VERSION) return;
+  const problem = `its tables need PostgreSQL ${MIN_MAJOR_VERSION} or later, and the server has version ${major}`;
+  throw new StoreSetupError('postgres', 'tables', problem, 'Upgrade the server.', { cause });
 }
 
 async function scriptFor(connections: Connections, schema: string | null): Promise<string> {

@@ -83,7 +83,8 @@ test('the history of a kind also shows when its schedule was paused, for 90 days
   const pause = expect.objectContaining({ event: expect.objectContaining({ type: 'pause' }) });
   await tell('pause');
   await runsIn(89 * 24);
-  expect(await history()).toContainEqual(pause);
+  const entries = [await history()].flat();
+  expect(entries.filter((entry) => pause.asymmetricMatch(entry))).toHaveLength(1);
   await runsIn(2 * 24);
   await site.sim.advance(130_000);
   expect(await history()).toEqual([]);

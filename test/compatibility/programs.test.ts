@@ -45,12 +45,12 @@ export type Mistake = Nothing<\`Ref.\${Lost<Old, New>}\`>;
 const NEW_METHODS = ['Entities.reopen', 'EntitiesOf.reopen'];
 
 /**
- * The required fields that each release lacks. Only a type that programs never build may gain one.
- * Those of `NodeInfo` are a breaking change of 0.4.0.
+ * The required fields that each release lacks. They are breaking changes of 0.4.0 and 0.5.0, and
+ * no type may gain another.
  */
 const ADDED_FIELDS: Partial<Record<Release, readonly string[]>> = {
   e7da767b: ['NodeInfo.name', 'NodeInfo.metadata', ...NEW_METHODS],
-  [PREVIOUS]: NEW_METHODS,
+  fb84526c: NEW_METHODS,
 };
 
 /** An application with compiler options and tests of its own. */
@@ -140,7 +140,9 @@ describeReleases('programs written for release', (release) => {
   }
 
   test('find every name that it exports', async () => {
-    const program = await namesProgram(folder, OLD_NAME, ADDED_FIELDS[release] ?? null);
+    const isFrozen = isSince('e189fb79', release);
+    const added = isFrozen ? [] : (ADDED_FIELDS[release] ?? null);
+    const program = await namesProgram(folder, OLD_NAME, added, isFrozen);
     consumer.write('names.ts', program);
     expect(compile('names.ts')).toEqual([]);
     consumer.write('names.ts', program + MISTAKE);
@@ -157,6 +159,19 @@ describeReleases('programs written for release', (release) => {
       consumer.write(path, text.replace('readonly id?:', 'readonly zone: string; readonly id:'));
       consumer.write('names.ts', await namesProgram(folder, OLD_NAME, []));
       expect(compile('names.ts').join()).toContain('"SpawnOptions.id" | "SpawnOptions.zone"');
+    });
+
+    test.for([
+      ['errors/steps.d.ts', 'keyof typeof STEP_ADVICE.hints', 'StepError.reason: planted'],
+      ['durable/versions/report.d.ts', "'duplicate_id'", 'Finding.reason: planted'],
+      ['durable/sequence/sequence-types.d.ts', "'cancelled'", 'outcome: planted'],
+    ] as const)('would notice a new value in %s', async ([file, value, error], context) => {
+      const path = `node_modules/chartmesh/dist/${file}`;
+      const text = readFileSync(join(consumer.folder, path), 'utf8');
+      context.onTestFinished(() => void consumer.write(path, text));
+      consumer.write(path, text.replaceAll(value, `${value} | 'planted'`));
+      consumer.write('names.ts', await namesProgram(folder, OLD_NAME, [], true));
+      expect(compile('names.ts').join()).toContain(error);
     });
   }
 

@@ -7,6 +7,7 @@ export const COMMANDS = {
     'endurance-asks': '--expose-gc --no-opt --no-maglev campaigns/endurance/asks.mjs',
     'endurance-cycles':
       '--expose-gc --no-opt --no-maglev --no-sparkplug campaigns/endurance/cycles.mjs',
+    'endurance-jobs': '--expose-gc campaigns/endurance/jobs.mjs',
     'endurance-virtual': 'campaigns/endurance/virtual.mjs',
     entities: 'campaigns/entities/run.mjs',
     'entities-at-most-once': 'campaigns/entities/at-most-once.mjs',

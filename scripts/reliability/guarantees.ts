@@ -251,6 +251,10 @@ entities cause no database traffic of their own.`,
         about: 'Sessions are opened and broken',
         shown: [['heap growth per 1,000 sessions', 'growth of the heap per 1,000 sessions']],
       },
+      'endurance-jobs': {
+        about: '50,000 overlapping jobs, with failures, timeouts, halts and cancellations',
+        shown: [['heap growth per job', 'growth of the heap per job']],
+      },
       'endurance-asks': {
         about: 'A million asks, some without a reply',
         shown: [['heap growth per 1,000 asks', 'growth of the heap of who asks']],

@@ -9,6 +9,10 @@ export const STEPS = {
   maxDelayMs: 300_000,
   /** Default attempt timeout. Longer than that of most services, whose own errors say more. */
   timeoutMs: 60_000,
+  /** A call can succeed for this long after the default timeout, and keeps its entity loaded. */
+  lateMs: 3_600_000,
+  /** A call that takes this much longer than a late success of its step is taken to be hung. */
+  slowMarginMs: 600_000,
   /** Progress is stored at most this often, since each report writes the whole record. */
   reportMs: 1_000,
   /** Size of one progress report. It must leave room in the record for the rest of the state. */

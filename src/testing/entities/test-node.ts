@@ -2,7 +2,7 @@
 import { entities } from '../../durable/entities.ts';
 import type { EntitiesOf } from '../../durable/entity-types.ts';
 import type { AnyKind } from '../../durable/kind.ts';
-import type { StepArgs } from '../../durable/machine/attempts.ts';
+import type { CallState, RunArgs } from '../../durable/machine/attempts.ts';
 import { isQueuedDue } from '../../durable/record/due-times.ts';
 import { isFeedKind } from '../../durable/record/transition-entry.ts';
 import type { StoreSession, WriteRequest } from '../../durable/store/entity-store.ts';
@@ -48,6 +48,8 @@ export class TestNode {
   readonly #attempts = new Set<Attempt>();
   /** The aborted attempts that keep their permits until their fakes settle. */
   readonly #abandoned = new Set<Attempt>();
+  /** The aborted calls whose output may still count. */
+  readonly #lateCalls = new Set<CallState>();
   readonly #latestWrites = new Map<string, WriteRequest>();
   readonly #receivers = new Set<string>();
   /** Counts writes, and fakes that have settled. */
@@ -177,7 +179,8 @@ export class TestNode {
    * Queued steps get their places back from the store.
    */
   get #idleMs(): number {
-    if (this.#attempts.size > 0) return 0;
+    for (const call of this.#lateCalls) if (!call.isLate) this.#lateCalls.delete(call);
+    if (this.#attempts.size + this.#lateCalls.size > 0) return 0;
     const now = this.#sim.clock.wallNow();
     const waitsMs = this.#permitWaits.waitsMs(now);
     if (waitsMs.length === 0 && this.#queued.size > 0) return 0;
@@ -188,13 +191,11 @@ export class TestNode {
     return [...this.#attempts].some(({ patientUntil }) => systemClock.now() < patientUntil);
   }
 
-  async #attempt(
-    { name, fake, releaseAfterMs }: FakedStep,
-    args: StepArgs<unknown>,
-  ): Promise<unknown> {
+  async #attempt({ name, fake, releaseAfterMs }: FakedStep, args: RunArgs): Promise<unknown> {
     const attempt = { name, patientUntil: systemClock.now() + TEST_ENTITIES.fakeMs };
     this.#attempts.add(attempt);
     args.signal.addEventListener('abort', () => {
+      if (args.call) this.#lateCalls.add(args.call);
       if (this.#attempts.delete(attempt) && releaseAfterMs === undefined)
         this.#abandoned.add(attempt);
     });

@@ -106,6 +106,10 @@ export interface EffectHost {
    * steps would run again if the entity were reloaded from the store at this point.
    */
   readonly openAttempts: OpenAttempt[];
+  /** Counts the calls of steps that have timed out and may still succeed (see `LateCalls`). */
+  countLateCalls(change: 1 | -1): void;
+  /** Whether redaction hides fields of this name, by default or on this node. */
+  isSecret(name: string): boolean;
   /**
    * The reason that a step's `AbortSignal` gives when the step is stopped. It is normally
    * `cancelled`. It differs while the entity's in-memory actors are all being discarded, as after a

@@ -16,6 +16,8 @@ export interface Move extends Parties {
   remark?(): string;
   /** True once the move cannot have an effect, like the response to an aborted call. */
   isObsolete?(): boolean;
+  /** Called when a fault delays the move. */
+  readonly onDelay?: (() => void) | undefined;
   run(fault: string | undefined): unknown;
 }
 

@@ -1,5 +1,5 @@
 /** Turns each attempt of a faked step into two moves: its request and its response. */
-import type { StepArgs } from '../../../durable/machine/attempts.ts';
+import type { RunArgs } from '../../../durable/machine/attempts.ts';
 import { fieldsOf } from '../../../fields.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
 import type { Agenda } from './agenda.ts';
@@ -26,6 +26,8 @@ interface OpenCall {
   readonly caller: string | null;
   /** How many retries follow if this attempt and all later ones fail. */
   readonly retriesLeft: number;
+  /** Keeps the call open at its timeout. */
+  outlast(): void;
   resolve(output: unknown): void;
   reject(error: unknown): void;
 }
@@ -44,6 +46,8 @@ export class Calls {
   readonly #running = new Set<{ readonly name: string; readonly signal: AbortSignal }>();
   /** The attempts that wait for their response. */
   readonly #open = new Set<OpenCall>();
+  /** The calls that have timed out, and whose delayed response the step may still take. */
+  readonly #late = new Set<OpenCall>();
   /** For each idempotency key in an outage, the number of attempts that have yet to fail. */
   readonly #outages = new Map<string, number>();
   readonly #host: CallHost;
@@ -71,16 +75,27 @@ export class Calls {
   }
 
   get fingerprint(): unknown {
-    return [this.#outages, this.timeoutsMs.map(coarse)];
+    return [this.#outages, this.timeoutsMs.map(coarse), this.#late.size];
+  }
+
+  get hasLateCalls(): boolean {
+    return this.#late.size > 0;
+  }
+
+  /** Lets the late calls fail, which frees their permits. */
+  failLateCalls(): void {
+    for (const call of this.#late) call.reject(noResponse());
   }
 
   /** Drops the callers after a crash. Their requests may still reach the provider. */
   abandon(): void {
     this.#open.clear();
+    this.#late.clear();
     this.#running.clear();
   }
 
-  call(step: FakedStep, given: StepArgs<unknown>): Promise<unknown> {
+  /** `onOutlast` is called once it is known that the call will stay open at its timeout. */
+  call(step: FakedStep, given: RunArgs, onOutlast?: () => void): Promise<unknown> {
     // An attempt starts right after the write that counts it, so the latest writer is its entity.
     const { normalize, latest: caller } = this.#host.stored;
     const args = { ...given, key: normalize(given.key) };
@@ -96,22 +111,29 @@ export class Calls {
     }
     return new Promise((resolve, reject) => {
       const closing = (settle: (value: unknown) => void) => (value: unknown) => {
-        if (this.#open.delete(call)) settle(value);
+        if (this.#open.delete(call) || this.#late.delete(call)) settle(value);
       };
+      let outlasts = false;
       const call = {
         timeoutAtMs: this.#host.now() + step.timeoutMs,
         caller,
         retriesLeft,
+        outlast: () => {
+          outlasts = step.maySucceedLate === true && !given.call?.hasReadSignal && retriesLeft > 0;
+          if (outlasts) onOutlast?.();
+        },
         resolve: closing(resolve),
         reject: closing(reject),
       };
       this.#open.add(call);
+      if (given.call) given.call.onDropped = () => call.reject(signal.reason);
       signal.addEventListener('abort', () => {
         if (this.#open.has(call) && hasTimedOut(signal)) {
           const text = `attempt ${attempt} of ${step.name} times out`;
           this.#host.trace.push(entryOf('note', text, { from: caller }));
         }
-        call.reject(signal.reason);
+        if (outlasts && hasTimedOut(signal) && this.#open.delete(call)) this.#late.add(call);
+        else call.reject(signal.reason);
       });
       const text = input === undefined ? '' : `(${normalize(formatValue(input))})`;
       const count = attempt === 1 ? '' : ` (attempt ${attempt})`;
@@ -129,14 +151,14 @@ export class Calls {
     });
   }
 
-  #request(step: FakedStep, args: StepArgs<unknown>, call: OpenCall, fault?: string): void {
+  #request(step: FakedStep, args: RunArgs, call: OpenCall, fault?: string): void {
     const { hasEffect = true, isOutage = false } = FAULTS[fault ?? ''] ?? {};
     if (isOutage) this.#setOutage(args.key, call.retriesLeft);
     const running = { name: step.name, signal: args.signal };
     if (this.#open.has(call)) this.#running.add(running);
     // By default the response comes before the moves that the fake adds, such as a webhook.
     const position = this.#host.agenda.next.length;
-    const respond = (text: string, data: unknown, run: () => void) => {
+    const respond = (text: string, data: unknown, run: () => void, onDelay?: () => void) => {
       const move = {
         type: 'response',
         from: step.name,
@@ -144,7 +166,8 @@ export class Calls {
         subject: `the response of ${step.name}`,
         name: `${step.name} ${text}`,
         data: [args.key, data],
-        isObsolete: () => !this.#open.has(call),
+        isObsolete: () => !this.#open.has(call) && !this.#late.has(call),
+        onDelay,
         run,
       } as const;
       this.#running.delete(running);
@@ -156,7 +179,7 @@ export class Calls {
     ).then(
       (output) => {
         const text = output === undefined ? 'returns' : `returns ${formatValue(output)}`;
-        respond(text, output, () => call.resolve(output));
+        respond(text, output, () => call.resolve(output), call.outlast);
       },
       (cause) => {
         if (isMistake(cause)) {
@@ -176,7 +199,7 @@ export class Calls {
   }
 }
 
-function hasTimedOut({ reason }: AbortSignal): boolean {
+export function hasTimedOut({ reason }: AbortSignal): boolean {
   return fieldsOf(reason).reason === 'timeout';
 }
 

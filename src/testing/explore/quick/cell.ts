@@ -1,10 +1,12 @@
 /** One entity in one run: its position in its graph, and the calls and attempts that are open. */
+import type { CallState } from '../../../durable/machine/attempts.ts';
 import { coarse } from '../core/keys.ts';
 import type { EntityGraph, EntityState } from './entity-graph.ts';
 import type { Reply } from './signals.ts';
 
 export interface OpenAttempt {
   readonly controller: AbortController;
+  readonly call: CallState;
 }
 
 export class Cell {

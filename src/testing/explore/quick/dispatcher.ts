@@ -2,6 +2,7 @@
 import type { StepArgs } from '../../../durable/machine/attempts.ts';
 import type { SentRow } from '../../../durable/store/entity-store.ts';
 import { EXPLORE } from '../../../limits/explore.ts';
+import { keyOf } from '../core/keys.ts';
 import type { NodeHost } from '../core/node.ts';
 import type { Hold } from '../core/restart-order.ts';
 import { Cell, type OpenAttempt } from './cell.ts';
@@ -208,6 +209,8 @@ export class Dispatcher {
       cell.callers[slot] = undefined;
     } else if (output.type === 'abort') {
       cell.attempts[slot]?.controller.abort(output.reason);
+      if (output.staysOpen) return;
+      cell.attempts[slot]?.call.onDropped?.();
       cell.attempts[slot] = undefined;
     } else this.permits.apply(cell, output, this.#time.nowMs);
   }
@@ -215,18 +218,24 @@ export class Dispatcher {
   #startAttempt(cell: Cell, { slot, step, args }: AttemptStart): void {
     const environment = this.#environment;
     const controller = new AbortController();
-    const attempt = { controller };
+    const call = { hasReadSignal: false, isLate: false };
+    const attempt = { controller, call };
+    const data = environment.decode(args) as StepArgs<unknown>;
+    const inputBefore = keyOf(data.input);
     const queue = (input: Input & { slot: number }) => {
+      // The fake has a copy of the input, while a node would pass the change on to the retry.
+      if (keyOf(data.input) !== inputBefore)
+        environment.traits.fallBack(`the fake of ${step.name} changes its input`);
       this.#tasks.push({ type: 'result', cell, attempt, input });
     };
     const pass = (type: 'resolve' | 'report') => (result: unknown, isResumable?: boolean) => {
       const value = environment.encode(`a result of ${step.name}`, result);
       queue({ type, slot, value, isResumable });
     };
-    const data = environment.decode(args) as StepArgs<unknown>;
+    const given = { ...data, signal: controller.signal, report: pass('report'), call };
     cell.attempts[slot] = attempt;
     this.#host.calls
-      .call(step, { ...data, signal: controller.signal, report: pass('report') })
+      .call(step, given, () => queue({ type: 'outlast', slot }))
       .then(pass('resolve'), (error) => queue({ type: 'reject', slot, error }));
   }
 }
@@ -247,7 +256,7 @@ function inputOf(task: Task, permits: RunPermits): Input | null {
     case 'result': {
       const { attempt, input } = task;
       if (cell.attempts[input.slot] !== attempt) return null;
-      if (input.type === 'report') return input;
+      if (input.type === 'report' || input.type === 'outlast') return input;
       cell.attempts[input.slot] = undefined;
       return input;
     }

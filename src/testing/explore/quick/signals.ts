@@ -34,6 +34,8 @@ export type Input =
       /** True if the fake had read `progress` before this report. */
       readonly isResumable?: boolean | undefined;
     }
+  /** The attempt's response is delayed, and its call stays open at its timeout. */
+  | { readonly type: 'outlast'; readonly slot: number }
   /** An error is passed as it is, since guards may test its class. */
   | { readonly type: 'reject'; readonly slot: number; readonly error: unknown }
   /** The pending write is stored, or the next timer fires. */
@@ -47,7 +49,7 @@ export interface AttemptStart {
   readonly type: 'attempt';
   readonly slot: number;
   readonly step: FakedStep;
-  /** The arguments of the step, without `signal` and `report`. */
+  /** The arguments of the step, without `signal`, `call` and `report`. */
   readonly args: Uint8Array;
 }
 
@@ -72,7 +74,12 @@ export type Output =
   | AttemptStart
   | PermitOutput
   | { readonly type: 'reply'; readonly slot: number; readonly reply: Reply }
-  | { readonly type: 'abort'; readonly slot: number; readonly reason: unknown };
+  | {
+      readonly type: 'abort';
+      readonly slot: number;
+      readonly reason: unknown;
+      readonly staysOpen: boolean;
+    };
 
 /** The lowest free slot. The entity and the run each count for themselves, and so agree. */
 export function freeSlot(slots: readonly unknown[]): number {

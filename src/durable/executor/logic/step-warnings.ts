@@ -1,0 +1,57 @@
+/** The warnings about a step's function. A node reports each of them once for each step. */
+import { NotDurableError } from '../../../errors/machines.ts';
+import { STEPS } from '../../../limits/steps.ts';
+import type { EffectHost } from './effects.ts';
+import type { PlainResult } from './plain-result.ts';
+
+const RESULT_TEXTS = {
+  converted: [
+    'is converted to plain data',
+    'Later parts get the value of `toJSON` or the fields, whatever the type says. Return plain data, such as `result.rows` or `price.toString()`.',
+  ],
+  dropped: ['is dropped', 'No part reads it, so await the call and return nothing.'],
+  refused: [
+    'cannot be stored',
+    'Await all work, throw if it has failed, and return plain data, such as `result.rows`. `retry` calls the step again, and `resolve` does not.',
+  ],
+} as const;
+
+export function warnOfResult(
+  host: EffectHost,
+  step: string,
+  { outcome, cause }: PlainResult,
+): void {
+  const [fate, remedy] = RESULT_TEXTS[outcome];
+  warnOnce(
+    host,
+    step,
+    outcome,
+    `The result of the step '${step}' ${fate}, because ${cause}`,
+    remedy,
+  );
+}
+
+export function warnOfChangedInput(host: EffectHost, step: string, path: string): void {
+  warnOnce(
+    host,
+    step,
+    'input',
+    `The step '${step}' changes ${path} in place, so a retry may get the changed input`,
+    'Change a copy, as from structuredClone(), or save the progress with `report`.',
+  );
+}
+
+export function warnOfLateSuccess(host: EffectHost, step: string, tookMs: number): void {
+  warnOnce(
+    host,
+    step,
+    'late',
+    `A call of the step '${step}' succeeded after ${Math.round(tookMs / 1_000)} s, but the default timeout is ${STEPS.timeoutMs / 1_000} s, so a retry may repeat its work`,
+    "Set the step's option `timeoutMs` to more than its longest call takes.",
+  );
+}
+
+function warnOnce(host: EffectHost, step: string, topic: string, what: string, remedy: string) {
+  if (host.attempts.isFirstWarning({ entity: host.id, step }, topic))
+    host.warn(new NotDurableError(what, remedy));
+}

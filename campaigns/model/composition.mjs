@@ -8,6 +8,7 @@ import { mailings } from './mailings.mjs';
 import { payouts } from './payouts.mjs';
 import { replacements } from './replacements.mjs';
 import { resolutions } from './resolutions.mjs';
+import { slowJobs } from './slow-jobs.mjs';
 
 const PARTS = {
   families,
@@ -18,12 +19,15 @@ const PARTS = {
   mailings,
   checkouts,
   claims,
+  slowJobs,
 };
 export const FIRST_PARTS = ['families', 'resolutions', 'replacements'];
 /** These parts count the calls at a provider, and need `atMostOnce` and `hasNoAttempt`. */
 export const PROVIDER_PARTS = ['payouts', 'launches', 'mailings'];
 /** These parts recover from bugs of the application, and need kept outputs and `reopen`. */
 export const RECOVERY_PARTS = ['checkouts', 'claims'];
+/** These parts have steps that succeed after the default timeout. */
+export const LATE_PARTS = ['slowJobs'];
 const ACT_MS = 60_000;
 /** Faults and calls begin within this time. The rest of the act is for recovery. */
 const BUSY_MS = 14_000;
@@ -37,7 +41,10 @@ const MUTE_MS = 50;
 /** Appends the act. It has its own `random`, so the earlier acts stay the same. */
 export function withComposition(plan, random, parts) {
   const from = plan.endsAt;
-  const createdAt = from + 3_000;
+  // A part may need time before the faults, and more time after them.
+  const leadMs = Math.max(...parts.map((part) => PARTS[part].leadMs ?? 0));
+  const actMs = Math.max(...parts.map((part) => PARTS[part].actMs ?? ACT_MS));
+  const createdAt = from + leadMs + 3_000;
   const pick = (list) => list[Math.floor(random.float() * list.length)];
   const anyTime = () => createdAt + random.float() * BUSY_MS;
   const faults = [OF_PROCESS, OF_LINKS, OF_STORE, OF_STORE].map((types) => {
@@ -71,12 +78,12 @@ export function withComposition(plan, random, parts) {
   const calls = callsOf(FIRST_PARTS);
   const mutes = pick([[mute], [mute], []]);
   // Draw these last, so that a seed has the same faults with and without them.
-  calls.push(...callsOf(PROVIDER_PARTS), ...callsOf(RECOVERY_PARTS));
+  calls.push(...callsOf(PROVIDER_PARTS), ...callsOf(RECOVERY_PARTS), ...callsOf(LATE_PARTS));
   return {
     ...plan,
     composition: { from, calls, parts },
     faults: [...plan.faults, ...faults, ...mutes],
-    endsAt: from + ACT_MS,
+    endsAt: from + leadMs + actMs,
   };
 }
 

@@ -33,6 +33,10 @@ class Composed {
   baskets = [];
   /** `{ key, state }` for each mail at the end. */
   mails = [];
+  /** `{ key, output }` for each slow job at the end. */
+  slowJobs = [];
+  /** `{ key, attempt }` for each call of a slow job's step. */
+  slowCalls = [];
   /**
    * `{ subject, key, attempt, receipt, node, at, answeredAt, abortedAt }` for a checkout's calls.
    */

@@ -14,5 +14,13 @@ export async function loadPackage(folder) {
   const { createSimulation, seededRandom } = await load('chartmesh/testing');
   const xstate = require('xstate');
   const ofMachines = { step, limit, withDeferred, runEntity, isDefiniteFailure, hasNoAttempt };
-  return { ...durable, ...ofMachines, reply, createSimulation, seededRandom, xstate };
+  return {
+    ...durable,
+    ...ofMachines,
+    sequence: machine.sequence,
+    reply,
+    createSimulation,
+    seededRandom,
+    xstate,
+  };
 }

@@ -3,6 +3,7 @@
 import {
   callComposition,
   FIRST_PARTS,
+  LATE_PARTS,
   PROVIDER_PARTS,
   RECOVERY_PARTS,
   readComposition,
@@ -122,6 +123,11 @@ export function providerPlanFor(chartmesh, seed) {
 export function recoveryPlanFor(chartmesh, seed) {
   // Two nodes suffice for remote calls and takeovers, and a third makes the run much slower.
   return singleActFor(chartmesh, seed, 'recovery', RECOVERY_PARTS, 2);
+}
+
+/** A plan for a third cluster of the seed, whose steps succeed after their timeout. */
+export function latePlanFor(chartmesh, seed) {
+  return singleActFor(chartmesh, seed, 'late', LATE_PARTS, 2);
 }
 
 function singleActFor({ seededRandom }, seed, stream, parts, maxNodes) {

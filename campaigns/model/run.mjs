@@ -2,6 +2,7 @@
 //   node campaigns/model/run.mjs [--seeds 1..200] [--package .] [--diary a/k1] [--record]
 // `--provider-only` plays only the workflows that call provider.mjs, which is much faster.
 // `--recovery-only` plays only those of them that keep outputs or are reopened.
+// `--late-only` plays only the steps that succeed after their timeout, which `--package` omits.
 // `--package` names the folder of any built chartmesh. `--diary` prints all that was observed of
 // one entity. Read model.mjs first, then machine.mjs and judge.mjs.
 import { createHash } from 'node:crypto';
@@ -14,7 +15,7 @@ import { report } from '../support/report.mjs';
 import { groupBy } from './history.mjs';
 import { judge, KINDS } from './judge.mjs';
 import { loadPackage } from './package.mjs';
-import { planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
+import { latePlanFor, planFor, play, providerPlanFor, recoveryPlanFor } from './play.mjs';
 
 const isBuilt = (folder) => existsSync(join(folder, 'dist/durable/index.js'));
 const options = readOptions({
@@ -23,6 +24,7 @@ const options = readOptions({
   diary: text(undefined, 'an entity, such as a/k1', (given) => given.includes('/')),
   'provider-only': flag,
   'recovery-only': flag,
+  'late-only': flag,
   record: flag,
 });
 const chartmesh = await loadPackage(
@@ -32,6 +34,9 @@ const planners = [];
 if (!options['recovery-only']) planners.push(options['provider-only'] ? providerPlanFor : planFor);
 // Kept outputs have no export of their own. They came in the same release as `reopen`.
 if (chartmesh.ReopenError) planners.push(recoveryPlanFor);
+if (options['late-only']) planners.splice(0, planners.length, latePlanFor);
+// No export tells whether another package takes late successes.
+else if (planners[0] === planFor && options.package === undefined) planners.push(latePlanFor);
 if (planners.length === 0) throw new Error('--recovery-only needs a package that has `reopen`');
 const [first, last] = options.seeds;
 const results = [];
@@ -68,6 +73,7 @@ report({
     unjudged('outputs that came after a halt, and were taken', sum('lateOutputs')),
     unjudged('outputs that a retry before the fix has discarded', sum('rejectedOutputs')),
     unjudged('outputs that a fault has lost before they were stored', sum('excusedOutputs')),
+    unjudged('steps that a call has ended after its timeout', sum('lateSuccesses')),
     unjudged('reopenings', sum('reopenings')),
     unjudged('repeated reopenings, which had no effect', sum('repeatedReopenings')),
     unjudged('of these, calls that lost a race after their plan', sum('racingReopenings')),

@@ -8,6 +8,7 @@ import { judgeMail } from './mailings.mjs';
 import { judgePayout } from './payouts.mjs';
 import { judgeRuns } from './replacements.mjs';
 import { judgePayment } from './resolutions.mjs';
+import { judgeSlowJob } from './slow-jobs.mjs';
 
 /** Returns counts for the report. */
 export function judgeComposition(diary, findAt) {
@@ -31,6 +32,8 @@ export function judgeComposition(diary, findAt) {
   for (const each of baskets) judgeBasket(each, composed, findIn(`baskets/${each.key}`));
   for (const each of mails)
     judgeMail(each, callsTo(each.key), provided, findIn(`mails/${each.key}`));
+  for (const each of composed.slowJobs)
+    judgeSlowJob(each, callsTo(each.key), composed.slowCalls, findIn(`slowJobs/${each.key}`));
   judgeRuns(composed, (kind, rule, key, detail) => findAt(kind, rule, `jobs/${key}`, detail));
   const recoveries = [
     ...composed.checkouts.map((each) =>
@@ -54,6 +57,7 @@ export function judgeComposition(diary, findAt) {
     baskets: baskets.length,
     returned: baskets.filter(({ hadLetter }) => hadLetter).length,
     cancelledMails: mails.filter(({ state }) => state === 'cancelled').length,
+    lateSuccesses: composed.slowJobs.filter(({ output }) => output?.isLate).length,
     runs: new Set(runs.map(({ id }) => id)).size,
   };
 }

@@ -1,0 +1,158 @@
+/** Calls that succeed after the default timeout of their step. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import { defineKind } from '../../../src/durable/index.ts';
+import { type StepOptions, sequence } from '../../../src/machine.ts';
+import { KindSite } from './kind-site.ts';
+
+const HUNG = Number.POSITIVE_INFINITY;
+const BACKOFF = { minDelayMs: 20_000, maxDelayMs: 20_000 };
+
+interface Script {
+  /** The duration of each attempt. With a negative one, the attempt then fails. */
+  readonly seconds: readonly number[];
+  readonly options?: StepOptions;
+  readonly readsSignal?: 'first' | 'last';
+}
+
+async function started({ seconds, options, readsSignal }: Script, onDone = () => {}) {
+  const log: string[] = [];
+  const note = (text: string) =>
+    log.push(`${text} at ${Math.round((site.sim.clock.now() - zero) / 1_000)}`);
+  const machine = sequence()
+    .step(
+      'write',
+      async (args) => {
+        const { clock } = site.sim.node('n1');
+        const duration = seconds[args.attempt - 1] ?? 1;
+        note(`call ${args.attempt}`);
+        if (readsSignal === 'first') void args.signal;
+        if (duration === HUNG) await new Promise(() => {});
+        await new Promise<void>((done) => clock.setTimeout(done, Math.abs(duration) * 1_000));
+        if (readsSignal === 'last') void args.signal;
+        if (duration < 0) throw new Error('503');
+        return args.attempt;
+      },
+      { ...BACKOFF, ...options },
+    )
+    .done(({ write }) => {
+      onDone();
+      note(`output ${write}`);
+    });
+  const kind = defineKind({ name: 'jobs', machine, idleMs: 100 });
+  const site: KindSite = await KindSite.start([kind]);
+  const zero: number = site.sim.clock.now();
+  await site.create(kind, 'j');
+  return { site, kind, log, state: () => site.snapshot(kind, 'j') };
+}
+
+test.for<[string, Script, string]>([
+  ['a success in the backoff ends the step', { seconds: [70] }, 'output 1 at 70'],
+  [
+    'a success ends the step while its retry waits for the permit',
+    { seconds: [100], options: { concurrency: 1 } },
+    'output 1 at 100',
+  ],
+  ['only the running retry counts', { seconds: [90, 30] }, 'call 2 at 80, output 2 at 110'],
+  ['the retry may be slow too', { seconds: [90, 100] }, 'call 2 at 80, output 2 at 180'],
+  [
+    'the last retry may be slow too',
+    { seconds: [90, 100], options: { retries: 1 } },
+    'call 2 at 80, output 2 at 180',
+  ],
+  [
+    'a retry that has timed out is awaited',
+    { seconds: [150, 150] },
+    'call 2 at 80, output 2 at 230',
+  ],
+  [
+    'an awaited call that fails is retried',
+    { seconds: [90, -100] },
+    'call 2 at 80, call 3 at 200, output 3 at 201',
+  ],
+  [
+    'an output does not count after a later attempt has failed',
+    { seconds: [90, -1] },
+    'call 2 at 80, call 3 at 101, output 3 at 102',
+  ],
+  [
+    'an awaited call that hangs is retried',
+    { seconds: [90, HUNG] },
+    'call 2 at 80, call 3 at 790, output 3 at 791',
+  ],
+  ['a hung call delays no retry', { seconds: [HUNG] }, 'call 2 at 80, output 2 at 81'],
+  ['a late failure changes nothing', { seconds: [-70] }, 'call 2 at 80, output 2 at 81'],
+  [
+    'an explicit timeout is final',
+    { seconds: [70], options: { timeoutMs: 60_000 } },
+    'call 2 at 80, output 2 at 81',
+  ],
+  [
+    'a call that has read its signal is retried',
+    { seconds: [70], readsSignal: 'first' },
+    'call 2 at 80, output 2 at 81',
+  ],
+  [
+    'a read of the signal after the timeout counts too',
+    { seconds: [70], readsSignal: 'last' },
+    'call 2 at 80, output 2 at 81',
+  ],
+  [
+    'a success after more than an hour is ignored',
+    { seconds: [3_700], options: { concurrency: 1 } },
+    'call 2 at 3700, output 2 at 3701',
+  ],
+])('%s', async ([, script, expected]) => {
+  const { site, log, state } = await started(script);
+  await site.sim.advance(Number(expected.split(' ').at(-1)) * 1_000 + 30_000);
+  expect(log.join(', ')).toBe(`call 1 at 0, ${expected}`);
+  expect((await state()).value).toBe('done');
+});
+
+test.for([{ atMostOnce: true }, { retries: 0 }])('a timeout with %o halts', async (options) => {
+  const { site, log, state } = await started({ seconds: [70], options });
+  await site.sim.advance(90_000);
+  expect([log, (await state()).halted]).toEqual([
+    ['call 1 at 0'],
+    expect.stringContaining('timed out'),
+  ]);
+});
+
+test('the node warns once, with the duration and the option, and frees the permit', async () => {
+  const { site, kind } = await started({ seconds: [90], options: { concurrency: 1 } });
+  await site.create(kind, 'k');
+  await site.sim.advance(190_000);
+  expect((await site.snapshot(kind, 'k')).value).toBe('done');
+  expect(site.troubles).toEqual([
+    expect.stringMatching(/'write' succeeded after 90 s.*`timeoutMs`/),
+  ]);
+});
+
+test('an awaited call shows as running, and a crash repeats it at once', async () => {
+  const { site, state } = await started({ seconds: [150, 150] });
+  await site.sim.advance(170_000);
+  expect((await state()).steps).toMatchObject([{ status: 'running', attempt: 2, retryAt: null }]);
+  await site.crash();
+  await site.sim.advance(10_000);
+  expect((await state()).context.results).toEqual({ write: 3 });
+});
+
+test('a halt keeps a late output', async () => {
+  let isFixed = false;
+  const { site, kind, log, state } = await started({ seconds: [70] }, () => {
+    if (!isFixed) throw new Error('bug');
+  });
+  await site.sim.advance(98_600);
+  expect((await state()).halted).toContain('bug');
+  isFixed = true;
+  await site.run(site.of(kind).retry('j'));
+  expect(log).toEqual(['call 1 at 0', 'output 1 at 100']);
+});
+
+test('a late output is ignored once an operator has resolved the step', async () => {
+  const { site, kind, log } = await started({ seconds: [70] });
+  await site.sim.advance(63_600);
+  await site.run(site.of(kind).resolve('j', 'write', { output: 9 }));
+  await site.sim.advance(30_000);
+  expect([log, site.troubles]).toEqual([['call 1 at 0', 'output 9 at 65'], []]);
+});

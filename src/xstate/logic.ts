@@ -83,7 +83,7 @@ export function spawnedBy(action: unknown): { readonly src: unknown; readonly id
  */
 export function snapshotGuard(
   name: string,
-  check: (snapshot: AnyMachineSnapshot) => boolean,
+  check: (snapshot: AnyMachineSnapshot, args: { readonly event: unknown }) => boolean,
 ): () => boolean {
   const guard = (): boolean => {
     throw new TypeError(

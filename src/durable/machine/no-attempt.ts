@@ -83,7 +83,7 @@ export function withSteps(
   return Object.assign(snapshot, { children: Object.fromEntries(children) });
 }
 
-function isUnattempted(actor: AnyActorRef | undefined): boolean {
+export function isUnattempted(actor: AnyActorRef | undefined): boolean {
   const { status, step } = fieldsOf(actor?.getSnapshot());
   if (actor === undefined || status !== 'active') return false;
   if (step === undefined) return unattempted.has(actor);

@@ -39,7 +39,7 @@ export function ownInitialSnapshot(
 }
 
 /** Copies plain data. Instances of other classes and deeply frozen values stay shared. */
-function copyOf(context: unknown): unknown {
+export function copyOf(context: unknown): unknown {
   const walk = new Walk(COPYING);
   const copies = new Map<object, unknown>();
   const visit = (value: unknown): unknown => {

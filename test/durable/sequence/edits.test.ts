@@ -106,7 +106,13 @@ test.for<[string, string, string, object?]>([
   ['ac', 'b', 'cannot start `c`', REMOVE],
   ['ac', '', '', { ...REMOVE, start: { actors: ['c'] } }],
   ['ab', 'c', 'cannot finish by a migration', { states: { c: 'done' }, actors: { c: null } }],
-  ['axc', 'c', 'cannot call `c` without the result of `x`', RENAME],
+  [
+    'axc',
+    'c',
+    'cannot call `c` without the result of `x`',
+    { ...RENAME, inputs: { c: (old: Data) => old } },
+  ],
+  ['axc', '', '', RENAME],
   ['axc', '', '', { ...RENAME, inputs: { c: renamed } }],
 ])('the change from abc to %s stops "%s"', async ([names, stopped, text, migration]) => {
   expect(await deploy(steps('abc'), steps(names), migration)).toEqual({

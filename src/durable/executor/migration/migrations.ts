@@ -35,6 +35,9 @@ export function stagesOf(migrations: Migrations, stored: number, present: number
   return stages;
 }
 
+export const convertsContext = ({ names, change }: Stage) =>
+  change !== null || names.context !== undefined;
+
 /** Reads only own properties, since a state or an actor may be called `constructor`. */
 export function own<T>(table: Readonly<Record<string, T>> | undefined, key: string): T | undefined {
   return table && Object.hasOwn(table, key) ? table[key] : undefined;
@@ -99,15 +102,21 @@ export interface Leaf {
 }
 
 /**
- * Applies the migrations to an actor's state value and context.
+ * Applies the migrations to an actor's state value and context. `observer` gets the stored context,
+ * and then the result of each migration.
  *
  * @throws IncompatibilityError when a migration function fails
  */
-export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
+export function migratedState(
+  stored: StoredActor,
+  stages: readonly Stage[],
+  observer?: { add(context: unknown): void },
+) {
   let { value, context } = stored;
   let leaves = leavesOf(value);
   for (const stage of stages) {
     const { from, names, change } = stage;
+    observer?.add(context);
     if (change === null) {
       context = migratedContext(context, [stage]);
       leaves = leaves.map(({ path }) => ({ path: movedPath(path, names), before: path }));
@@ -122,6 +131,7 @@ export function migratedState(stored: StoredActor, stages: readonly Stage[]) {
     ({ value, context } = next);
     leaves = leavesOf(value);
   }
+  observer?.add(context);
   return { value, context, leaves };
 }
 
@@ -141,15 +151,26 @@ export function migratedContext(context: unknown, stages: readonly Stage[]): unk
  * - its snapshot, with the migrated input,
  * - the migrations to apply to the child itself, which the parent's migrations list under
  *   `children`.
+ *
+ * `follower` converts the input for each migration that converts the context without `inputs`.
  */
-export function migratedChild(name: string, stored: StoredActor, stages: readonly Stage[]) {
+export function migratedChild(
+  name: string,
+  stored: StoredActor,
+  stages: readonly Stage[],
+  follower?: { follow(name: string, input: unknown, stageIndex: number): unknown },
+) {
   let [src, snapshot] = [name, stored];
   const inner: Stage[] = [];
-  if (renamed('actors', name, stages) === null) return null;
-  for (const { from, names } of stages) {
+  const present = renamed('actors', name, stages);
+  if (present === null) return null;
+  for (const [index, stage] of stages.entries()) {
+    const { from, names } = stage;
     src = own(names.actors, src) ?? src;
     const change = snapshot.status === 'active' ? own(names.inputs, src) : undefined;
     if (change) snapshot = { ...snapshot, input: rewritten(from, change, snapshot.input) };
+    else if (follower && snapshot.status === 'active' && convertsContext(stage))
+      snapshot = { ...snapshot, input: follower.follow(present, snapshot.input, index) };
     inner.push({ from, names: own(names.children, src) ?? {}, change: null });
   }
   return { src, snapshot, stages: inner };

@@ -6,7 +6,7 @@ import { fieldsOf } from '../../../fields.ts';
 import type { StateNode } from '../../../xstate/machines.ts';
 import type { EntityRecord, StoredActor } from '../../record/entity-record.ts';
 import type { Incompatibility } from './incompatibilities.ts';
-import { own, renamed, type Stage } from './migrations.ts';
+import { convertsContext, own, renamed, type Stage } from './migrations.ts';
 
 /** An actor's context, before and after the migrations. */
 export interface Contexts {
@@ -23,9 +23,6 @@ interface Running {
   readonly snapshot: StoredActor;
   readonly definition: StateNode['invoke'][number] | undefined;
 }
-
-export const convertsContext = ({ names, change }: Stage) =>
-  change !== null || names.context !== undefined;
 
 /** Compares a stored input, after `inputs`, with the one that the new version would compute. */
 export function changedInput(

@@ -1,0 +1,105 @@
+/**
+ * A sequence stores its data twice: in its context, and in the input of the part that it waits for.
+ * This module carries a migration of the context over to a `step`, whose input is that data. The
+ * input of another part was computed by a function, so `check` can only report it.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { fieldsOf, isPlain } from '../../../fields.ts';
+import { copyOf } from '../../../xstate/initial-context.ts';
+import type { StoredActor } from '../../record/entity-record.ts';
+import { type Data, type Part, passedResultsOf } from '../../sequence/parts.ts';
+import type { Incompatibility } from './incompatibilities.ts';
+import { own } from './migrations.ts';
+
+export class SequenceData {
+  readonly #parts: readonly Part[];
+  /** The data before each migration, and after the last. Null for the context of a former chart. */
+  readonly #versions: (Data | null)[] = [];
+  /** Whether a migration has left the input of the waiting part to this class. */
+  #lacksInputs = false;
+  /** The first path that a migration changes, and at which the step's input had another value. */
+  #conflict: string | null = null;
+
+  constructor(parts: readonly Part[]) {
+    this.#parts = parts;
+  }
+
+  /** Takes a copy, because the next migration may change the context in place. */
+  add(context: unknown): void {
+    const { input, results } = fieldsOf(context);
+    const isData = isPlain(input) && isPlain(results);
+    this.#versions.push(isData ? fieldsOf(copyOf({ ...input, ...results })) : null);
+  }
+
+  /** The input of the part `name` after a migration that converts the context without `inputs`. */
+  follow(name: string, input: unknown, stageIndex: number): unknown {
+    this.#lacksInputs = true;
+    const [before, after] = this.#versions.slice(stageIndex);
+    const isStep = this.#parts.some((part) => part.name === name && part.type === 'step');
+    return isStep && before && after ? this.#merge(before, after, input, 'input') : input;
+  }
+
+  /** Preserves what an attempt has changed in its input, such as the marks on sent items. */
+  #merge(before: unknown, after: unknown, stored: unknown, path: string): unknown {
+    if (isDeepStrictEqual(before, after) || isDeepStrictEqual(stored, after)) return stored;
+    if (before === undefined || isDeepStrictEqual(before, stored)) return after;
+    if (isPlain(before) && isPlain(after) && isPlain(stored)) {
+      const entries = Object.keys({ ...stored, ...after }).flatMap((key) => {
+        const [old, next] = [own(before, key), own(after, key)];
+        const value = this.#merge(old, next, own(stored, key), `${path}.${key}`);
+        const isInBoth = Object.hasOwn(before, key) === Object.hasOwn(after, key);
+        const exists = value !== undefined || Object.hasOwn(isInBoth ? stored : after, key);
+        return exists ? [[key, value]] : [];
+      });
+      return Object.fromEntries(entries);
+    }
+    if (Array.isArray(before) && Array.isArray(after) && Array.isArray(stored)) {
+      if (before.length === after.length && before.length === stored.length)
+        return stored.map((item, at) => this.#merge(before[at], after[at], item, `${path}[]`));
+    }
+    this.#conflict ??= path;
+    return stored;
+  }
+
+  /** Describes what the migrations have missed in the waiting part. Both arguments are migrated. */
+  missedIn(name: string, child: StoredActor, context: unknown): Incompatibility | null {
+    const inInputs = 'convert it in `inputs`';
+    if (this.#conflict) {
+      const what = `an unmigrated \`${this.#conflict}\`, which differed from the context already`;
+      return staleData(name, what, inInputs);
+    }
+    const index = this.#parts.findIndex((part) => part.name === name);
+    const part = this.#parts[index];
+    if (part?.type !== 'each' && part?.type !== 'invoke') return null;
+    const hasChanged = !isDeepStrictEqual(this.#versions[0], this.#versions.at(-1));
+    const data = { ...passedResultsOf(this.#parts.slice(0, index)), ...this.#versions.at(-1) };
+    const fresh = hasChanged && selected(part, data);
+    const { items, outputs } = fieldsOf(fieldsOf(context).each);
+    if (hasChanged && Array.isArray(outputs)) {
+      const remaining = Array.isArray(fresh) && fresh.slice(outputs.length);
+      const remedy = 'convert `each.items` in `context`, and the current item in `inputs`';
+      if (!isDeepStrictEqual(remaining, items))
+        return staleData(name, 'other items than the migrated data gives', remedy);
+    }
+    // A request that has been sent no longer needs its input.
+    if (!this.#lacksInputs || child.asked !== undefined) return null;
+    const isStale = Array.isArray(items)
+      ? !isDeepStrictEqual(items[0], child.input)
+      : hasChanged && !isDeepStrictEqual(fresh, child.input);
+    return isStale ? staleData(name, 'another input than the migrated data gives', inInputs) : null;
+  }
+}
+
+/** A function that throws gives its error, which equals no stored value. */
+function selected({ select }: Part, data: Data): unknown {
+  try {
+    return select(data);
+  } catch (error) {
+    return error;
+  }
+}
+
+function staleData(name: string, what: string, remedy: string): Incompatibility {
+  const text = `will run \`${name}\` with ${what}: ${remedy}`;
+  return { reason: 'stale_data', name, ofOne: `it ${text}`, ofMany: text };
+}

@@ -1,0 +1,161 @@
+/** What a migration of the context does to the part for which a sequence waits. */
+import { expect, test } from 'vitest';
+import { type AnyKind, check, defineKind, migrateAll } from '../../../src/durable/index.ts';
+import { type StepArgs, sequence, step } from '../../../src/machine.ts';
+import { KindSite } from '../entities/kind-site.ts';
+
+type Refund = { amount: number; lines: { price: number; isSent?: true }[]; memo?: string };
+type Context = { input: Refund; each: { items: number[] } };
+type Call = (args: StepArgs<unknown>) => Promise<void>;
+
+const LATER = { minDelayMs: 10_000, maxDelayMs: 10_000 };
+const lines = [{ price: 3 }, { price: 4 }];
+const inCents = (refund: Refund) => ({ ...refund, amount: refund.amount * 100 });
+const ofInput = (change: (refund: Refund) => object) => ({
+  context: (old: Context) => ({ ...old, input: change(old.input) }),
+});
+const linesInCents = ofInput((old) => ({
+  ...old,
+  lines: old.lines.map(({ price }) => ({ price: price * 100 })),
+}));
+
+/** Deploys the migrations while `pay` waits for its second attempt. */
+async function deploy(
+  migrations: readonly object[],
+  build = (call: Call): AnyKind['machine'] => sequence<Refund>().step('pay', call, LATER).done(),
+  isRewritten = false,
+) {
+  const inputs: unknown[] = [];
+  const old = defineKind({
+    name: 'refunds',
+    machine: build(() => Promise.reject(new Error('503'))),
+  });
+  const next = defineKind({
+    name: 'refunds',
+    machine: build(async ({ input }) => void inputs.push(input)),
+    version: migrations.length + 1,
+    migrate: Object.fromEntries(migrations.map((each, at) => [at + 1, each])),
+  });
+  const site = await KindSite.start([old]);
+  await site.create(old, 'r', structuredClone({ amount: 7, lines }));
+  const options = { store: site.sim.store };
+  const { ok, warnings, notes = [] } = await site.sim.settle(check(next, options));
+  expect([ok, warnings]).toEqual([true, []]);
+  site.kinds = [next];
+  await site.crash();
+  if (isRewritten) await site.sim.settle(migrateAll(next, options));
+  await site.sim.skip(20_000);
+  return { inputs, notes };
+}
+
+test.for<[string, object[], object]>([
+  ['a changed value', [ofInput(inCents)], { amount: 700, lines }],
+  [
+    'an added and a removed field',
+    [ofInput(({ amount }) => ({ amount, memo: 'x' }))],
+    { amount: 7, memo: 'x' },
+  ],
+  [
+    'a change in place',
+    [ofInput((old) => Object.assign(old, { amount: 8 }))],
+    { amount: 8, lines },
+  ],
+  [
+    'a migration function',
+    [(old: { context: Context }) => ({ ...old, context: ofInput(inCents).context(old.context) })],
+    { amount: 700, lines },
+  ],
+  [
+    'only `inputs`, if that names it',
+    [{ ...ofInput(inCents), inputs: { pay: (old: Refund) => old } }],
+    { amount: 7, lines },
+  ],
+  [
+    'each migration of a chain once',
+    [ofInput(inCents), { ...ofInput(inCents), inputs: { pay: inCents } }, {}, ofInput(inCents)],
+    { amount: 7_000_000, lines },
+  ],
+  [
+    'a change beside that of an earlier `inputs`',
+    [{ inputs: { pay: (old: Refund) => ({ ...old, lines: [] }) } }, ofInput(inCents)],
+    { amount: 700, lines: [] },
+  ],
+])('a waiting step gets %s', async ([, migrations, input]) => {
+  expect(await deploy(migrations)).toStrictEqual({ inputs: [input], notes: [] });
+});
+
+test('migrateAll converts the input of a waiting step once', async () => {
+  expect((await deploy([ofInput(inCents)], undefined, true)).inputs).toEqual([
+    { amount: 700, lines },
+  ]);
+});
+
+const changingInput = (change: (refund: Refund) => void) => (call: Call) =>
+  sequence<Refund>()
+    .step(
+      'pay',
+      (args) => {
+        if (args.attempt === 1) change(args.input);
+        return call(args);
+      },
+      LATER,
+    )
+    .done();
+
+test('the marks that an attempt has put on its items survive their migration', async () => {
+  const marking = changingInput((refund) =>
+    Object.assign(refund, { lines: refund.lines.with(0, { price: 3, isSent: true }) }),
+  );
+  expect(await deploy([linesInCents], marking)).toEqual({
+    inputs: [{ amount: 7, lines: [{ price: 300, isSent: true }, { price: 400 }] }],
+    notes: [],
+  });
+});
+
+test('items that an attempt has removed do not return, and check names the unmigrated list', async () => {
+  const taking = changingInput((refund) => Object.assign(refund, { lines: refund.lines.slice(1) }));
+  expect(await deploy([linesInCents], taking)).toEqual({
+    inputs: [{ amount: 7, lines: [{ price: 4 }] }],
+    notes: [
+      '1 will run `pay` with an unmigrated `input.lines`, which differed from the context already: convert it in `inputs`',
+    ],
+  });
+});
+
+const OTHER_INPUT =
+  '1 will run `pay` with another input than the migrated data gives: convert it in `inputs`';
+const OTHER_ITEMS =
+  '1 will run `pay` with other items than the migrated data gives: convert `each.items` in `context`, and the current item in `inputs`';
+const inputs = { pay: (old: number) => old * 100 };
+const withItems = {
+  context: (old: Context) => ({
+    ...linesInCents.context(old),
+    each: { ...old.each, items: old.each.items.map(inputs.pay) },
+  }),
+};
+
+test.for<[string, object, number[], string[]]>([
+  ['misses its input', ofInput(inCents), [7], [OTHER_INPUT]],
+  ['converts its input', { ...ofInput(inCents), inputs }, [700], []],
+  ['changes other data', linesInCents, [7], []],
+])('check of a waiting invoke, if the migration %s', async ([, migration, ...expected]) => {
+  const build = (call: Call) =>
+    sequence<Refund>()
+      .invoke('pay', ({ amount }) => amount, step(call, LATER))
+      .done();
+  expect(Object.values(await deploy([migration], build))).toEqual(expected);
+});
+
+test.for<[string, object, number[], string[]]>([
+  ['misses all items', linesInCents, [3, 4], [OTHER_ITEMS]],
+  ['misses the later items', { ...linesInCents, inputs }, [300, 4], [OTHER_ITEMS]],
+  ['misses the current item', withItems, [3, 400], [OTHER_INPUT]],
+  ['converts all items', { ...withItems, inputs }, [300, 400], []],
+  ['changes other data', ofInput(inCents), [3, 4], []],
+])('check of a waiting each, if the migration %s', async ([, migration, ...expected]) => {
+  const build = (call: Call) =>
+    sequence<Refund>()
+      .each('pay', (refund) => refund.lines.map(({ price }) => price), call, LATER)
+      .done();
+  expect(Object.values(await deploy([migration], build))).toEqual(expected);
+});

@@ -232,9 +232,12 @@ its error has halted the entity, and only by a retry of that ENTITY without --ev
 --restart or --reset-attempts. The command shows the call and asks in a terminal, even with
 --yes. It repeats nothing if the entity has halted again meanwhile.
 
-A step whose output the halt has kept is not called again. \`show\` prints that output. If the
-machine throws on it again, or has another version, the step does get another attempt, and
-the node warns with OUTPUT_DISCARDED. So deploy the fix before you retry.
+A halt keeps the output of each step that has succeeded, and \`show\` prints it. After a fix of
+the machine, pass --outputs use: the step is not called again, even under another version, and
+the entity stays halted if the machine throws. After a fix of what the step returns, pass
+--outputs discard, which calls it again. That fails for an \`atMostOnce\` step, which needs
+\`resolve\`. Without --outputs, the output is used, unless the machine throws on it again or has
+another version. The step then gets another attempt, and the node warns with OUTPUT_DISCARDED.
 
 Without a kind, \`retry --halted\` covers all kinds that a node serves. An empty kind is
 refused, since it may be an unset shell variable.
@@ -248,7 +251,8 @@ keeps its permit, unless its step has \`releaseAfterMs\`.
 --event gives a halted entity an event, such as cancel, before its inbox, its delays and any
 attempt of a step. If the machine refuses or defers the event, the command fails and the
 entity stays halted: use \`resolve\` then. An entity that is not halted does not get the event.
---event needs an ENTITY or a KIND, and cannot be combined with --restart or --reset-attempts.
+--event needs an ENTITY or a KIND, and cannot be combined with --restart, --reset-attempts or
+--outputs.
 
 The history records each retry, with chartmesh:USER as its author.
 `,

@@ -65,6 +65,7 @@ EVENT is JSON, such as '{"type":"pay","cents":20}', or the type alone: pay
   --yes                  skips the confirmation of bulk actions, resolutions, repairs and removals
   --once ID              idempotency key: the event runs once per entity, however often it is sent
   --reset-attempts       \`retry\` resets the attempt count of a step, and keeps its idempotency key
+  --outputs use|discard  \`retry\` uses the outputs that a halt has kept, or calls their steps again
   --event EVENT          \`retry\` first gives the halted entity this event, such as cancel
   --output JSON          \`resolve\` ends the step with this output
   --error TEXT           \`resolve\` ends the step with an error that has this message

@@ -60,6 +60,9 @@ export const ROUTES = {
   send: action('send', send),
   forget: action('forget', forget),
   'retry-many': action('retry', retryMany),
+  // A handler of 0.5.0 would ignore `outputs`, so the browser sends it to routes that it lacks.
+  'retry-outputs': action('retry', retry),
+  'retry-many-outputs': action('retry', retryMany),
   'send-many': action('send', sendMany),
   'forget-many': action('forget', forgetMany),
   resend: action('deadLetters', takeLetters('resend')),

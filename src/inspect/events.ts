@@ -200,6 +200,11 @@ export type ClusterEvent =
        * call again. Missing if there are none.
        */
       readonly atMostOnceSteps?: readonly string[];
+      /**
+       * The steps whose outputs the halt has kept so far, for the option `outputs` of `retry`.
+       * Missing if there are none.
+       */
+      readonly succeededSteps?: readonly string[];
     }
   | {
       /**

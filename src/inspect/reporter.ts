@@ -156,9 +156,20 @@ export class Reporter {
     this.#emit({ type: 'actor.failed', behavior, number, error, suppressed });
   }
 
-  entityHalted(entity: string, error: unknown, atMostOnceSteps: readonly string[] = []): void {
+  entityHalted(
+    entity: string,
+    error: unknown,
+    atMostOnceSteps: readonly string[] = [],
+    succeededSteps?: readonly string[],
+  ): void {
     const steps = atMostOnceSteps.length > 0 && { atMostOnceSteps };
-    this.#emit({ type: 'entity.halted', entity, error, ...steps });
+    this.#emit({
+      type: 'entity.halted',
+      entity,
+      error,
+      ...steps,
+      ...(succeededSteps && { succeededSteps }),
+    });
   }
 
   /** A `NotDurableError` is rate-limited, since a machine may hit the same mistake in a loop. */

@@ -39,9 +39,17 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
 /** What a retry does with an output that a halt has kept. */
 export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
   const use = isOutdated
-    ? 'but under another version, so a retry discards its output and may call it again. Resolve the step with that output instead.'
+    ? 'but under another version, so a retry discards its output and may call it again, unless you choose to use the output.'
     : 'and its output is kept. Once the fix runs on every node, a retry uses it without a second call. An earlier retry may call the step again, unless it has `atMostOnce`.';
   return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, ${use}`;
+}
+
+/** The two ways to retry with kept outputs. `command` precedes the flag. */
+export function outputChoiceLines(command: string): readonly string[] {
+  return [
+    `after a fix of the machine, to make no second call: ${command} --outputs use`,
+    `after a fix of what the step returns, to call it again: ${command} --outputs discard`,
+  ];
 }
 
 /**

@@ -7,14 +7,25 @@ import type { Handle } from './handles.ts';
 
 export type Where = Readonly<Record<string, unknown>>;
 
+/**
+ * A cause as it can be printed and typed. Line breaks and other control characters become spaces,
+ * and so does U+FFFD, which the commands print in their place.
+ */
+export function typableCause(text: string): string {
+  return text.replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069\ufffd]/gu, ' ');
+}
+
 /** Whether an error has a cause, whose parts around each `…` must occur in their order. */
 export function hasCause(error: string, cause: string): boolean {
+  const text = typableCause(error);
   let from = 0;
-  return cause.split('…').every((part) => {
-    const at = error.indexOf(part, from);
-    from = at + part.length;
-    return at >= 0;
-  });
+  return typableCause(cause)
+    .split('…')
+    .every((part) => {
+      const at = text.indexOf(part, from);
+      from = at + part.length;
+      return at >= 0;
+    });
 }
 
 /** The index values that a typed text may mean: `17` is the string, and the number. */

@@ -106,6 +106,8 @@ const TABLE: Readonly<Record<keyof typeof ROUTES, Row>> = {
   send: onOrder('send', () => event),
   forget: onOrder('forget', () => ({})),
   'retry-many': onCharge('retry', batch),
+  'retry-outputs': onCharge('retry', () => ({ outputs: 'use' })),
+  'retry-many-outputs': onCharge('retry', (key) => ({ ...batch(key), outputs: 'use' })),
   // The halted charge refuses the event, and the reply quotes its error.
   'send-many': onCharge('send', (key) => ({ ...batch(key), ...event })),
   'forget-many': onOrder('forget', batch),

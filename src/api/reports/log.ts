@@ -1,6 +1,6 @@
 import { EntityError, PoisonError, UnreadableRecordError } from '../../errors/durable.ts';
 import { explainedText, isError, textOf } from '../../errors/short-text.ts';
-import { repetitionWarning } from '../../errors/steps.ts';
+import { namedSteps, repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError, type ConnectReason, preview } from '../../errors.ts';
 import type { ClusterEvent, DeadLetterEvent } from '../../inspect/events.ts';
 import { withoutRequests } from '../../inventory/http-requests.ts';
@@ -66,6 +66,9 @@ type Texts = { readonly [T in ClusterEvent['type']]?: Text<Extract<ClusterEvent,
 const HALT_REMEDY =
   'Fix the cause, then call retry(key) or run `chartmesh retry`. ' +
   'If a retry cannot succeed, see `chartmesh resolve` and `chartmesh retry --event`.';
+const OUTPUTS_REMEDY =
+  "After a fix of the machine, retry with outputs: 'use' (--outputs use), which makes no second call. " +
+  "After a fix of what the step returns, retry with 'discard', which calls it again.";
 const UNEXPECTED_REMEDY = 'chartmesh retries. If this repeats, please report it as a bug.';
 
 /** The message for each event type. It may omit fields, which the structured log still has. */
@@ -93,8 +96,8 @@ const TEXTS: Texts = {
     `actor ${number} (${behavior}) is restarted after ${error === undefined ? 'its end' : redact(textOf(error))}`,
   'actor.failed': ({ behavior, number, error }, redact) =>
     `actor ${number} (${behavior}) ended with ${redact(textOf(error))}`,
-  'entity.halted': ({ entity, error, atMostOnceSteps }, redact) =>
-    `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error, atMostOnceSteps))}`,
+  'entity.halted': ({ entity, error, atMostOnceSteps, succeededSteps }, redact) =>
+    `entity ${entity} is halted: ${explained(error, redact, haltRemedy(error, atMostOnceSteps, succeededSteps))}`,
   'entity.troubled': ({ entity, error }, redact) =>
     `entity ${entity}: ${explained(error, redact, hintOf(error) ?? UNEXPECTED_REMEDY)}`,
   'step.failed': describeAttempt,
@@ -199,10 +202,19 @@ function hintOf(error: unknown): string | undefined {
 }
 
 /** The remedy for a halt. It mentions `retry`, unless the error's own hint is the whole remedy. */
-function haltRemedy(error: unknown, atMostOnceSteps: readonly string[] = []): string {
+function haltRemedy(
+  error: unknown,
+  atMostOnceSteps: readonly string[] = [],
+  succeededSteps?: readonly string[],
+): string {
   if (UnreadableRecordError.is(error) || PoisonError.is(error)) return error.hint;
-  if (atMostOnceSteps.length > 0) return repetitionWarning(atMostOnceSteps);
-  return [hintOf(error), HALT_REMEDY].join(' ').trim();
+  const remedies =
+    atMostOnceSteps.length > 0
+      ? [repetitionWarning(atMostOnceSteps)]
+      : [hintOf(error), HALT_REMEDY];
+  const kept =
+    succeededSteps && `The output of ${namedSteps(succeededSteps)} is kept. ${OUTPUTS_REMEDY}`;
+  return [...remedies, kept].join(' ').trim();
 }
 
 /** Refusals that a retry will not fix, each with a remedy if the event's detail has none. */

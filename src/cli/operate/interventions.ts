@@ -1,6 +1,7 @@
 /** What `retry` and `resolve` of one entity ask and say beyond their outcome. */
 
 import type { SeenCall } from '../../durable/record/halted-calls.ts';
+import type { OutputChoice } from '../../durable/record/kept-outputs.ts';
 import { repetitionWarning } from '../../errors/steps.ts';
 import { ClusterError } from '../../errors.ts';
 import { handleOf } from '../../operations/handles.ts';
@@ -9,6 +10,7 @@ import {
   interventionText,
   keptOutputText,
   latestIntervention,
+  outputChoiceLines,
   parallelStepLines,
 } from '../../operations/interventions.ts';
 import { InventoryReader } from '../../operations/inventory/reader.ts';
@@ -68,15 +70,23 @@ export async function noteEarlierOperator(call: Call, step?: string): Promise<vo
 }
 
 /** What a bulk retry does with the kept outputs of the first selected entity, as a sample. */
-export async function keptOutputLines(call: Call, [target = '']: ReadonlySet<string>) {
+export async function keptOutputLines(
+  call: Call,
+  [target = '']: ReadonlySet<string>,
+  choice?: OutputChoice,
+) {
+  if (choice === 'use') return ['no step with a kept output will be called again'];
+  if (choice)
+    return ['each step with a kept output will be called again, unless it has atMostOnce'];
   const { keptOutputs = [] } = (await viewOf({ ...call, target })) ?? {};
-  return keptOutputs.map((kept) => `${target}: ${keptOutputText(kept)}`);
+  const lines = keptOutputs.map((kept) => `${target}: ${keptOutputText(kept)}`);
+  return lines.length > 0 ? [...lines, ...outputChoiceLines('add')] : [];
 }
 
 export class DiscardedOutputsError extends ClusterError {
   readonly code = 'OUTPUT_DISCARDED';
   readonly hint =
-    'The machine has thrown on the output again, as on a node without the fix, or its version or the input of the step has changed. Check the provider for a second effect. The logs of the nodes have the idempotency keys.';
+    'The machine has thrown on the output again, as on a node without the fix, or its version or the input of the step has changed. Check the provider for a second effect. The logs of the nodes have the idempotency keys. `retry --outputs use` never repeats such a call.';
 
   constructor(ids: readonly string[]) {
     const where = ids.length > 1 ? `${counted(ids.length, 'entity', 'entities')}, such as ` : '';

@@ -1,6 +1,7 @@
 /** The commands' wording of the findings in kinds, for `ls` and `doctor`. */
 
 import { ClusterError } from '../../errors.ts';
+import type { Cause } from '../../inventory/causes.ts';
 import { scheduledKindOf, schedulerIdOf } from '../../inventory/schedules.ts';
 import { describeShortening } from '../../inventory/shortening.ts';
 import type { Unserved } from '../../inventory/stored.ts';
@@ -10,7 +11,9 @@ import {
   type MachineFinding,
   machineFindingsIn,
 } from '../../operations/diagnosis/machine-findings.ts';
+import { outputChoiceLines } from '../../operations/interventions.ts';
 import type { MachineTotal } from '../../operations/inventory/totals.ts';
+import { typableCause } from '../../operations/selection.ts';
 import { kindOfMachine } from '../call/kind-names.ts';
 import { durationText } from '../terminal/durations.ts';
 import { quoted } from '../terminal/failures.ts';
@@ -189,35 +192,71 @@ function troubleOf(finding: Worded, now: number): KindTrouble {
 const IF_RETRY_FAILS =
   'If a retry cannot succeed, as after an `atMostOnce` call, end the step with `chartmesh resolve`, or cancel with `chartmesh retry --event`.';
 
-/** The text of `doctor`, which names a cause of halts in several kinds once. */
+/**
+ * The text of `doctor`, which names a cause of halts in several kinds once. `withOutputs` has the
+ * causes whose entities have kept outputs.
+ */
 export function troubleLines(
   machines: readonly MachineTotal[],
   now: number,
   unserved: readonly Unserved[],
+  withOutputs: ReadonlySet<Omit<Cause, 'isUnreadable'>>,
 ): readonly string[] {
   const { shared, others } = condensed(machineFindingsIn(machines, now, unserved));
   const own = others.flatMap((finding) =>
     finding.type === 'uncounted' ? [] : troubleOf(finding, now),
   );
   const blocks = [
-    ...shared.map(sharedLines),
+    ...shared.map((halt) =>
+      sharedLines(
+        halt,
+        halt.parts.some(({ cause }) => withOutputs.has(cause)),
+      ),
+    ),
     ...own.map((each) => [
       each.says,
       ...causeLines(each),
-      each.remedy,
+      ...remedyLines(
+        each,
+        each.causes.filter((cause) => withOutputs.has(cause)),
+      ),
       ...(each.trouble === 'halted' ? [IF_RETRY_FAILS] : []),
     ]),
   ];
   return blocks.flatMap((lines) => lines.map((line, at) => (at === 0 ? line : `  ${line}`)));
 }
 
-function sharedLines({ text, count, parts }: SharedHalt): readonly string[] {
+function remedyLines(
+  { kind, count, remedy }: KindTrouble,
+  withOutputs: KindTrouble['causes'],
+): readonly string[] {
+  if (withOutputs.length === 0) return [remedy];
+  const lines = withOutputs.flatMap(({ text }) =>
+    outputLines(`chartmesh retry ${quoted(kind)} ${causeFilter(text)}`),
+  );
+  const others = withOutputs.reduce((left, cause) => left - cause.count, count);
+  // This command selects the entities with outputs too, and must not repeat their calls.
+  return others > 0 ? [...lines, `${remedy} --outputs use`] : lines;
+}
+
+function outputLines(command: string): readonly string[] {
+  const choices = outputChoiceLines(command).map((line) => `  ${line}`);
+  return ['A step has succeeded, and its output is kept. Retry in one of two ways:', ...choices];
+}
+
+/** A separate argument that begins with a dash would be read as an option. */
+function causeFilter(text: string): string {
+  return `--cause${text.startsWith('-') ? '=' : ' '}${quoted(typableCause(text))}`;
+}
+
+function sharedLines({ text, count, parts }: SharedHalt, hasOutputs: boolean): readonly string[] {
   const kinds = parts.map(({ machine, cause }) => {
     const kind = kindOfMachine(machine) ?? machine;
     return `${kind}: ${cause.count.toLocaleString('en')} halted (${cause.count > 1 ? 'such as ' : ''}${kind}/${cause.keys[0]})`;
   });
-  const remedy = `Remove the cause, then run: chartmesh retry --cause ${quoted(text)}`;
-  return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, remedy, IF_RETRY_FAILS];
+  const retry = `chartmesh retry ${causeFilter(text)}`;
+  const remedy = hasOutputs ? outputLines(retry) : [`Remove the cause, then run: ${retry}`];
+  return [`${count.toLocaleString('en')} halted by: ${text}`, ...kinds, ...remedy, IF_RETRY_FAILS];
 }
 
 function causeLines({ kind, causes, count: all }: KindTrouble): readonly string[] {

@@ -10,7 +10,10 @@ export const SentEvent = v.custom<{ readonly type: string }>(
   (value) => isPlain(value) && typeof value.type === 'string',
 );
 
-export const RetryBody = v.object({ resetAttempts: v.optional(v.boolean(), false) });
+export const RetryBody = v.object({
+  resetAttempts: v.optional(v.boolean(), false),
+  outputs: v.optional(v.picklist(['use', 'discard'])),
+});
 
 export const ForgetBody = v.object({ purge: v.optional(v.boolean(), false) });
 

@@ -18,7 +18,7 @@ import { type Call, chartOf, entityIn, missingMachine, totalOf } from './call.ts
 import { lettersOf } from './letters.ts';
 import { unquotedHistory } from './quoted.ts';
 import { rowOf } from './rows.ts';
-import { pathOf, pathsById } from './states.ts';
+import { isAbortable, pathOf, pathsById } from './states.ts';
 import { labelOf, noteOf, recentTimeline } from './timeline.ts';
 import { QUICKLY } from './world.ts';
 
@@ -63,6 +63,7 @@ export async function instance(call: Call): Promise<InstanceView | Missing> {
       text: keptOutputText(kept),
       output: kept.output,
     })),
+    isAbortable: isAbortable(chart),
     letters: stored?.letters ?? [],
     hasHistory: view.history !== undefined,
     timeline,

@@ -10,7 +10,7 @@ import { silentNodes } from './gaps.ts';
 import { matchesOf } from './matches.ts';
 import { obstaclesIn, withObstacles } from './obstacles.ts';
 import { listRows, withBlockers, withLatestRunsFirst } from './rows.ts';
-import { summaryOf } from './states.ts';
+import { isAbortable, summaryOf } from './states.ts';
 
 const LISTED = 25;
 /** The further pages that are searched for halted entities with a rare cause. */
@@ -38,6 +38,7 @@ export async function machine(call: Call): Promise<MachineView | Missing> {
     matches: 'rows' in page ? await matchesOf(call, total, chart, page) : null,
     // Any node of a kind lists its whole store, but each node lists only its own actors.
     failures: kindOf(total.machine) === undefined ? silentNodes(scene) : [],
+    isAbortable: isAbortable(chart),
     edges: total.edges,
     fields: total.fields ?? [],
     sorts: (total.sorts ?? []).filter(({ name }) => !world.isSecret(name)),

@@ -63,3 +63,11 @@ export function shortState(chart: Chart, position: string): string {
   const outer = depth > 0 ? `${first.slice(0, depth).join('.')}: ` : '';
   return outer + names.slice(0, MAX_REGIONS).join(', ') + more;
 }
+
+/** Whether this is a sequence with a step. Nodes that ignore `abort` label the guard otherwise. */
+export function isAbortable({ id, edges }: Chart): boolean {
+  return (
+    id === 'sequence' &&
+    edges.some(({ event, guard }) => event === 'cancel' && guard === 'isAttempted')
+  );
+}

@@ -30,3 +30,10 @@ export function isSameCall(one: StepCall, other: StepCall): boolean {
     one.name === other.name
   );
 }
+
+/** The values of the option `outputs` of `retry`. */
+export type OutputChoice = 'use' | 'discard';
+
+export function isOutputChoice(value: unknown): value is OutputChoice {
+  return value === 'use' || value === 'discard';
+}

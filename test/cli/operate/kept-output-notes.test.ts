@@ -105,3 +105,24 @@ test.for([
   expect([code, stderr.includes('was not used in bills/b')]).toEqual([0, calls === 2]);
   await expect.poll(() => charges).toBe(calls);
 });
+
+test.for(['bills/b', 'bills --halted --yes'])('`retry %s` takes --outputs', async (args) => {
+  const { world, bill, cli } = await haltedBill();
+  expect((await cli('show bills/b')).stdout).toContain(
+    'no second call: chartmesh retry bills/b --outputs use',
+  );
+  expect([(await cli(`retry ${args} --outputs use`)).code, world.charges]).toEqual([1, 1]);
+  world.isFixed = true;
+  const { code, stderr } = await cli(`retry ${args} --outputs discard --reset-attempts`);
+  await bill.result();
+  expect([code, stderr.includes('was not used'), world.charges]).toEqual([0, false, 2]);
+});
+
+test.for([
+  ['retry bills/b --outputs keep', '--outputs must be use or discard, got "keep"'],
+  ['retry bills/b --outputs use --event cancel', '--event cannot be combined with --outputs'],
+  ['resolve bills/b charge --outputs use', '--outputs is for retry'],
+] as const)('`%s` is refused', async ([line, text]) => {
+  const { cli } = await haltedBill();
+  expect(await cli(line)).toMatchObject({ code: 2, stderr: expect.stringContaining(text) });
+});

@@ -1,6 +1,7 @@
 /** A halt keeps the outputs of the steps that have succeeded. */
 import { expect, test } from 'vitest';
 import { assign } from 'xstate';
+import { describe as logLine } from '../../../src/api/reports/log.ts';
 import { check, defineKind, migrateAll } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence, step } from '../../../src/machine.ts';
 import { KindSite, machineWith } from './kind-site.ts';
@@ -303,4 +304,101 @@ test.for<[string, (store: KindSite['sim']['store']) => void]>([
   await command('retry');
   expect((await state()).context).toMatchObject({ a: 'a', b: 'b', c: 'c' });
   expect([calls.length, site.troubles]).toEqual([3, []]);
+});
+
+test.for([false, true])(
+  "`outputs: 'use'` stays halted until the fix (new version: %s)",
+  async (isRaised) => {
+    const { site, command, bugs, calls, state, next } = await halted();
+    if (isRaised) site.kinds = [next];
+    await site.crash();
+    bugs.add('charge');
+    expect(await command('retry', { outputs: 'use' })).toMatchObject({ reason: 'halted' });
+    bugs.clear();
+    expect(await command('retry', { outputs: 'use' })).toBe(true);
+    expect([calls.length, (await state()).context.charge, site.troubles]).toEqual([1, 'r-1', []]);
+  },
+);
+
+test("`outputs: 'use'` repeats a failed step that shares its key with a successful one", async () => {
+  const { answer, command, calls } = await shop(['a', 'b'], { key: () => 'o' });
+  await answer('a', new Error('401'));
+  await answer('b', 'late');
+  await command('retry', { outputs: 'use' });
+  expect(calls).toEqual(['a 70', 'b 70', 'a 70']);
+});
+
+test.for(['on loading', 'by migrateAll', 'by a removed migration'])(
+  "`outputs: 'use'` does not repeat a step that was renamed %s",
+  async (how) => {
+    let calls = 0;
+    const jobOf = (name: string, json: string) => ({
+      name: 'jobs',
+      machine: sequence()
+        .step(name as 'pay', () => ++calls)
+        .done(() => JSON.parse(json)),
+    });
+    const old = defineKind(jobOf('charge', ''));
+    const names = { charge: 'pay' } as const;
+    const next = defineKind({
+      ...jobOf('pay', '1'),
+      version: 2,
+      migrate: { 1: { states: names, actors: names } },
+    });
+    const site = await KindSite.start([old]);
+    await site.create(old, 'j');
+    site.kinds = [next];
+    await site.crash();
+    if (how !== 'on loading') await site.sim.settle(migrateAll(next, { store: site.sim.store }));
+    const isUnknown = how === 'by a removed migration';
+    if (isUnknown) site.kinds = [defineKind({ ...jobOf('pay', '1'), version: 2 })];
+    await site.crash();
+    const answer = await site.run(site.of(next).retry('j', { outputs: 'use' }));
+    expect(String(answer)).toContain(isUnknown ? 'fits no single step' : 'true');
+    expect([calls, (await site.snapshot(next, 'j')).value]).toEqual([
+      1,
+      isUnknown ? 'pay' : 'done',
+    ]);
+  },
+);
+
+test("`outputs: 'discard'` calls again, although the machine would take the output", async () => {
+  const { site, command, answer, state } = await halted();
+  await command('retry', { outputs: 'discard' });
+  await answer('charge', 'r-2');
+  expect((await state()).context.charge).toBe('r-2');
+  expect(site.troubles).toEqual([expect.stringContaining('the retry has asked for another call')]);
+});
+
+test("`outputs: 'discard'` is refused for an atMostOnce step, whose output stays", async () => {
+  const { command, calls, state } = await halted({ atMostOnce: true });
+  expect(await command('retry', { outputs: 'discard' })).toMatchObject({
+    reason: 'unexpected',
+    delivered: 'no',
+    message: expect.stringContaining('has atMostOnce and has succeeded'),
+  });
+  await command('retry', { outputs: 'use' });
+  expect([calls.length, (await state()).context.charge]).toEqual([1, 'r-1']);
+});
+
+test.for([
+  [{ outputs: 'keep' }, "outputs must be 'use' or 'discard'"],
+  [{ outputs: 'use', event: { type: 'cancel' } }, 'either an event or outputs'],
+] as const)('retry refuses %j', async ([options, text]) => {
+  const { command } = await halted();
+  expect(await command('retry', options)).toMatchObject({
+    name: 'InvalidEntityOptionError',
+    message: expect.stringContaining(text),
+  });
+});
+
+test.for([true, false])('the log explains `outputs` if one is kept (%s)', async (isKept) => {
+  const { site, bugs, answer } = await shop(['charge']);
+  const lines: string[] = [];
+  site.sim.node('n1').cluster.events$.subscribe((event) => {
+    if (event.type === 'entity.halted') lines.push(logLine(event));
+  });
+  bugs.add('charge');
+  await answer('charge', isKept ? 'r-1' : new Error('401'));
+  expect(lines.map((line) => /"charge" is kept.*'use'.*'discard'/.test(line))).toEqual([isKept]);
 });

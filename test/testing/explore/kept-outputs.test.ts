@@ -1,10 +1,10 @@
 /** Both engines of `explore` resume a halted entity with the outputs that it has kept. */
 // @module-tag slow
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { assign, setup } from 'xstate';
 import { defineKind } from '../../../src/durable/index.ts';
-import { step } from '../../../src/machine.ts';
-import type { Scenario } from '../../../src/testing/index.ts';
+import { sequence, step } from '../../../src/machine.ts';
+import { explore, type Scenario, testEntities } from '../../../src/testing/index.ts';
 import { outcomeOn } from './engines.ts';
 
 const machine = setup({
@@ -62,3 +62,52 @@ test.for([0, 1])('the engines agree, with %i faults', async (faults) => {
     unreached: faults === 0 ? ['posts.unconfirmed'] : [],
   });
 });
+
+test.for([
+  ['use', 'halted', 1],
+  ['discard', true, 2],
+] as const)(
+  'testEntities and explore follow `outputs: %s`',
+  async ([outputs, answer, attempts]) => {
+    const job = sequence()
+      .step('load', () => 0)
+      .done(({ load }) => (load === 1 ? JSON.parse('') : load));
+    const kind = defineKind({ name: 'jobs', machine: job });
+    let calls = 0;
+    const { of, skip, dispose } = await testEntities({
+      kinds: [kind],
+      steps: { load: () => ++calls },
+    });
+    onTestFinished(dispose);
+    await expect((await of(kind).create('j')).result()).rejects.toThrow('halted');
+    const retried = await of(kind)
+      .retry('j', { outputs })
+      .catch(({ reason }) => reason);
+    await skip(1_000);
+    expect([retried, calls]).toEqual([answer, attempts]);
+
+    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    onTestFinished(() => warn.mockRestore());
+    const answers = new Set<unknown>();
+    await explore(
+      {
+        kinds: [kind],
+        steps: { load: ({ attempt }) => attempt },
+        start: async (play) => {
+          await play.of(kind).create('j');
+          play.may('retry', async () =>
+            answers.add(
+              await play
+                .of(kind)
+                .retry('j', { outputs })
+                .catch(({ reason }) => reason),
+            ),
+          );
+        },
+        atEnd: { finished: ({ state }) => state(kind, 'j')?.value === 'done' },
+      },
+      { faults: 1 },
+    );
+    expect([...answers].filter(Boolean)).toEqual([answer]);
+  },
+);

@@ -6,10 +6,13 @@ import { newIdempotencyKey } from '../parts/platform.ts';
 import { day, span, timeOfDay, titleOf } from '../parts/words.ts';
 import { BulkDialog } from './bulk-dialog.tsx';
 import {
+  CancelFields,
+  cancelIn,
   EventFields,
   eventIn,
   ForgetFields,
   forgetOptions,
+  OutputFields,
   RetryFields,
   retryOptions,
 } from './fields.tsx';
@@ -59,6 +62,7 @@ export function RetryAllDialog({ place }: { place: Place }) {
         halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated:
         resolve or retry it on the page of its entity.
       </p>
+      <OutputFields areKept={false} />
       <RetryFields />
     </BulkDialog>
   );
@@ -77,6 +81,24 @@ export function SendAllDialog({ place }: { place: Place }) {
       <Selection place={place} />
       <p>Each gets the event once. An entity whose state does not handle it stays unchanged.</p>
       <EventFields types={[]} />
+    </BulkDialog>
+  );
+}
+
+export function CancelAllDialog({ place }: { place: Place }) {
+  const [once] = useState(newIdempotencyKey);
+  const active = { ...place, status: 'active' };
+  return (
+    <BulkDialog
+      verb="Cancel"
+      nouns={['run', 'runs']}
+      place={active}
+      routes={['keys', 'send-many']}
+      options={(fields) => ({ event: cancelIn(fields), once })}
+      isDestructive
+    >
+      <Selection place={active} />
+      <CancelFields />
     </BulkDialog>
   );
 }

@@ -9,6 +9,7 @@ import type { Place } from '../../protocol/place.ts';
 import { get, post } from '../parts/requests.ts';
 import { counted, messageOf, number } from '../parts/words.ts';
 import { Dialog } from './dialog.tsx';
+import { routeFor } from './fields.tsx';
 
 /** Bounds the keys that the browser holds. The commands take ten times as many. */
 const MAX_SELECTED = 100_000;
@@ -53,7 +54,7 @@ export function BulkDialog(props: Props) {
     try {
       for (let batch = left[0]; batch && isOpen.current; batch = left[0]) {
         const body = { ...options, after: batch.after, keys: batch.keys };
-        const part = await post<BatchResult>(routes[1], place, body);
+        const part = await post<BatchResult>(routeFor(routes[1], body), place, body);
         left.shift();
         setResult((known = NOTHING) => sumOf(known, part));
       }
@@ -73,7 +74,7 @@ export function BulkDialog(props: Props) {
       action={isFinished || isRunning ? undefined : action}
       isDisabled={!isCounted || total === 0}
       isDestructive={isDestructive}
-      closeLabel={isRunning ? 'Stop' : result ? 'Close' : 'Cancel'}
+      closeLabel={isRunning ? 'Stop' : result || verb === 'Cancel' ? 'Close' : 'Cancel'}
       submit={submit}
     >
       {result ? <Progress result={result} total={total} /> : props.children}

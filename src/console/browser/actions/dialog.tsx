@@ -102,3 +102,33 @@ export function Checkbox({ name, children }: { name: string; children: Component
     </label>
   );
 }
+
+interface ChoicesProps {
+  name: string;
+  legend: string;
+  choices: readonly (readonly [value: string, label: string, explanation: string])[];
+  /** Without it, the form cannot be submitted until the user has chosen. */
+  preselected?: string | undefined;
+}
+
+export function Choices({ name, legend, choices, preselected }: ChoicesProps) {
+  return (
+    <fieldset class="choices">
+      <legend>{legend}</legend>
+      {choices.map(([value, label, explanation]) => (
+        <label key={value} class="choice">
+          <input
+            type="radio"
+            name={name}
+            value={value}
+            defaultChecked={value === preselected}
+            required
+          />
+          <span>
+            <b>{label}</b> <span class="soft">{explanation}</span>
+          </span>
+        </label>
+      ))}
+    </fieldset>
+  );
+}

@@ -8,12 +8,16 @@ import { post } from '../parts/requests.ts';
 import { parseJson } from '../parts/words.ts';
 import { Dialog, JsonField, reported } from './dialog.tsx';
 import {
+  CancelFields,
+  cancelIn,
   EventFields,
   eventIn,
   ForgetFields,
   forgetOptions,
+  OutputFields,
   RetryFields,
   retryOptions,
+  routeFor,
 } from './fields.tsx';
 
 export interface Entity {
@@ -31,7 +35,11 @@ async function act(route: string, { kind, key }: Entity, body: object, report: s
 export const labelOf = ({ name, id }: Work): string => (id === name ? name : `${name} (${id})`);
 
 async function retry(entity: Entity, body: object) {
-  const outcome = await post<Outcome>('retry', entityAt(entity.kind, entity.key), body);
+  const outcome = await post<Outcome>(
+    routeFor('retry', body),
+    entityAt(entity.kind, entity.key),
+    body,
+  );
   // A remark says that the entity has halted again, which must stay in view.
   if (outcome.remark !== undefined) throw new Error(outcome.remark);
   return reported(outcome, `${idOf(entity)} is running again.`);
@@ -40,10 +48,11 @@ async function retry(entity: Entity, body: object) {
 interface RetryProps {
   entity: Entity;
   error: string;
-  notes?: readonly string[];
+  /** Undefined if that is not known, as for the entity that blocks the shown one. */
+  hasOutputs: boolean | undefined;
 }
 
-export function RetryDialog({ entity, error, notes = [] }: RetryProps) {
+export function RetryDialog({ entity, error, hasOutputs }: RetryProps) {
   return (
     <Dialog
       title={`Retry ${idOf(entity)}`}
@@ -56,9 +65,7 @@ export function RetryDialog({ entity, error, notes = [] }: RetryProps) {
         The entity continues where it halted, with the same idempotency keys. If the cause remains,
         it halts again. An <code>atMostOnce</code> call that may have taken effect is not repeated.
       </p>
-      {notes.map((note) => (
-        <p key={note}>{note}</p>
-      ))}
+      {hasOutputs !== false && <OutputFields areKept={hasOutputs === true} />}
       <RetryFields />
     </Dialog>
   );
@@ -69,10 +76,11 @@ interface RepeatProps {
   error: string;
   calls: InstanceView['callsToConfirm'];
   work: readonly Work[];
+  hasOutputs: boolean;
 }
 
 /** The retry of an entity that an `atMostOnce` step has halted. */
-export function RepeatDialog({ entity, error, calls, work }: RepeatProps) {
+export function RepeatDialog({ entity, error, calls, work, hasOutputs }: RepeatProps) {
   const others = work.filter(
     ({ id, attempt }) => attempt > 0 && !calls.some((call) => call.id === id),
   );
@@ -82,7 +90,7 @@ export function RepeatDialog({ entity, error, calls, work }: RepeatProps) {
       action="Call again"
       isDestructive
       isSingleUse
-      submit={() => retry(entity, { confirmed: calls })}
+      submit={(fields) => retry(entity, { ...retryOptions(fields), confirmed: calls })}
     >
       <p class="callout alarm">{error}</p>
       <p>
@@ -96,6 +104,7 @@ export function RepeatDialog({ entity, error, calls, work }: RepeatProps) {
           call but those below.
         </p>
       )}
+      {hasOutputs && <OutputFields areKept />}
       {calls.map(({ id, key, attempt }) => (
         <label key={id} class="choice">
           <input type="checkbox" required />
@@ -179,18 +188,41 @@ interface SendProps {
   isHalted: boolean;
 }
 
-export function SendDialog({ entity, types, isHalted }: SendProps) {
+function useSending(entity: Entity, isHalted: boolean) {
   // Submitting again after a lost response must not send the event twice.
   const [once] = useState(newIdempotencyKey);
-  const submit = (fields: (name: string) => string) => {
-    const event = eventIn(fields);
+  return (event: { type: string }) => {
     const report = `${idOf(entity)} has processed ${event.type}.`;
     return isHalted
       ? act('retry', entity, { event }, report)
       : act('send', entity, { event, once }, report);
   };
+}
+
+export function CancelDialog({ entity, isHalted }: Omit<SendProps, 'types'>) {
+  const send = useSending(entity, isHalted);
   return (
-    <Dialog title={`Send an event to ${idOf(entity)}`} action="Send event" submit={submit}>
+    <Dialog
+      title={`Cancel ${idOf(entity)}`}
+      action="Cancel run"
+      closeLabel="Close"
+      isDestructive
+      submit={(fields) => send(cancelIn(fields))}
+    >
+      <p>The steps that have finished are not undone.</p>
+      <CancelFields isHalted={isHalted} />
+    </Dialog>
+  );
+}
+
+export function SendDialog({ entity, types, isHalted }: SendProps) {
+  const send = useSending(entity, isHalted);
+  return (
+    <Dialog
+      title={`Send an event to ${idOf(entity)}`}
+      action="Send event"
+      submit={(fields) => send(eventIn(fields))}
+    >
       <p>
         {isHalted && 'The halted entity resumes, and takes this event before anything else. '}
         {types.length > 0 && `In its state, it handles ${types.join(', ')}.`}

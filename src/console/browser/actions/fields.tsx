@@ -1,6 +1,6 @@
 /** The fields that an action has both for one entity and for many. */
 import { parseObject } from '../parts/words.ts';
-import { Checkbox, JsonField } from './dialog.tsx';
+import { Checkbox, Choices, JsonField } from './dialog.tsx';
 
 type Fields = (name: string) => string;
 
@@ -12,7 +12,68 @@ export function RetryFields() {
   );
 }
 
-export const retryOptions = (fields: Fields) => ({ resetAttempts: fields('resetAttempts') !== '' });
+const OUTPUT_CHOICES = [
+  [
+    'use',
+    'Use the kept output',
+    'After a fix of the machine. The step is not called again. If the machine still throws, the entity stays halted.',
+  ],
+  [
+    'discard',
+    'Call the step again',
+    'After a fix of what the step returns. The kept output is discarded. This is refused for an atMostOnce step.',
+  ],
+] as const;
+
+const NO_CHOICE = [
+  '',
+  'Try the output first',
+  'If the machine throws on it, or has another version, the step is called again.',
+] as const;
+
+/** `areKept` is false if the page does not know whether any output is kept. */
+export function OutputFields({ areKept }: { areKept: boolean }) {
+  return (
+    <Choices
+      name="outputs"
+      legend={`${areKept ? 'A' : 'If a'} step has succeeded, and its output is kept`}
+      choices={areKept ? OUTPUT_CHOICES : [NO_CHOICE, ...OUTPUT_CHOICES]}
+      preselected=""
+    />
+  );
+}
+
+export const retryOptions = (fields: Fields) => ({
+  resetAttempts: fields('resetAttempts') !== '',
+  ...(fields('outputs') !== '' && { outputs: fields('outputs') }),
+});
+
+/** During a deploy, an older handler must refuse `outputs` instead of ignoring it. */
+export const routeFor = (route: string, body: object) =>
+  'outputs' in body ? `${route}-outputs` : route;
+
+const WAIT = [
+  'wait',
+  'Wait for the step',
+  'Sends cancel. The step continues with all its retries, and no other starts. If it is the last one, the run ends as done.',
+] as const;
+
+const ABORT = [
+  'abort',
+  'Abort the step',
+  'Sends cancel with abort: true. The run ends now, although the call may have taken effect. An atMostOnce attempt is never aborted.',
+] as const;
+
+/** A halted run has no attempt to wait for. */
+export function CancelFields({ isHalted = false }) {
+  const choices = isHalted ? [ABORT] : [WAIT, ABORT];
+  return <Choices name="step" legend="If a step has started" choices={choices} />;
+}
+
+export const cancelIn = (fields: Fields) => ({
+  type: 'cancel',
+  ...(fields('step') === 'abort' && { abort: true }),
+});
 
 export function EventFields({ types }: { types: readonly string[] }) {
   return (

@@ -5,6 +5,7 @@ import { kindOf } from '../../protocol/place.ts';
 import type { InstanceView, Revealed, Status } from '../../protocol/views.ts';
 import { ActionButton } from '../actions/action-button.tsx';
 import {
+  CancelDialog,
   type Entity,
   ForgetDialog,
   RepeatDialog,
@@ -97,9 +98,15 @@ function Actions({ view, entity }: { view: InstanceView; entity: Entity }) {
   const { may } = useSession();
   const isHalted = view.status === 'halted';
   const types = view.events.map(({ type }) => type);
+  const takesEvents = view.status === 'active' || (isHalted && may('retry'));
   return (
     <>
-      {(view.status === 'active' || (isHalted && may('retry'))) && (
+      {takesEvents && view.isAbortable && (
+        <ActionButton right="send" dialog={<CancelDialog entity={entity} isHalted={isHalted} />}>
+          Cancel run
+        </ActionButton>
+      )}
+      {takesEvents && (
         <ActionButton
           right="send"
           dialog={<SendDialog entity={entity} types={types} isHalted={isHalted} />}
@@ -160,12 +167,13 @@ function Verdict({ view, entity }: { view: InstanceView; entity: Entity | null }
                 error={cause.error}
                 calls={view.callsToConfirm}
                 work={view.work}
+                hasOutputs={view.keptOutputs.length > 0}
               />
             ) : (
               <RetryDialog
                 entity={cause}
                 error={cause.error}
-                notes={view.keptOutputs.map(({ text }) => text)}
+                hasOutputs={halted === null ? undefined : view.keptOutputs.length > 0}
               />
             )
           }

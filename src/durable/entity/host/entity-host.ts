@@ -70,9 +70,15 @@ export interface EntityHost extends ExpiryHost {
   rewound(): void;
   /**
    * Reports that an entity (`kind/key`) has halted, because its machine threw or its record is
-   * incompatible with the machine. The `atMostOnceSteps` have an unknown outcome.
+   * incompatible with the machine. The `atMostOnceSteps` have an unknown outcome, and the
+   * `succeededSteps` a kept output.
    */
-  halted(entity: string, error: unknown, atMostOnceSteps?: readonly string[]): void;
+  halted(
+    entity: string,
+    error: unknown,
+    atMostOnceSteps?: readonly string[],
+    succeededSteps?: readonly string[],
+  ): void;
   /** Reports a failure that does not halt the entity. */
   troubled(entity: string, error: unknown): void;
   attemptFailed(entity: string, failure: FailedAttempt): void;

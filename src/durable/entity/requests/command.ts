@@ -3,7 +3,7 @@
 import type { Execution, Refusal } from '../../executor/execution.ts';
 import type { EntityRecord } from '../../record/entity-record.ts';
 import type { Envelope } from '../../record/envelope.ts';
-import type { StepCall } from '../../record/kept-outputs.ts';
+import type { OutputChoice, StepCall } from '../../record/kept-outputs.ts';
 import type { StoredNote } from '../../record/notes.ts';
 import type { Outcome } from './outcome.ts';
 import type { Repair } from './repair-request.ts';
@@ -20,6 +20,8 @@ export interface LaunchOptions {
    * adds each such call.
    */
   readonly rejected?: StepCall[];
+  /** The operator's decision about all kept outputs. */
+  readonly outputs?: OutputChoice;
 }
 
 /** What a command may do with the machine. */

@@ -6,13 +6,14 @@ const CAUSES = {
   version: 'it is from another version of the machine',
   repaired: 'a repair has changed the input of the step',
   rejected: 'the machine has failed on it, so the step is called again',
+  discarded: 'the retry has asked for another call',
   unwanted: 'the machine no longer waits for that call',
 } as const;
 
 export interface OfferedOutput {
   readonly kept: KeptOutput;
   /** Why the step must not take it; null if it may. */
-  readonly obstacle: 'version' | 'repaired' | 'rejected' | null;
+  readonly obstacle: 'version' | 'repaired' | 'rejected' | 'discarded' | null;
 }
 
 export class OutputReplay {
@@ -52,6 +53,7 @@ export class OutputReplay {
   store(open: readonly StepCall[]): readonly KeptOutput[] | undefined {
     const stays = ({ kept, obstacle }: OfferedOutput) =>
       obstacle !== 'repaired' &&
+      obstacle !== 'discarded' &&
       open.some(({ key, attempt }) => key === kept.key && attempt === kept.attempt);
     this.#discarded = this.#offered.filter((each) => !stays(each));
     this.#offered = this.#offered.filter(stays);

@@ -1,0 +1,63 @@
+/** Applies the option `outputs` of `retry` to the outputs that a halt has kept. */
+import { namedSteps } from '../../errors/steps.ts';
+import type { OfferedOutput } from '../executor/logic/output-replay.ts';
+import { renamed, stagesOf } from '../executor/migration/migrations.ts';
+import {
+  type ReconciledKind,
+  type RunningStep,
+  runningStepsOf,
+} from '../executor/migration/reconcile.ts';
+import type { RecordForm } from '../executor/record-form.ts';
+import { rulesOf } from '../machine/step.ts';
+import type { Envelope } from '../record/envelope.ts';
+import { isSameCall, type KeptOutput, type OutputChoice } from '../record/kept-outputs.ts';
+
+interface ChosenOutputs {
+  readonly offered: readonly OfferedOutput[];
+  /** Why the entity must stay halted; null if the choice applies to each output. */
+  readonly refusal: string | null;
+}
+
+/** @throws UnreadableRecordError */
+export function chosenOutputs(
+  choice: OutputChoice,
+  { outputs = [], record, version }: Envelope,
+  kind: ReconciledKind,
+  form: RecordForm,
+): ChosenOutputs {
+  const steps = runningStepsOf(form.read(record), version, kind);
+  const unmatched = steps.filter(({ call }) => !outputs.some((kept) => isSameCall(kept, call)));
+  const offered: OfferedOutput[] = [];
+  let refusal: string | null = null;
+  for (const kept of outputs) {
+    // A deploy can rename or move a step, but preserves its idempotency key and its attempt.
+    const same = steps.find(({ call }) => isSameCall(call, kept));
+    const candidates = same
+      ? [same]
+      : unmatched.filter(({ call }) => call.key === kept.key && call.attempt === kept.attempt);
+    const subject = namedSteps([kept.path]);
+    if (choice === 'discard') {
+      if (candidates.some(({ logic }) => rulesOf(logic)?.atMostOnce))
+        refusal = `${subject} has atMostOnce and has succeeded, so it is not called again: use its output, or pass a corrected one to \`resolve\``;
+      offered.push({ kept, obstacle: 'discarded' });
+      continue;
+    }
+    // Parallel steps may compute the same key, so the name must fit too.
+    const [step, rival] = candidates.filter((each) => same || hasName(each, kept, kind));
+    if (rival || (!step && candidates.length > 0))
+      refusal = `the output of ${subject} fits no single step of the changed machine: pass it to \`resolve\``;
+    // With the current version, the choice still holds if the output is stored before it is taken.
+    offered.push({ kept: { ...kept, ...step?.call, version: kind.version }, obstacle: null });
+  }
+  return { offered, refusal };
+}
+
+function hasName({ call }: RunningStep, kept: KeptOutput, kind: ReconciledKind): boolean {
+  try {
+    const stages = stagesOf(kind.migrations, kept.version, kind.version);
+    return call.name === renamed('actors', kept.name, stages);
+  } catch {
+    // The migration has been removed since it rewrote the record.
+    return call.name === kept.name;
+  }
+}

@@ -48,6 +48,8 @@ import { quickSearch } from './quick/quick-search.ts';
  * - States that last only while the node is busy, since `always` is checked when it is idle.
  * - A crash in the middle of a fake. To interrupt one, let it throw if `maybe` returns true.
  * - Outages of more than 30 retries, and the jitter of backoffs.
+ * - A late success of a request that reaches its fake only after the timeout. A delayed response
+ *   does count as on a node, unless the fake has read `signal`.
  * - An operator who retries while a deadline is still ahead.
  * - A guard or a delay that reads the real date. Use `now()`.
  * - A guard or an `assign` that reads a variable outside the machine. Only a sample of the runs

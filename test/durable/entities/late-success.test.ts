@@ -12,10 +12,11 @@ interface Script {
   /** The duration of each attempt. With a negative one, the attempt then fails. */
   readonly seconds: readonly number[];
   readonly options?: StepOptions;
+  readonly maxAwake?: number;
   readonly readsSignal?: 'first' | 'last';
 }
 
-async function started({ seconds, options, readsSignal }: Script, onDone = () => {}) {
+async function started({ seconds, options, readsSignal, maxAwake }: Script, onDone = () => {}) {
   const log: string[] = [];
   const note = (text: string) =>
     log.push(`${text} at ${Math.round((site.sim.clock.now() - zero) / 1_000)}`);
@@ -39,7 +40,7 @@ async function started({ seconds, options, readsSignal }: Script, onDone = () =>
       onDone();
       note(`output ${write}`);
     });
-  const kind = defineKind({ name: 'jobs', machine, idleMs: 100 });
+  const kind = defineKind({ name: 'jobs', machine, idleMs: 100, maxAwake });
   const site: KindSite = await KindSite.start([kind]);
   const zero: number = site.sim.clock.now();
   await site.create(kind, 'j');
@@ -155,4 +156,12 @@ test('a late output is ignored once an operator has resolved the step', async ()
   await site.run(site.of(kind).resolve('j', 'write', { output: 9 }));
   await site.sim.advance(30_000);
   expect([log, site.troubles]).toEqual([['call 1 at 0', 'output 9 at 65'], []]);
+});
+
+test('an entity frees its slot of maxAwake when its late call fails', async () => {
+  const { site, kind, log } = await started({ seconds: [-65], maxAwake: 1 });
+  await site.sim.advance(60_000);
+  await site.create(kind, 'k');
+  expect(log).toEqual(['call 1 at 0', 'call 1 at 65']);
+  await site.sim.advance(90_000);
 });

@@ -41,6 +41,8 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     isRestoring: false,
     halts: new HaltWatch(),
     isInputStopped: false,
+    countLateCalls: () => {},
+    isSecret: () => false,
     releaseDeferred: () => {},
     transitions: null,
     wasHalted: false,

@@ -36,9 +36,11 @@ const consuming: Fake = ({ input, attempt }) => {
   if (attempt === 1) throw new Error('503');
   return `item ${item}`;
 };
-const note = assign<MachineContext, AnyEventObject, undefined, AnyEventObject, ProvidedActor>({
-  log: ({ context, event }) => `${context.log}${event.output ?? 'deadline'};`,
-});
+const note = assign<MachineContext, AnyEventObject, undefined, AnyEventObject, ProvidedActor>(
+  ({ context, event }) => ({
+    log: `${context.log}${event.output ?? 'deadline'};`,
+  }),
+);
 const CASES = [
   [consuming, 'item 2'],
   [() => new URL('file:///report'), 'file:///report'],

@@ -196,7 +196,7 @@ export interface ExploreResult {
    * - A call other than `create`, `ask`, `post`, `send`, `deliver` and `retry`, or an option such
    *   as `tx`. Read entities with `state`.
    * - An action that makes another call after a `post`. Give each `post` its own action.
-   * - A fake that is actor logic, or a result that is not plain data.
+   * - A fake that is actor logic or changes its input, or a result that is not plain data.
    *
    * A kind with actions needs no fallback, but each run computes its transitions. An action that is
    * replaced by `() => {}` does not count.

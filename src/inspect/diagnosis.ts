@@ -23,6 +23,13 @@ export interface HungPermits {
   readonly count: number;
 }
 
+/** The states of rooms, keyed machines and singletons that a node has lost since its start. */
+export interface LostStates {
+  readonly count: number;
+  /** The message of the latest warning. */
+  readonly latest: string;
+}
+
 export interface Diagnosis {
   readonly release: string;
   /** The host's wall-clock time, in milliseconds since 1970. */
@@ -34,4 +41,6 @@ export interface Diagnosis {
   readonly storeLinks?: readonly string[];
   /** Older releases leave it out. */
   readonly hungPermits?: readonly HungPermits[];
+  /** Absent if there are none, and up to 0.5.0. */
+  readonly lostStates?: LostStates | undefined;
 }

@@ -43,7 +43,7 @@ class SystemTimer {
 
   #start(fire: () => void, delayMs: number): NodeJS.Timeout {
     const restMs = delayMs - FIXED.maxTimerMs;
-    // Rounded up, so the deadline has passed when the timer fires.
+    // Node.js truncates a fraction. Even a whole delay may fire a millisecond early.
     if (!(restMs > 0)) return withoutContext(setTimeout, fire, Math.ceil(delayMs));
     const goOn = () => {
       this.#handle = this.#start(fire, restMs);

@@ -79,3 +79,19 @@ export function reserveIds(system: System, taken: ReadonlySet<string>): void {
     return id;
   });
 }
+
+/**
+ * Makes `system.get` find exactly these actors. XState takes and frees each `systemId` while it
+ * computes a transition, also if that transition then throws.
+ */
+export function resetSystemIds(system: System, actors: readonly AnyActorRef[]): void {
+  const [remove, add] = [Reflect.get(system, '_unregister'), Reflect.get(system, '_set')];
+  if (typeof remove !== 'function' || typeof add !== 'function') {
+    throw unsupported('an actor system without _unregister and _set');
+  }
+  for (const actor of Object.values(system.getAll())) remove(actor);
+  for (const actor of actors) {
+    const systemId: unknown = Reflect.get(actor, 'systemId');
+    if (systemId && actor.getSnapshot().status === 'active') add(systemId, actor);
+  }
+}

@@ -54,6 +54,9 @@ export interface EntityRouter {
   monitor(kind: string, key: string, handler: EntityEndHandler): () => void;
 }
 
+/** The key of an actor system's function that gets the kind of each ignored `startEntity`. */
+export const ON_IGNORED_START = Symbol.for('chartmesh.onIgnoredStart');
+
 export interface EntityRefHost {
   /** Null until the application uses entities. */
   readonly entities: EntityRouter | null;
@@ -92,6 +95,11 @@ export class EntityRef<
   /** A reference of another package copy counts, too: a node needs only its kind and key. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     return typeof value === 'object' && value !== null && ENTITY in value;
+  }
+
+  /** Whether `send` does nothing, as for an address from `entity()`. @internal */
+  static dropsEvents(ref: object): boolean {
+    return !(#host in ref) || ref.#host.entities === null;
   }
 
   get [ENTITY](): true {

@@ -186,7 +186,8 @@ export interface ClusterConfig {
   readonly joinTimeoutMs?: number | undefined;
   /**
    * The longest time that `stop` waits for asks and `terminate`, and the longest time that it then
-   * takes to close the connections. 0 or more. Default 2,000.
+   * takes to close the connections. 0 or more. Default 2,000. Unless it is set, the first wait
+   * lasts up to 5 s while the states of rooms or singletons have not reached their next node.
    */
   readonly leaveTimeoutMs?: number | undefined;
   /**

@@ -1,6 +1,6 @@
 /**
- * What a node without a `logger` prints: failures of entities that reach no caller, lost nodes, and
- * the counts of expired data.
+ * What a node without a `logger` prints: failures of entities that reach no caller, failed actors,
+ * lost nodes, and the counts of expired data.
  */
 import { NotDurableError } from '../../errors/machines.ts';
 import { fieldsOf } from '../../fields.ts';
@@ -132,6 +132,8 @@ function topicOf(event: ClusterEvent, hasStore: boolean): Topic | null {
       // This error is about the machine's code, so print it once for all entities of the kind.
       return NotDurableError.is(event.error) ? { ...topic, subject: event.error.message } : topic;
     }
+    case 'actor.failed':
+      return { code: 'ACTOR_FAILED', scope: event.behavior, subject: '' };
     case 'store.failed':
       return { code: troubleCodeOf(event.error), scope: event.store, subject: '' };
     case 'store.recovered':

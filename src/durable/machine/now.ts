@@ -1,43 +1,10 @@
 /** The time as a machine reads it, so that simulations and late delays get the right one. */
 import type { ActorRefLike } from 'xstate';
 import { plainDate } from '../../system/plain.ts';
-import { type ActorClock, clockOf } from '../../xstate/actors.ts';
+import { clockOf } from '../../xstate/actors.ts';
+import { type MachineTime, running } from '../../xstate/running-clock.ts';
 
-type MachineTime = Pick<ActorClock, 'now' | 'firedAt'>;
-
-/**
- * The global property that holds the clock of the entity whose code is running. It is a registered
- * symbol, because a machine may import a second copy of this package.
- */
-const RUNNING = Symbol.for('chartmesh.runningClock');
-
-interface Running {
-  clock: MachineTime | null;
-  /** When the inbox row that is being processed was stored. */
-  receivedAt?: number | undefined;
-}
-
-let shared: Running | undefined;
-
-function running(): Running {
-  if (shared) return shared;
-  const found: Running = Reflect.get(globalThis, RUNNING) ?? { clock: null };
-  Reflect.set(globalThis, RUNNING, found);
-  shared = found;
-  return found;
-}
-
-/** Runs synchronous code of an entity, in which `now()` needs no `self`. */
-export function withClock<T>(clock: MachineTime, run: () => T): T {
-  const holder = running();
-  const outer = holder.clock;
-  holder.clock = clock;
-  try {
-    return run();
-  } finally {
-    holder.clock = outer;
-  }
-}
+export { withClock } from '../../xstate/running-clock.ts';
 
 /** Runs synchronous code that gives an entity an event. `at` is undefined for a direct call. */
 export function withReceivedAt<T>(at: number | undefined, run: () => T): T {
@@ -53,12 +20,12 @@ export function withReceivedAt<T>(at: number | undefined, run: () => T): T {
 
 /**
  * The current time in milliseconds since 1970. Unlike `Date.now()`, it follows a simulation's
- * clock. In an entity, it is never earlier than the deadline of a delay that has already fired,
+ * clock. On a node, it is never earlier than the deadline of a delay that has already fired,
  * even if the node's clock is a little behind.
  *
- * Guards, actions, inputs and delays of an entity need no `self`. Pass `self` where XState provides
- * it, if the machine also runs in plain XState with a simulated clock. Without either, as after an
- * `await` in a step, it is the system's time.
+ * Guards, actions, inputs and delays of an entity or a room need no `self`. Pass `self` where
+ * XState provides it, if the machine also runs in plain XState with a simulated clock. Without
+ * either, as after an `await` in a step, it is the system's time.
  *
  * @example
  * ```ts

@@ -3,7 +3,6 @@
  * application can switch stores.
  */
 import { StoreError, UnstorableTextError } from '../../errors/stores.ts';
-import { preview } from '../../errors.ts';
 import { DURABLE } from '../../limits/durable.ts';
 import type {
   DueEntity,
@@ -39,14 +38,7 @@ const maxIdBytes = maxKeyBytes + 1;
  */
 const FORGOTTEN = 'forgotten';
 
-/** Explains why the value is not a valid entity key or idempotency key; null if it is valid. */
-export function keyFault(value: unknown): string | null {
-  const isText = typeof value === 'string' && value !== '' && value.isWellFormed();
-  if (isText && !value.includes('\0') && Buffer.byteLength(value) <= maxKeyBytes) return null;
-  const rule = `must be a string of 1 to ${maxKeyBytes} bytes, without NUL or unpaired surrogates`;
-  const advice = typeof value === 'number' ? `: write String(${value})` : '';
-  return `${rule}, got ${preview(value)}${advice}`;
-}
+export { keyFault } from '../../errors/key-fault.ts';
 
 /**
  * Throws if the string is too long, or holds NUL or a lone surrogate, which PostgreSQL refuses.

@@ -1,18 +1,34 @@
 import type { Clock } from '../../ports.ts';
 
+/** A clock that is further behind a fired deadline has been corrected, so its own time counts. */
+const MAX_BEHIND_MS = 30_000;
+
 export interface ChartClock {
-  setTimeout(fire: (...args: unknown[]) => void, delayMs: number): unknown;
+  /** `date` is the deadline on the wall clock, if another node has set the delay. */
+  setTimeout(fire: (...args: unknown[]) => void, delayMs: number, date?: number): unknown;
   clearTimeout(timer: unknown): void;
-  /** The wall-clock time in milliseconds since 1970, for `cron`. */
+  /**
+   * Milliseconds since 1970, but not before the deadline of a fired delay. Otherwise a `cron` would
+   * fire twice after an early timer, or after a move to a node whose clock is behind.
+   */
   now(): number;
+  wallNow(): number;
 }
 
-/** The clock of the node, in the form which XState expects. */
-export function chartClock(clock: Clock): ChartClock {
+/** The clock of the node, in the form which XState expects. `fired` has the latest deadline. */
+export function chartClock(clock: Clock, fired = { date: 0 }): ChartClock {
+  const now = () => {
+    const date = clock.wallNow();
+    return fired.date > date && fired.date - date <= MAX_BEHIND_MS ? fired.date : date;
+  };
   return {
-    setTimeout: (fire: (...args: unknown[]) => void, delayMs: number) =>
-      clock.setTimeout(() => fire(), delayMs),
+    setTimeout: (fire, delayMs, date = clock.wallNow() + delayMs) =>
+      clock.setTimeout(() => {
+        fired.date = Math.max(now(), Math.round(date));
+        fire();
+      }, delayMs),
     clearTimeout: (timer: unknown) => clock.clearTimeout(timer),
-    now: () => clock.wallNow(),
+    now,
+    wallNow: () => clock.wallNow(),
   };
 }

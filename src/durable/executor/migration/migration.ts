@@ -1,27 +1,12 @@
 /** The types of the `migrate` option, and its validation. */
-import type { AnyStateMachine, InputFrom, SnapshotFrom, StateSchemaFrom } from 'xstate';
+
+import type { AnyStateMachine, InputFrom, SnapshotFrom } from 'xstate';
 import { InvalidEntityOptionError } from '../../../errors/durable.ts';
 import { unknownName } from '../../../errors/unknown-name.ts';
 import { preview } from '../../../errors.ts';
+import type { StatePath } from '../../../xstate/state-path.ts';
 
-/** The union of a machine's state paths, such as `'charging' | 'charging.calling'`. */
-export type StatePath<TMachine> = TMachine extends AnyStateMachine
-  ? PathsBelow<StateSchemaFrom<TMachine>>
-  : never;
-
-/**
- * The paths of the states below `TState`. It falls back to `string` for a machine without `setup`,
- * whose states XState's types omit.
- */
-type PathsBelow<TState> = 0 extends 1 & TState
-  ? string
-  : TState extends { readonly states: infer TInner }
-    ? {
-        [TKey in keyof TInner & string]: TKey | `${TKey}.${PathsBelow<TInner[TKey]>}`;
-      }[keyof TInner & string]
-    : 'states' extends keyof TState
-      ? string
-      : never;
+export type { StatePath };
 
 /**
  * The type of one part of a machine's `setup`, such as `actors`. A machine's type exposes those

@@ -58,6 +58,8 @@ export class MovePeer implements Target {
   lastStateAt = Number.NEGATIVE_INFINITY;
   /** The keys of the states that it has not confirmed yet, by shard. */
   readonly unconfirmed = new Map<number, Set<string>>();
+  /** When it stopped announcing each shard that it has served. */
+  readonly #releasedAt = new Map<number, number>();
   readonly #host: PeerHost;
   readonly #queue = new Set<MoveMessage>();
   readonly #retry: Pause;
@@ -68,6 +70,19 @@ export class MovePeer implements Target {
     this.number = number;
     this.#host = host;
     this.#retry = pauseBefore(() => this.#flush(), host.clock, MOVES.pollMs);
+  }
+
+  announced(shards: ReadonlySet<number>): void {
+    const now = this.#host.clock.now();
+    for (const shard of this.shards ?? []) {
+      if (!shards.has(shard) && shard < SHARDING.maxShards) this.#releasedAt.set(shard, now);
+    }
+    this.shards = shards;
+  }
+
+  /** Whether it has announced the shard at any time from `since` on. */
+  hasServed(shard: number, since: number): boolean {
+    return this.shards?.has(shard) || (this.#releasedAt.get(shard) ?? -Infinity) >= since;
   }
 
   send(message: MoveMessage): void {

@@ -1,0 +1,117 @@
+/**
+ * Keeps the references among the actors of one machine through a move. XState restores only those
+ * to a direct child, and only in the objects and arrays of a context.
+ */
+import type { AnyActorRef } from 'xstate';
+import { isCollection, Walk } from '../../codec/walk.ts';
+import { fieldsOf, isPlain } from '../../fields.ts';
+import { FIXED } from '../../limits.ts';
+import { actorMarker, isActorMarker } from '../../xstate/snapshots.ts';
+
+/** The ids from the root machine down to an actor. */
+type Path = readonly string[];
+
+/** A value that is cyclic or too deep stays as it is, and the codec refuses it. */
+const SEARCH = {
+  maxDepth: FIXED.maxDecodeDepth,
+  maxValues: Number.POSITIVE_INFINITY,
+  cut: (container: object) => container,
+  keepsUnchanged: true,
+  visitsMapKeys: true,
+};
+
+export function childrenOf(actor: AnyActorRef): Readonly<Record<string, AnyActorRef | undefined>> {
+  return actor.getSnapshot()?.children ?? {};
+}
+
+/** The actor and all actors below it, each with its path. */
+export function* pathsBelow(actor: AnyActorRef, path: Path = []): Generator<[AnyActorRef, Path]> {
+  yield [actor, path];
+  for (const [key, child] of Object.entries(childrenOf(actor))) {
+    if (child) yield* pathsBelow(child, [...path, key]);
+  }
+}
+
+export function actorAt(root: AnyActorRef, path: Path): AnyActorRef | undefined {
+  let actor: AnyActorRef | undefined = root;
+  for (const id of path) {
+    actor = actor && Object.hasOwn(childrenOf(actor), id) ? childrenOf(actor)[id] : undefined;
+  }
+  return actor;
+}
+
+/** Replaces each reference to one of the machine's actors by a marker with its path. */
+export class ReferenceWriter {
+  /** Whether a marker lies where XState writes none, so that a node of 0.5.0 would leave it. */
+  hasAddedMarkers = false;
+  readonly #paths: ReadonlyMap<unknown, Path>;
+  readonly #walk = new Walk(SEARCH);
+
+  constructor(paths: ReadonlyMap<unknown, Path>) {
+    this.#paths = paths;
+  }
+
+  /** `live` is the value from which XState has made `stored`. Only it knows a marker's actor. */
+  write(stored: unknown, live?: unknown): unknown {
+    if (typeof stored !== 'object' || stored === null) return stored;
+    const isMarker = isActorMarker(stored);
+    const path = this.#paths.get(isMarker ? live : stored);
+    if (path) {
+      this.hasAddedMarkers ||= !isMarker;
+      return { ...actorMarker(fieldsOf(stored).id), path };
+    }
+    if (!isContainer(stored)) return stored;
+    return this.#walk.into(stored, (part, key) => this.write(part, this.#partOf(live, key)));
+  }
+
+  #partOf(live: unknown, key: unknown): unknown {
+    // A persisted child has the form `{ snapshot, src }`.
+    if (key === 'snapshot' && this.#paths.has(live)) return (live as AnyActorRef).getSnapshot();
+    return typeof key === 'string' || typeof key === 'number' ? fieldsOf(live)[key] : undefined;
+  }
+}
+
+/**
+ * Finds the markers in a state before XState's restore overwrites them. Returns a function that
+ * puts the restored actors in their places.
+ */
+export function findReferences(state: object): (root: AnyActorRef) => void {
+  const walk = new Walk(SEARCH);
+  const places: (readonly [container: object, key: unknown, marker: unknown])[] = [];
+  const search = (container: object): unknown =>
+    walk.into(container, (part, key) => {
+      if (pathIn(part)) places.push([container, key, part]);
+      else if (isContainer(part)) search(part);
+      return part;
+    });
+  search(state);
+  return (root) => {
+    const resolve = (part: unknown) => {
+      const path = pathIn(part);
+      return path ? actorAt(root, path) : part;
+    };
+    const collections = new Set<Map<unknown, unknown> | Set<unknown>>();
+    for (const [container, key, marker] of places) {
+      if (container instanceof Map || container instanceof Set) collections.add(container);
+      else Reflect.set(container, String(key), resolve(marker));
+    }
+    // A collection is filled again, since replacing a key would change its order.
+    for (const collection of collections) {
+      const entries = [...collection.entries()];
+      collection.clear();
+      for (const [key, part] of entries) {
+        if (collection instanceof Map) collection.set(resolve(key), resolve(part));
+        else collection.add(resolve(part));
+      }
+    }
+  };
+}
+
+export function isContainer(value: unknown): value is object {
+  return typeof value === 'object' && value !== null && (isPlain(value) || isCollection(value));
+}
+
+function pathIn(value: unknown): Path | undefined {
+  const path = isActorMarker(value) && fieldsOf(value).path;
+  return Array.isArray(path) ? path : undefined;
+}

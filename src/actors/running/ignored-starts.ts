@@ -1,0 +1,20 @@
+/** `startEntity` does nothing outside an entity. In an actor that a node runs, that is reported. */
+import type { AnyActorRef } from 'xstate';
+import { preview } from '../../errors.ts';
+import { ON_IGNORED_START } from '../refs/entity-ref.ts';
+
+/** A machine may compute the name of a kind. */
+const MAX_KINDS = 100;
+const warnedKinds = new Set<string>();
+
+/** Call it before the root actor starts. */
+export function warnOfIgnoredStarts({ system }: AnyActorRef): void {
+  Reflect.set(system, ON_IGNORED_START, warn);
+}
+
+function warn(kind: string): void {
+  if (warnedKinds.has(kind) || warnedKinds.size >= MAX_KINDS) return;
+  warnedKinds.add(kind);
+  const text = `startEntity does nothing in a room, a singleton or a spawned actor, so no entity of ${preview(kind)} was created. Call create() of that kind in a step`;
+  process.emitWarning(text, { code: 'CHARTMESH_NOT_STARTED' });
+}

@@ -7,7 +7,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { assign, setup } from 'xstate';
 import { type ConsoleUser, consoleHandler } from '../../src/console/index.ts';
 import { defineKind, entities } from '../../src/durable/index.ts';
-import { step } from '../../src/machine.ts';
+import { sequence, step } from '../../src/machine.ts';
 import { toNode } from '../../src/web/index.ts';
 import { ADMIN } from '../console/client.ts';
 import { openMailRoom } from '../console/mail-room.ts';
@@ -79,6 +79,71 @@ describeBrowser('the console in a browser', () => {
     page.getByRole('button', { name, exact: true }).first().click();
   const confirm = (page: Page, name: string) =>
     page.getByRole('dialog').getByRole('button', { name, exact: true }).click();
+
+  test('an operator chooses what a retry does with kept outputs', async () => {
+    let isFixed = false;
+    const machine = sequence()
+      .step('price', ({ attempt }) => attempt)
+      .done(({ price }) => (isFixed ? price : JSON.parse('')));
+    const quotes = entities(shop.cluster, defineKind({ name: 'quotes', machine }));
+    const jobs = await Promise.all([...'abc'].map((key) => quotes.create(key)));
+    await Promise.allSettled(jobs.map((job) => job.result()));
+    const page = await open('/entities/quotes/a');
+    const retry = async (choice: string) => {
+      await click(page, 'Retry');
+      await page.locator('dialog form:invalid').waitFor();
+      await page.getByLabel(choice).check();
+      expect(await accessibilityFindings(page)).toEqual([]);
+      await confirm(page, 'Retry');
+    };
+    await retry('Use the kept output');
+    await page.getByRole('dialog').getByRole('alert').waitFor();
+    await confirm(page, 'Close');
+    isFixed = true;
+    await retry('Use the kept output');
+    await page.getByText('quotes/a is running again').waitFor();
+    await page.goto(`${origin}/ops/entities/quotes/b`);
+    await retry('Call the step again');
+    await page.getByText('quotes/b is running again').waitFor();
+    await page.goto(`${origin}/ops/entities/quotes?status=halted`);
+    await click(page, 'Retry all');
+    await page.getByLabel('Call the step again').check();
+    await confirm(page, 'Retry 1 entity');
+    await page.getByText('1 of 1 done').waitFor();
+    expect(await Promise.all(jobs.map((job) => job.result()))).toMatchObject([
+      { value: 1 },
+      { value: 2 },
+      { value: 2 },
+    ]);
+  });
+
+  test('an operator cancels a run, which either waits for its step or aborts it', async () => {
+    const signals: AbortSignal[] = [];
+    const machine = sequence()
+      .step('write', ({ signal }) => new Promise(() => signals.push(signal)), {
+        timeoutMs: 3_600_000,
+      })
+      .done();
+    const dumps = entities(shop.cluster, defineKind({ name: 'dumps', machine }));
+    const [a, b] = [await dumps.create('a'), await dumps.create('b')];
+    const page = await open('/entities/dumps/a');
+    for (const [choice, value] of [
+      ['Wait for the step', 'write'],
+      ['Abort the step', 'cancelled'],
+    ] as const) {
+      await click(page, 'Cancel run');
+      await page.getByLabel(choice).check();
+      await confirm(page, 'Cancel run');
+      await page.getByRole('dialog').waitFor({ state: 'hidden' });
+      expect(await a.snapshot()).toMatchObject({ value, context: { isCancelling: true } });
+    }
+    await page.goto(`${origin}/ops/entities/dumps?status=active`);
+    await click(page, 'Cancel all');
+    await page.getByLabel('Abort the step').check();
+    await confirm(page, 'Cancel 1 run');
+    expect(await b.result()).toEqual({ outcome: 'cancelled' });
+    await expect.poll(() => signals.map(({ aborted }) => aborted)).toEqual([true, true]);
+  });
 
   test('support finds a blocked order by its customer, and resolves its charge', async () => {
     const charge = await shop.block('A109', { customer: 'hopper' });

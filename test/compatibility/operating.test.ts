@@ -27,22 +27,23 @@ function program({ cluster, durable, machine, build, record }: AppScene) {
   };
 }
 
-/** Version 1 halts in its step. Version 2 converts the amount in both `context` and `inputs`. */
+/** Version 1 halts in its step. Version 2 has `context` and `inputs`; 3 has one after the other. */
 function payouts({ cluster, durable, machine }: AppScene, version = 1) {
   const payout = machine
     .sequence<{ amount: number }>()
     .step('pay', ({ input }) => (version === 1 ? JSON.parse('') : input.amount), { retries: 0 })
     .done(({ pay }) => pay);
   const inCents = ({ amount }: { amount: number }) => ({ amount: amount * 100 });
-  const migration: object = {
+  const { context, inputs } = {
     context: (old: { input: { amount: number } }) => ({ ...old, input: inCents(old.input) }),
     inputs: { pay: inCents },
   };
-  const migrate = version === 1 ? {} : { 1: migration };
+  const migrate: object =
+    [{}, { 1: { context, inputs } }, { 1: { context }, 2: { inputs } }][version - 1] ?? {};
   return {
     jobs: durable.entities(
       cluster,
-      durable.defineKind({ name: 'orders', machine: payout, version, migrate }),
+      durable.defineKind({ name: 'orders', machine: payout, version, migrate: { ...migrate } }),
     ),
   };
 }
@@ -97,9 +98,14 @@ describeStores((openSite) => {
       expect(results).toEqual([{ outcome: 'done' }, { outcome: 'cancelled' }]);
     });
 
-    test.for([OLD, 'today'] as const)(
-      'has a job that `inputs` converts once on %s',
-      async (build) => {
+    test.for([
+      [OLD, 2],
+      [OLD, 3],
+      ['today', 2],
+      ['today', 3],
+    ] as const)(
+      'has a job that `inputs` converts once on %s, at version %i',
+      async ([build, version]) => {
         const site = await openSite();
         const old = await site.startApp(OLD, 'a', payouts);
         await old.call(async ({ jobs }) => void (await jobs.create('p', { amount: 19 })));
@@ -107,7 +113,7 @@ describeStores((openSite) => {
           .poll(() => site.list('orders'))
           .toMatchObject([{ halted: expect.any(String) }]);
         await stop(old);
-        const next = await site.startApp(build, 'b', payouts, { input: 2 });
+        const next = await site.startApp(build, 'b', payouts, { input: version });
         await next.call(({ jobs }) => jobs.retry('p', { timeoutMs: 30_000 }));
         expect(await next.call(({ jobs }) => jobs.get('p').result())).toEqual({
           outcome: 'done',

@@ -127,6 +127,17 @@ const OTHER_INPUT =
 const OTHER_ITEMS =
   '1 will run `pay` with other items than the migrated data gives: convert `each.items` in `context`, and the current item in `inputs`';
 const inputs = { pay: (old: number) => old * 100 };
+
+test.for<[string, (old: Refund) => Refund, number, string[]]>([
+  ['completes', inCents, 700, []],
+  ['misses', (old) => old, 7, [OTHER_INPUT]],
+])('a migration with only `inputs` %s the change before it', async ([, pay, amount, notes]) => {
+  expect(await deploy([ofInput(inCents), { inputs: { pay } }])).toEqual({
+    inputs: [{ amount, lines }],
+    notes,
+  });
+});
+
 const withItems = {
   context: (old: Context) => ({
     ...linesInCents.context(old),

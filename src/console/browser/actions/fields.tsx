@@ -25,8 +25,9 @@ const OUTPUT_CHOICES = [
   ],
 ] as const;
 
+/** A retry without `outputs`, which is the only one that a node of 0.5.0 accepts. */
 const NO_CHOICE = [
-  '',
+  'try',
   'Try the output first',
   'If the machine throws on it, or has another version, the step is called again.',
 ] as const;
@@ -37,15 +38,17 @@ export function OutputFields({ areKept }: { areKept: boolean }) {
     <Choices
       name="outputs"
       legend={`${areKept ? 'A' : 'If a'} step has succeeded, and its output is kept`}
-      choices={areKept ? OUTPUT_CHOICES : [NO_CHOICE, ...OUTPUT_CHOICES]}
-      preselected=""
+      choices={[...OUTPUT_CHOICES, NO_CHOICE]}
+      preselected={areKept ? undefined : 'try'}
     />
   );
 }
 
 export const retryOptions = (fields: Fields) => ({
   resetAttempts: fields('resetAttempts') !== '',
-  ...(fields('outputs') !== '' && { outputs: fields('outputs') }),
+  ...(OUTPUT_CHOICES.some(([value]) => value === fields('outputs')) && {
+    outputs: fields('outputs'),
+  }),
 });
 
 /** During a deploy, an older handler must refuse `outputs` instead of ignoring it. */

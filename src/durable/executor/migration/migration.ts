@@ -73,9 +73,10 @@ export interface Migration<TMachine = AnyStateMachine> {
    * inputs of running steps, for which there is `inputs`, nor waiting events.
    *
    * In a sequence, the changes to `input` and `results` also apply to the input of a waiting `step`
-   * part, unless `inputs` of the same migration names it. A value that an attempt has changed in
-   * its input stays as it is. So do the input of an `invoke` and the items of an `each`. `check`
-   * notes each of these if it misses a change.
+   * part, unless `inputs` names it in this migration, or in the next one if that has no `context`.
+   * A value of that input that already differs from the context stays as it is. So do the input of
+   * an `invoke` and the items of an `each`.
+   * `check` notes each of these if it misses a change.
    */
   readonly context?: (old: never) => Context<TMachine>;
   /** Converts the inputs of running promises and steps, keyed by the actor's new name. */

@@ -9,18 +9,22 @@ import { copyOf } from '../../../xstate/initial-context.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { type Data, type Part, passedResultsOf } from '../../sequence/parts.ts';
 import type { Incompatibility } from './incompatibilities.ts';
-import { own } from './migrations.ts';
+import { convertsContext, own, renamed, type Stage } from './migrations.ts';
 
 export class SequenceData {
   readonly #parts: readonly Part[];
+  readonly #stages: readonly Stage[];
   /** The data before each migration, and after the last. Null for the context of a former chart. */
   readonly #versions: (Data | null)[] = [];
   /** Whether a migration has left the input of the waiting part to this class. */
   #lacksInputs = false;
+  /** Whether a change was left to the `inputs` of the following migration. */
+  #isPostponed = false;
   /** The first path that a migration changes, and at which the step's input had another value. */
   #conflict: string | null = null;
 
-  constructor(parts: readonly Part[]) {
+  constructor(parts: readonly Part[], stages: readonly Stage[]) {
+    this.#stages = stages;
     this.#parts = parts;
   }
 
@@ -36,7 +40,23 @@ export class SequenceData {
     this.#lacksInputs = true;
     const [before, after] = this.#versions.slice(stageIndex);
     const isStep = this.#parts.some((part) => part.name === name && part.type === 'step');
-    return isStep && before && after ? this.#merge(before, after, input, 'input') : input;
+    if (!isStep || !before || !after) return input;
+    if (!this.#convertsOnlyInput(name, stageIndex + 1))
+      return this.#merge(before, after, input, 'input');
+    this.#isPostponed = true;
+    return input;
+  }
+
+  /**
+   * A migration function has no `inputs`, so a program of 0.5.0 may convert the step's input in the
+   * next migration. That input must not be converted twice.
+   */
+  #convertsOnlyInput(name: string, stageIndex: number): boolean {
+    const [stage, ...later] = this.#stages.slice(stageIndex);
+    if (!stage || convertsContext(stage)) return false;
+    return Object.entries(stage.names.inputs ?? {}).some(
+      ([each, convert]) => convert && renamed('actors', each, later) === name,
+    );
   }
 
   /** Preserves what an attempt has changed in its input, such as the marks on sent items. */
@@ -70,7 +90,7 @@ export class SequenceData {
     }
     const index = this.#parts.findIndex((part) => part.name === name);
     const part = this.#parts[index];
-    if (part?.type !== 'each' && part?.type !== 'invoke') return null;
+    if (!part || (part.type === 'step' && !this.#isPostponed)) return null;
     const hasChanged = !isDeepStrictEqual(this.#versions[0], this.#versions.at(-1));
     const data = { ...passedResultsOf(this.#parts.slice(0, index)), ...this.#versions.at(-1) };
     const fresh = hasChanged && selected(part, data);

@@ -35,7 +35,7 @@ class Composed {
   mails = [];
   /** `{ key, output }` for each slow job at the end. */
   slowJobs = [];
-  /** `{ key, attempt }` for each call of a slow job's step. */
+  /** `{ key, attempt, node, at }` for each call of a slow job's step. */
   slowCalls = [];
   /**
    * `{ subject, key, attempt, receipt, node, at, answeredAt, abortedAt }` for a checkout's calls.

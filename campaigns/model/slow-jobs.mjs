@@ -2,7 +2,9 @@
 
 const TIMEOUT_MS = 60_000;
 const JOBS = 8;
-/** From the first fault until each shard has its final owner. */
+/** A shard may move two timeouts after the faults, and its jobs then need two more calls. */
+const ACT_MS = 330_000;
+/** From the first fault until all nodes have recovered. */
 const UNREST_MS = 40_000;
 /** The durations of the first attempt and of later ones, and the number of calls without faults. */
 const SHAPES = [
@@ -24,11 +26,11 @@ function plan({ pick, createdAt, anyTime, atFaults }) {
   return [...disturbed, ...calm];
 }
 
-function kinds({ defineKind, sequence }, clock, diary) {
+function kinds({ defineKind, sequence }, clock, diary, node) {
   const machine = sequence()
     .step('write', async (args) => {
       const { input, attempt } = args;
-      diary.composed.slowCalls.push({ key: input.key, attempt });
+      diary.composed.slowCalls.push({ key: input.key, attempt, node, at: diary.now() });
       const ms = attempt === 1 ? input.firstMs : input.laterMs;
       await new Promise((done) => clock.setTimeout(done, ms));
       return {
@@ -52,4 +54,4 @@ async function read(sim, { slowJobs }, diary, keys) {
   }
 }
 
-export const slowJobs = { plan, kinds, call, read, leadMs: 70_000, actMs: 200_000 };
+export const slowJobs = { plan, kinds, call, read, leadMs: 70_000, actMs: ACT_MS };

@@ -1,0 +1,27 @@
+/** Mistakes in jobs that only their data shows. A node reports each of them once for each kind. */
+import type { AnyActorLogic } from 'xstate';
+import { NotDurableError } from '../../errors/machines.ts';
+import { fieldsOf } from '../../fields.ts';
+import { partsOf } from '../sequence/parts.ts';
+import type { EffectHost } from './logic/effects.ts';
+
+/** All creations go into one write. 200,000 of them block a node for over 30 seconds. */
+const MAX_QUIET_STARTS = 10_000;
+
+/** The types refuse such a name, but JavaScript and inputs with undeclared fields do not. */
+export function warnOfHiddenInput(host: EffectHost, logic: AnyActorLogic, input: unknown): void {
+  for (const { name } of partsOf(logic) ?? []) {
+    if (!Object.hasOwn(fieldsOf(input), name)) continue;
+    if (!host.attempts.isFirstWarning({ entity: host.id, step: name }, 'hidden')) continue;
+    const what = `The result of the part '${name}' hides the field '${name}' of the input from later parts`;
+    host.warn(new NotDurableError(what, 'Rename the part or the field.'));
+  }
+}
+
+export function warnOfManyStarts(host: EffectHost, kind: string, count: number): void {
+  if (count <= MAX_QUIET_STARTS) return;
+  if (!host.attempts.isFirstWarning({ entity: host.id, step: kind }, 'starts')) return;
+  const what = `One transition starts ${count.toLocaleString('en')} entities of '${kind}', which blocks the node`;
+  const remedy = 'Start one entity for each batch of about 1,000 items, and let it start those.';
+  host.warn(new NotDurableError(what, remedy));
+}

@@ -1,16 +1,16 @@
 /** Applies the option `outputs` of `retry` to the outputs that a halt has kept. */
-import { namedSteps } from '../../errors/steps.ts';
-import type { OfferedOutput } from '../executor/logic/output-replay.ts';
-import { renamed, stagesOf } from '../executor/migration/migrations.ts';
+import { namedSteps } from '../../../errors/steps.ts';
+import type { OfferedOutput } from '../../executor/logic/output-replay.ts';
+import { renamed, stagesOf } from '../../executor/migration/migrations.ts';
 import {
   type ReconciledKind,
   type RunningStep,
   runningStepsOf,
-} from '../executor/migration/reconcile.ts';
-import type { RecordForm } from '../executor/record-form.ts';
-import { rulesOf } from '../machine/step.ts';
-import type { Envelope } from '../record/envelope.ts';
-import { isSameCall, type KeptOutput, type OutputChoice } from '../record/kept-outputs.ts';
+} from '../../executor/migration/reconcile.ts';
+import type { RecordForm } from '../../executor/record-form.ts';
+import { rulesOf } from '../../machine/step.ts';
+import type { Envelope } from '../../record/envelope.ts';
+import { isSameCall, type KeptOutput, type OutputChoice } from '../../record/kept-outputs.ts';
 
 interface ChosenOutputs {
   readonly offered: readonly OfferedOutput[];

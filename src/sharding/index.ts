@@ -52,6 +52,8 @@ export { PerKey, type PerKeyOptions, type TaskOptions } from './keys/per-key.ts'
 export { type HandlerFailure, Node, type ShardNodeStatus } from './node/node.ts';
 export { NODE_INFO_TYPE, type ShardNodeInfo } from './node/node-info.ts';
 export type { GivenShardsOptions, LiveShardsOptions, NodeOptions } from './node/node-options.ts';
+export type { RoomKind, RoomRef, Rooms } from './rooms/room-types.ts';
+export { rooms } from './rooms/rooms.ts';
 export { shardFromString } from './shards/hash.ts';
 export { OwnershipTable, ownerOfShard, shardsForNode } from './shards/ownership.ts';
 export type { CarriedTransport, TransportOptions } from './transport/carried-transport.ts';

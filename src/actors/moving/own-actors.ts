@@ -107,7 +107,7 @@ export function findReferences(state: object): (root: AnyActorRef) => void {
   };
 }
 
-export function isContainer(value: unknown): value is object {
+function isContainer(value: unknown): value is object {
   return typeof value === 'object' && value !== null && (isPlain(value) || isCollection(value));
 }
 

@@ -1,0 +1,27 @@
+/** Defaults and limits of `rooms`. */
+export const ROOMS = {
+  /**
+   * The shards of a kind, which all releases must agree on. A deploy moves the shards of each kind
+   * one by one, so more of them would slow down a node with many kinds.
+   */
+  shards: 64,
+  /** With its prefix, the name must fit the 255 bytes of a transport's name. */
+  maxNameBytes: 249,
+  forgetAfterMs: 3_600_000,
+  /** A search for unused rooms visits all rooms. It runs four times per `forgetAfterMs`. */
+  minSweepMs: 10,
+  maxSweepMs: 60_000,
+  /** How long a key without a room is kept for a subscription that has not arrived yet. */
+  vacantMs: 10_000,
+  /** The encoded rooms of one result of `list`. */
+  maxListBytes: 67_108_864,
+  /** The rooms that subscriptions look up at once. The other pending requests are for calls. */
+  maxLookups: 1_000,
+  /** The backoff of a subscription that cannot reach its room. */
+  minRetryMs: 100,
+  maxRetryMs: 2_000,
+  /** A subscription fails after this long. It outlasts a move and the detection of a crash. */
+  unreachedMs: 60_000,
+  /** A room counts as lost once no node has served its kind for this long. */
+  unservedMs: 5_000,
+} as const;

@@ -1,0 +1,85 @@
+/** The values that nodes exchange about rooms. Each is validated on arrival. */
+import * as v from 'valibot';
+import { Ref } from '../../actors/refs/ref.ts';
+import type { Delivered } from '../../errors/actors.ts';
+import { type EntityErrorReason, isEntityErrorReason } from '../../errors/durable.ts';
+import { isPlain } from '../../fields.ts';
+import { LISTS } from '../../limits/durable.ts';
+import { ROOMS } from '../../limits/rooms.ts';
+
+const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const BYTES = v.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const SHARDS = v.pipe(v.array(COUNT), v.maxLength(ROOMS.shards));
+
+export const STATE = v.object({
+  status: v.picklist(['active', 'done']),
+  value: v.union([v.string(), v.custom<object>(isPlain)]),
+  context: v.optional(v.unknown()),
+  output: v.optional(v.unknown()),
+});
+export type State = v.InferOutput<typeof STATE>;
+
+/** The data of each request. The array distinguishes a value of null from malformed bytes. */
+export const REQUEST = v.custom<readonly [unknown]>(Array.isArray);
+
+export const QUERY = v.object({
+  shards: SHARDS,
+  states: v.array(v.string()),
+  after: v.string(),
+  limit: v.pipe(COUNT, v.minValue(1), v.maxValue(LISTS.maxPageItems)),
+});
+export type Query = v.InferOutput<typeof QUERY>;
+
+/** The result of each type of request. */
+export const RESULTS = {
+  ask: v.unknown(),
+  create: v.undefined(),
+  forget: v.undefined(),
+  snapshot: v.optional(STATE),
+  find: v.custom<Ref>((value) => value instanceof Ref),
+  list: v.object({
+    /** Those of the requested shards for which the node answers. */
+    shards: SHARDS,
+    /** The key and the encoded state of each room, ordered by key. */
+    items: v.pipe(v.array(v.tuple([v.string(), BYTES])), v.maxLength(LISTS.maxPageItems)),
+    /** Whether further rooms did not fit into the reply. */
+    isCut: v.boolean(),
+    /** The requested states that the node's machine lacks. */
+    unknownStates: v.array(v.string()),
+  }),
+};
+export type RequestType = keyof typeof RESULTS;
+export type Result<TType extends RequestType> = v.InferOutput<(typeof RESULTS)[TType]>;
+
+const FAILURE = v.object({
+  reason: v.custom<EntityErrorReason>(isEntityErrorReason),
+  delivered: v.picklist(['no', 'yes', 'maybe']),
+  cause: v.optional(v.unknown()),
+});
+export type Failure = v.InferOutput<typeof FAILURE>;
+
+export const OUTCOME = v.union([v.custom<[result: unknown]>(Array.isArray), FAILURE]);
+export type Outcome = v.InferOutput<typeof OUTCOME>;
+
+export function failure(
+  reason: EntityErrorReason,
+  cause?: unknown,
+  delivered: Delivered = 'no',
+): Failure {
+  return { reason, delivered, cause: typeof cause === 'string' ? new Error(cause) : cause };
+}
+
+/**
+ * What a subscriber gets: the random id of the room's creation, its revision and its state. A key
+ * without a room has no id, and a deleted room has no state.
+ */
+export const UPDATE = v.tuple([v.nullable(v.number()), COUNT, v.optional(STATE)]);
+
+/** A room on its way to the next owner. It has either a running machine or a final state. */
+export const MOVED = v.object({
+  id: v.number(),
+  revision: COUNT,
+  unusedMs: v.pipe(v.number(), v.finite()),
+  input: BYTES,
+  machine: v.union([BYTES, STATE]),
+});

@@ -1,0 +1,211 @@
+/** The running machine of a room on one node, with the asks that wait for its replies. */
+import type { AnyActor, AnyActorRef, AnyStateMachine, EventObject } from 'xstate';
+import type { ActorNode } from '../../actors/actor-node.ts';
+import type { ActorHost, EndReason } from '../../actors/association/actor-table.ts';
+import type { ReplyTo } from '../../actors/association/reply-to.ts';
+import { MovableMachine } from '../../actors/moving/movable-machine.ts';
+import { pathsBelow } from '../../actors/moving/own-actors.ts';
+import type { SavedState } from '../../actors/moving/state-codec.ts';
+import { droppedEvent } from '../../actors/running/actor-facts.ts';
+import { warnOfIgnoredStarts } from '../../actors/running/ignored-starts.ts';
+import { LogicActor } from '../../actors/running/logic-actor.ts';
+import { shownAs } from '../../actors/running/shown-names.ts';
+import { preview } from '../../errors.ts';
+import { KEYED } from '../../inventory/machine-id.ts';
+import { hasTransition, isInternalEvent } from '../../xstate/logic.ts';
+import { isErrorHandled } from '../../xstate/machines.ts';
+import { type MachineTime, withClock } from '../../xstate/running-clock.ts';
+import { resetSystemIds } from '../../xstate/systems.ts';
+import type { StateCarrier } from '../transport/shard-keys.ts';
+import type { ShardSubscription } from '../transport/shard-subscription.ts';
+import type { HandlerContext } from '../transport/transport.ts';
+import { type Guard, guardedMachine } from './guarded-logic.ts';
+import { type Failure, failure, type Outcome, type State } from './protocol.ts';
+import { objectsIn, RoomAsk } from './room-ask.ts';
+
+export interface MachineOwner {
+  readonly key: string;
+  readonly host: {
+    readonly node: ActorNode;
+    readonly name: string;
+    readonly machine: AnyStateMachine;
+  };
+  readonly carrier: StateCarrier<ShardSubscription>;
+  /** One of the machine's actors takes an event. */
+  used(): void;
+  changed(): void;
+  /** The machine has ended without a call of `stop`. */
+  ended(reason: EndReason, detail: unknown): void;
+}
+
+export class RoomMachine implements Guard, ActorHost {
+  readonly movable: MovableMachine;
+  readonly clock: MachineTime;
+  readonly #owner: MachineOwner;
+  readonly #actor: AnyActor;
+  readonly #local: LogicActor;
+  #isStopped = false;
+  #lastAsk = 0;
+  /** The ask whose event is being processed, and the number of transitions that it has begun. */
+  #asking: RoomAsk | null = null;
+  #transitions = 0;
+  /** The asks whose `replyTo` the machine has kept. */
+  #kept: Set<ReplyTo> | null = null;
+  #isReviewPlanned = false;
+
+  /** Computes the first state, without effects. Throws if `saved` does not fit the machine. */
+  constructor(owner: MachineOwner, input: unknown, saved?: SavedState) {
+    const { key, carrier } = owner;
+    const { node, name, machine } = owner.host;
+    this.#owner = owner;
+    this.movable = new MovableMachine(guardedMachine(machine, this), {
+      clock: carrier.clock,
+      codec: carrier.codec,
+      warn: (code, problem) => carrier.warn(key, code, problem),
+      // A room whose state is lost must not start afresh.
+      lost: rethrow,
+    });
+    this.clock = this.movable.clock;
+    const inspect = node.inspect && { inspect: shownAs(`${name}/${key}`, node.inspect) };
+    this.#actor = this.#create({ input, ...inspect }, saved);
+    this.#local = new LogicActor(this.#actor, this);
+  }
+
+  get state(): State {
+    return this.#local.snapshot().state as State;
+  }
+
+  /** Whether a delay, a promise or an ask is pending. */
+  get isWaiting(): boolean {
+    return Boolean(this.#kept?.size) || this.#local.isWaiting();
+  }
+
+  /** Why the new machine must not start, or null. `event` is the one that would create the room. */
+  refusalOfStart(maxBytes: number, event: EventObject | undefined): Failure | null {
+    const first = this.#actor.getSnapshot();
+    if (first.status === 'error') return failure('threw', first.error);
+    if (event && !withClock(this.clock, () => hasTransition(first, event))) {
+      return failure('no_transition', `a new room has no transition for ${preview(event.type)}`);
+    }
+    try {
+      // Otherwise only the first deploy would show that the machine cannot move.
+      this.movable.encode(this.#actor, maxBytes);
+      return null;
+    } catch (error) {
+      return failure('not_storable', error);
+    }
+  }
+
+  start(): void {
+    const { key, host } = this.#owner;
+    warnOfIgnoredStarts(this.#actor);
+    host.node.inventory?.watch(this.#actor, KEYED + host.name, key);
+    this.#local.observe(() => {
+      if (!this.#isStopped) this.#owner.changed();
+    });
+    withClock(this.clock, () => this.#local.start());
+  }
+
+  /** Fails the pending asks with this cause. */
+  stop(cause: unknown): void {
+    this.#isStopped = true;
+    this.#local.stop();
+    for (const replyTo of this.#kept ?? []) replyTo.fail('stopped', 'yes', cause);
+  }
+
+  ask(given: EventObject, context: HandlerContext): Outcome | Promise<Outcome> {
+    this.#lastAsk += 1;
+    const { node } = this.#owner.host;
+    const ask = new RoomAsk(node.self.id, this.#lastAsk, Math.ceil(context.remainingMs()));
+    const { replyTo } = ask;
+    const event = { replyTo, ...given };
+    event.replyTo = replyTo;
+    const before: unknown = this.#actor.getSnapshot();
+    this.#asking = ask;
+    this.#transitions = 0;
+    this.#actor.send(event);
+    this.#asking = null;
+    if (ask.refusal) return ask.refusal;
+    if (ask.outcome) return ask.outcome;
+    const dropped = withClock(this.clock, () => droppedEvent(this.#actor, before, event));
+    if (dropped) return failure('no_transition', dropped);
+    this.#review([replyTo]);
+    if (ask.outcome) return ask.outcome;
+    this.#kept ??= new Set();
+    const kept = this.#kept.add(replyTo);
+    replyTo.hold(() => kept.delete(replyTo));
+    return ask.later(context.signal);
+  }
+
+  /** A method of its own, since the closures of the constructor would retain the saved bytes. */
+  #create(...args: Parameters<MovableMachine['create']>): AnyActor {
+    return withClock(this.clock, () => this.movable.create(...args));
+  }
+
+  /** Replies undefined to the asks that the machine has dropped, and its output at its end. */
+  #review(asks: Iterable<ReplyTo>): void {
+    const { status, output } = this.#actor.getSnapshot();
+    const held = objectsIn(this.#actor, this.movable.delayedEvents);
+    for (const replyTo of asks) {
+      // A `replyTo` with a number was sent to another actor, which may reply.
+      if (this.#owner.host.node.table.numbers.has(replyTo)) continue;
+      if (!held.has(replyTo)) replyTo.send(undefined);
+      else if (status === 'done') replyTo.send(output);
+    }
+  }
+
+  // ---- called by the actors -------------------------------------------------------------------
+
+  active(): void {
+    this.#transitions += 1;
+    if (this.#asking === null) this.#owner.used();
+    const kept = this.#kept;
+    if (!kept?.size || this.#isReviewPlanned) return;
+    this.#isReviewPlanned = true;
+    this.#owner.carrier.clock.endOfTurn(() => {
+      this.#isReviewPlanned = false;
+      this.#review(kept);
+    });
+  }
+
+  refuses(actor: AnyActorRef, { type }: EventObject, error: unknown): boolean {
+    // A machine that dropped the result of its own work would wait for it forever.
+    if (!this.#asking || isInternalEvent(type) || isErrorHandled(actor, error)) return false;
+    const isFirst = this.#transitions === 1;
+    this.#asking.refusal ??= failure('threw', error, isFirst ? 'no' : 'yes');
+    resetSystemIds(
+      actor.system,
+      [...pathsBelow(this.#actor)].map(([each]) => each),
+    );
+    if (!isFirst)
+      this.#warn(`has dropped ${preview(type)}, on which one of its actors threw`, error);
+    return true;
+  }
+
+  actionFailed(name: string, error: unknown): void {
+    this.#warn(`keeps its new state, but its action ${preview(name)} threw`, error);
+  }
+
+  messageDropped(kind: string): void {
+    const problem = `has dropped a message to ${preview(kind)}: sendTo(entity(...)) works only in an entity. Call post() of that kind in a step`;
+    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_NOT_STARTED', problem);
+  }
+
+  ended(reason: EndReason, detail?: unknown): void {
+    if (this.#isStopped) return;
+    if (reason === 'error' && this.#asking) this.#asking.refusal = failure('threw', detail, 'yes');
+    this.#owner.ended(reason, detail);
+  }
+
+  /** `LogicActor` calls neither of these, since events go directly to the actor. */
+  deadLetter(): void {}
+  threw(): void {}
+
+  #warn(problem: string, error: unknown): void {
+    this.#owner.carrier.warn(this.#owner.key, 'CHARTMESH_ROOM_THREW', problem, error);
+  }
+}
+
+function rethrow(error: unknown): never {
+  throw error;
+}

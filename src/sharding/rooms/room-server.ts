@@ -1,0 +1,174 @@
+/** Serves one node's share of a kind of rooms, until that run of the node ends. */
+import type { AnyStateMachine, EventObject } from 'xstate';
+import type { ActorNode } from '../../actors/actor-node.ts';
+import { type Pause, pauseBefore } from '../../actors/association/planned.ts';
+import type { SavedState } from '../../actors/moving/state-codec.ts';
+import { isEvent } from '../../actors/running/actor-facts.ts';
+import { check } from '../../actors/running/standard-schema.ts';
+import { NotSerializableError } from '../../errors/actors.ts';
+import { ROOMS } from '../../limits/rooms.ts';
+import { isInternalEvent } from '../../xstate/logic.ts';
+import { LOSSES } from '../carriers/mesh/move-reports.ts';
+import type { MeshTransport } from '../carriers/mesh.ts';
+import type { Envelope } from '../envelope/envelope.ts';
+import { keyOf } from '../keys/key-options.ts';
+import { Node } from '../node/node.ts';
+import { Call } from '../transport/call.ts';
+import { adopters } from '../transport/moving-parts.ts';
+import type { Adopter, ShardSubscription } from '../transport/shard-subscription.ts';
+import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
+import { localPage } from './local-page.ts';
+import { failure, type Outcome, REQUEST } from './protocol.ts';
+import { Room, type RoomHost } from './room.ts';
+import { RoomCodec } from './room-codec.ts';
+import type { RoomKind } from './room-types.ts';
+
+type Answer = Outcome | Promise<Outcome>;
+
+const NOT_AN_EVENT = 'an event needs a `type` that does not start with "xstate.", and no `replyTo`';
+
+export class RoomServer implements RoomHost, Adopter {
+  readonly node: ActorNode;
+  readonly name: string;
+  readonly machine: AnyStateMachine;
+  readonly codec: RoomCodec;
+  readonly rooms = new Map<string, Room>();
+  readonly #kind: RoomKind;
+  readonly #sweep: Pause;
+
+  constructor(node: ActorNode, kind: RoomKind, machine: AnyStateMachine) {
+    this.node = node;
+    this.name = kind.name;
+    this.machine = machine;
+    this.codec = new RoomCodec(node);
+    this.#kind = kind;
+    const forgetAfterMs = kind.forgetAfterMs ?? ROOMS.forgetAfterMs;
+    const sweepMs = Math.min(Math.max(forgetAfterMs / 4, ROOMS.minSweepMs), ROOMS.maxSweepMs);
+    const sweep = () => {
+      for (const room of this.rooms.values()) room.removeIfUnused(forgetAfterMs);
+      if (this.rooms.size > 0) this.#sweep.plan();
+    };
+    this.#sweep = pauseBefore(sweep, node.ports.clock, sweepMs);
+  }
+
+  /** Resolves once the node has its shards, or has failed to get them. */
+  async start(transport: MeshTransport): Promise<void> {
+    const { codec, node } = this;
+    const handler: ServerHandler = (envelope, context) => {
+      const answer = this.#answer(envelope, context);
+      if (!(answer instanceof Promise)) return codec.writeOutcome(answer);
+      return answer.then((outcome) => codec.writeOutcome(outcome));
+    };
+    adopters.set(handler, this);
+    // The seed gives each kind other owners, which evens out the load of several kinds.
+    const scheme = { numShards: ROOMS.shards, seed: this.name };
+    const server = new Node({ transport, ...scheme, handler, clock: node.ports.clock });
+    void server
+      .run()
+      .catch((error: unknown) => node.isOver || node.drain.hasBegun || node.reporter.bug(error))
+      .then(() => this.#sweep.stop());
+    await server.started.catch(() => {});
+  }
+
+  nameOf(key: string): string {
+    return `${this.name}/${key}`;
+  }
+
+  adopt(key: string, state: SavedState, subscription: ShardSubscription): void {
+    const room = this.rooms.get(key) ?? this.#add(key, subscription);
+    if (room.exists) return room.carrier.lost(key, LOSSES.duplicate);
+    try {
+      room.adopt(state);
+    } catch (error) {
+      room.carrier.lost(key, error);
+      room.removeIfVacant();
+    }
+  }
+
+  #answer(envelope: Envelope, context: HandlerContext): Answer {
+    const subscription = context instanceof Call ? context.subscription : null;
+    if (!subscription?.carrier) return failure('not_served');
+    const request = this.codec.read(REQUEST, envelope.data);
+    if (request === null) return failure('unreadable');
+    const value = request[0];
+    if (envelope.type === 'list') return localPage(this, subscription.carrier, value);
+    const key = keyOf(envelope);
+    const room = this.rooms.get(key);
+    room?.used();
+    switch (envelope.type) {
+      case 'ask':
+        return this.#ask(key, value, subscription, context);
+      case 'create':
+        return this.#withRoom(key, subscription, (each) => this.#create(each, value));
+      case 'find':
+        return this.#withRoom(key, subscription, (each) => {
+          each.expectSubscriber();
+          return [this.node.refTo(each.number)];
+        });
+      case 'snapshot':
+        return [room?.state];
+      case 'forget':
+        if (room?.exists) room.forget();
+        return [undefined];
+      default:
+        return failure('not_served', `${this.node.self.id} does not know this call`);
+    }
+  }
+
+  #create(room: Room, given: unknown): Outcome {
+    const { input: inputOf } = this.#kind;
+    if (given === undefined && inputOf) {
+      return (!room.exists && room.create(inputOf(room.key))) || [undefined];
+    }
+    if (room.exists) return room.hasInput(given) ? [undefined] : failure('exists');
+    return room.create(given) ?? [undefined];
+  }
+
+  #ask(
+    key: string,
+    given: unknown,
+    subscription: ShardSubscription,
+    context: HandlerContext,
+  ): Answer {
+    const { input, schema } = this.#kind;
+    if (!isOwnEvent(given)) return failure('not_an_event', NOT_AN_EVENT);
+    const checked = schema && check(schema, given);
+    if (checked?.ok === false) return failure('invalid', checked.problem);
+    const event = checked ? checked.value : given;
+    if (!isOwnEvent(event)) return failure('not_an_event', NOT_AN_EVENT);
+    const present = this.rooms.get(key);
+    if (present?.exists) return present.ask(event, context);
+    if (!input) return failure('not_found');
+    return this.#withRoom(key, subscription, (room) => {
+      const answer = room.create(input(key), event) ?? room.ask(event, context);
+      if ('reason' in answer && answer.delivered === 'no') room.vacate();
+      return answer;
+    });
+  }
+
+  /** Calls `use` with the key's room, or with a vacant one. `use` may run the kind's own code. */
+  #withRoom(key: string, subscription: ShardSubscription, use: (room: Room) => Answer): Answer {
+    const { table, limits, self } = this.node;
+    if (!this.rooms.has(key) && table.isFull(limits.maxActors)) {
+      const problem = `${self.id} has ${limits.maxActors} rooms and actors. Raise \`limits.maxActors\``;
+      return failure('overloaded', problem);
+    }
+    const room = this.rooms.get(key) ?? this.#add(key, subscription);
+    try {
+      return use(room);
+    } catch (error) {
+      return failure(error instanceof NotSerializableError ? 'not_storable' : 'threw', error);
+    } finally {
+      room.removeIfVacant();
+    }
+  }
+
+  #add(key: string, subscription: ShardSubscription): Room {
+    this.#sweep.plan();
+    return new Room(this, key, subscription);
+  }
+}
+
+function isOwnEvent(value: unknown): value is EventObject {
+  return isEvent(value) && !isInternalEvent(value.type) && value.replyTo === undefined;
+}

@@ -1,0 +1,130 @@
+/** The public types of rooms. Each is a subset of its counterpart for entities. */
+import type { Observable } from 'rxjs';
+import type { AnyStateMachine, EventFromLogic, InputFrom, StateValueFrom } from 'xstate';
+import type { AskOptions } from '../../actors/association/association.ts';
+import type { StateOf } from '../../actors/refs/behavior-types.ts';
+import type { Answer, Question } from '../../actors/refs/messages.ts';
+import type { StandardSchema } from '../../actors/running/standard-schema.ts';
+import type { StatePath } from '../../xstate/state-path.ts';
+
+/** The options of `defineKind` that need no store. `rooms` also takes the result of that call. */
+export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
+  /** The name of the kind, the same on all nodes. It has at most 249 bytes, and no slash. */
+  readonly name: string;
+  /**
+   * What each room runs. Without it, and on a guest, the process only calls the rooms of others.
+   *
+   * Each room and each child gets its own copy of a constant `context`. Never modify a context in
+   * place: a refused event cannot undo that. Only the first state is checked for values that cannot
+   * move. A later such value fails `snapshot` as `not_storable`, and loses the room in its next
+   * move. A state and its input may have 4 MB together.
+   *
+   * A machine with `meta.defer`, `startEntity`, `runEntity`, `askEntity` or a step with a `limit`
+   * is refused, since those need a store. A `sendTo(entity(...))`, or a `startEntity` within
+   * `enqueueActions`, does nothing, and the node warns with `CHARTMESH_NOT_STARTED`.
+   */
+  readonly machine?: TMachine | undefined;
+  /**
+   * Computes the machine's input from the key. With this option, the first event that the new
+   * machine accepts creates the room, also after the loss of an earlier one.
+   */
+  readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
+  /** Validates the event of each `ask`, without `replyTo`. The machine gets the schema's output. */
+  readonly schema?: StandardSchema | undefined;
+  /**
+   * Deletes a room, finished or not, after this long without a call, an event, a subscriber, a
+   * pending delay or a pending promise. `Infinity` keeps it. Default 3,600,000.
+   */
+  readonly forgetAfterMs?: number | undefined;
+  /** Has no effect on rooms. */
+  readonly requireNames?: boolean | undefined;
+}
+
+/** @inline */
+type RoomState<TMachine extends AnyStateMachine> = Omit<StateOf<TMachine>, 'matches'> & {
+  matches(state: StateValueFrom<TMachine>): boolean;
+};
+
+/** The handle of one room, on whichever node it runs. A call times out after 10 s by default. */
+export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
+  readonly kind: string;
+  readonly key: string;
+  /**
+   * Sends an event at most once, and resolves to the machine's reply, or to undefined. If the
+   * machine keeps `replyTo`, the ask waits for its reply, and fails as `forgotten` in a move.
+   *
+   * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room is as it
+   * was. If that happens in a child to which the room has passed an event, and no `onError` handles
+   * it, only the child's transition is undone, and `delivered` is `yes`. Any other action runs after
+   * its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
+   *
+   * @throws EntityError, NotSerializableError, InvalidEntityOptionError
+   */
+  ask<TType extends EventFromLogic<TMachine>['type']>(
+    event: { readonly type: TType } & Question<EventFromLogic<TMachine>>,
+    options?: AskOptions,
+  ): Promise<Answer<EventFromLogic<TMachine>, { readonly type: TType }>>;
+  /**
+   * The room's state, or undefined if no room has this key.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  snapshot(options?: AskOptions): Promise<RoomState<TMachine> | undefined>;
+  /**
+   * Emits the state once the room exists, and then the latest state after each change. It follows
+   * the room through moves, and may skip states, but never repeats one or goes back. All subscribers
+   * in a process share the objects, so do not modify them.
+   *
+   * It completes in a final state, after `forget`, and when this node stops. It fails with an
+   * `EntityError`: `not_found` if the room is lost, is across a partition, or is deleted while the
+   * subscription moves; `overloaded` if this process already follows `limits.maxObservers` rooms;
+   * and with the last error if the key's owner cannot be reached for a minute.
+   */
+  readonly snapshots$: Observable<RoomState<TMachine>>;
+}
+
+/** All rooms of one kind in the cluster. */
+export interface Rooms<TMachine extends AnyStateMachine = AnyStateMachine> {
+  /**
+   * Returns the handle of a key, without sending anything.
+   *
+   * @throws InvalidEntityOptionError
+   */
+  get(key: string): RoomRef<TMachine>;
+  /**
+   * Creates a room. If it exists, the call succeeds with the same input, and otherwise fails as
+   * `exists`. A room counts against `limits.maxActors` of its node, beyond which the call fails as
+   * `overloaded`. A full node still accepts the rooms that move to it.
+   *
+   * @throws EntityError, NotSerializableError, InvalidEntityOptionError
+   */
+  create(
+    key: string,
+    ...rest: undefined extends InputFrom<TMachine>
+      ? [input?: InputFrom<TMachine>, options?: AskOptions]
+      : [input: InputFrom<TMachine>, options?: AskOptions]
+  ): Promise<RoomRef<TMachine>>;
+  /**
+   * Stops and deletes a room, if it exists.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  forget(key: string, options?: AskOptions): Promise<void>;
+  /**
+   * Reads a page of rooms, ordered by key. Each node searches all of its rooms. The call waits for
+   * moving rooms, and fails if a node does not answer, or as `too_large` beyond 64 MiB.
+   *
+   * @throws EntityError, InvalidEntityOptionError
+   */
+  list(
+    query?: {
+      /** A state such as `'open.bidding'`, or several of which a room must be in one. */
+      readonly in?: StatePath<TMachine> | readonly StatePath<TMachine>[];
+      /** The last key of the previous page. */
+      readonly after?: string | undefined;
+      /** Default 100, at most 1,000. */
+      readonly limit?: number | undefined;
+    },
+    options?: AskOptions,
+  ): Promise<(RoomState<TMachine> & { readonly key: string })[]>;
+}

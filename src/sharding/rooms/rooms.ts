@@ -1,0 +1,140 @@
+import type { Observable } from 'rxjs';
+import type { AnyStateMachine } from 'xstate';
+import type { ActorNode } from '../../actors/actor-node.ts';
+import { ActorsOwner } from '../../actors/actor-owners.ts';
+import type { Actors, NodeRun } from '../../actors/actors.ts';
+import type { AskOptions } from '../../actors/association/association.ts';
+import { withMatches } from '../../actors/refs/matches.ts';
+import { stream } from '../../actors/refs/observe.ts';
+import { InvalidShardingOptionError } from '../../errors/sharding.ts';
+import { preview } from '../../errors.ts';
+import { type MeshCluster, meshTransport } from '../carriers/mesh.ts';
+import { checkedKey } from './call-arguments.ts';
+import { Followers } from './followers.ts';
+import { RoomClient } from './room-client.ts';
+import { checkedKind } from './room-kind.ts';
+import { listRooms } from './room-list.ts';
+import { RoomServer } from './room-server.ts';
+import type { RoomKind, Rooms } from './room-types.ts';
+
+/** What the kinds of one cluster object share. */
+const byCluster = new WeakMap<
+  Actors,
+  { readonly names: Set<string>; readonly followers: Followers }
+>();
+
+/**
+ * Serves this node's share of a kind of rooms, and returns the handle of all its rooms. A room is a
+ * machine with a key, which lives in the memory of one node. The handle is a subset of that of
+ * `entities`. Call this once for each name, before or after `start`; it lasts through restarts.
+ *
+ * When a node joins or stops, rooms move as with `handOver` of `actorHandler`, and calls wait in
+ * their order. A room is lost if its node crashes, if its state cannot move or does not fit the next
+ * node's machine, or if one of its delays or invocations ends in an unhandled error. Except after a
+ * crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can create the
+ * same key, and afterwards the key's owner keeps its own room.
+ *
+ * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as `lots/vase`.
+ *
+ * @example
+ * ```ts
+ * import { Cluster } from 'chartmesh';
+ * import { rooms } from 'chartmesh/sharding';
+ * import { createMachine } from 'xstate';
+ *
+ * const machine = createMachine({
+ *   initial: 'waiting',
+ *   states: { waiting: { on: { begin: 'playing' } }, playing: {} },
+ * });
+ *
+ * await Cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 4001 });
+ * const games = rooms(Cluster, { name: 'games', machine });
+ * const game = await games.create('table-1');
+ * game.snapshots$.subscribe({ next: ({ value }) => console.log(value), error: console.error });
+ * await game.ask({ type: 'begin' });
+ * ```
+ *
+ * @throws InvalidShardingOptionError, UnsupportedXStateError
+ */
+export function rooms<TMachine extends AnyStateMachine = AnyStateMachine>(
+  cluster: MeshCluster,
+  kind: RoomKind<TMachine>,
+): Rooms<TMachine>;
+export function rooms(cluster: MeshCluster, given: RoomKind): object {
+  const internals = ActorsOwner.internals(cluster?.actors);
+  if (!internals) throw new InvalidShardingOptionError('a cluster is required', cluster);
+  const { actors } = internals;
+  const kind = checkedKind(given);
+  const { name, machine } = kind;
+  const followers = register(actors, name);
+  // An ask that awaits a later reply must not block other rooms. Each caller bounds the number and
+  // the duration of its own requests.
+  const transport = meshTransport(cluster, {
+    name: `rooms:${name}`,
+    maxConcurrentHandlers: Number.POSITIVE_INFINITY,
+    handlerTimeoutMs: Number.POSITIVE_INFINITY,
+  });
+  const client = new RoomClient(internals, name, transport);
+
+  async function serve(node: ActorNode): Promise<void> {
+    await actors.whenStarted();
+    if (!machine || node.isGuest || node.isOver) return;
+    await new RoomServer(node, kind, machine).start(transport);
+  }
+  function begin({ node }: NodeRun): void {
+    node.stops.add(() => followers.completeAll());
+    void client.begin(node, serve(node));
+  }
+  actors.runStarts.add(begin);
+  if (actors.openLife) begin(actors.openLife);
+
+  const get = (key: string) => new RoomHandle(client, followers, checkedKey(key));
+  return {
+    get,
+    create: async (key: string, input: unknown, options?: AskOptions) => {
+      const room = get(key);
+      await client.request(key, 'create', input, options);
+      return room;
+    },
+    forget: async (key: string, options?: AskOptions) =>
+      client.request(checkedKey(key), 'forget', undefined, options),
+    list: (query: unknown, options?: AskOptions) => listRooms(client, query, options),
+  };
+}
+
+function register(actors: Actors, name: string): Followers {
+  const shared = byCluster.get(actors) ?? { names: new Set(), followers: new Followers() };
+  if (shared.names.has(name)) {
+    const rule = `rooms() was already called with the name ${preview(name)}: share that call's result`;
+    throw new InvalidShardingOptionError(rule);
+  }
+  shared.names.add(name);
+  byCluster.set(actors, shared);
+  return shared.followers;
+}
+
+class RoomHandle {
+  readonly kind: string;
+  readonly key: string;
+  readonly #client: RoomClient;
+  readonly #followers: Followers;
+
+  constructor(client: RoomClient, followers: Followers, key: string) {
+    this.kind = client.name;
+    this.key = key;
+    this.#client = client;
+    this.#followers = followers;
+  }
+
+  ask(event: unknown, options?: AskOptions): Promise<unknown> {
+    return this.#client.request(this.key, 'ask', event, options);
+  }
+
+  async snapshot(options?: AskOptions): Promise<unknown> {
+    return withMatches(await this.#client.request(this.key, 'snapshot', undefined, options));
+  }
+
+  get snapshots$(): Observable<unknown> {
+    return stream((sink) => this.#followers.subscribe(this.#client, this.key, sink));
+  }
+}

@@ -1,0 +1,196 @@
+/** What `handOver` keeps or reports beyond a plain state, and what stays as it is without it. */
+// @module-tag slow
+import { expect, test } from 'vitest';
+import {
+  type AnyActorRef,
+  type AnyStateMachine,
+  assign,
+  createMachine,
+  fromCallback,
+  raise,
+  setup,
+} from 'xstate';
+import { cron, reply } from '../../../src/machine.ts';
+import { add, counter, fail } from '../rooms/site.ts';
+import { forAll, moving, room, rooms } from '../rooms.ts';
+
+async function deploy(first: AnyStateMachine, next = first) {
+  const site = await rooms(moving(({ name }) => (name === 'a' ? first : next)));
+  const ask = (type: string) => site.sim.settle(site.ask('k0', type));
+  await site.join('a');
+  await ask('add');
+  await site.join('b');
+  await site.stop('a');
+  return { ...site, ask };
+}
+
+async function twoNodes(handOver = true, config = {}) {
+  const site = await rooms(
+    moving(() => room, { handOver }),
+    { config },
+  );
+  for (const name of ['a', 'b']) await site.join(name);
+  await site.askAll('add', 1);
+  const stall = (name: string, ms: number) => {
+    site.sim.freeze(name);
+    site.sim.clock.setTimeout(() => site.sim.thaw(), ms);
+  };
+  /** The whole virtual seconds that the call takes. */
+  const seconds = async (call: () => Promise<unknown>) => {
+    const began = site.sim.clock.now();
+    await call();
+    return Math.round((site.sim.clock.now() - began) / 1_000);
+  };
+  return { ...site, stall, seconds };
+}
+
+test('references to own actors move in contexts, collections, inputs and delayed events', async () => {
+  const found: AnyActorRef[] = [];
+  const child = createMachine({
+    context: ({ input }) => ({
+      parent: input,
+      map: new Map([[input, [input]]]),
+      set: new Set([input]),
+    }),
+    entry: raise(({ context }) => ({ type: 'look', to: context.parent }), { delay: 5_000 }),
+    on: {
+      look: {
+        actions: ({ context: { parent, map, set }, event }) =>
+          found.push(parent, ...map.get(parent), ...set, event.to),
+      },
+    },
+  });
+  const callback = fromCallback(({ input }) => void found.splice(0, 1, input as AnyActorRef));
+  const invoke = ['child', 'callback'].map((src) => ({
+    src,
+    input: ({ self }: { self: object }) => self,
+  }));
+  const { sim, ask, warnings } = await deploy(counter({ invoke }, { child, callback }));
+  await sim.advance(5_000);
+  for (const parent of found) parent.send({ type: 'add' });
+  expect([await ask('add'), warnings]).toEqual([7, []]);
+});
+
+test('a machine with its own persisted form keeps it', async () => {
+  const inner = counter({ context: { n: 0, socket: fail } });
+  const getPersistedSnapshot: AnyStateMachine['getPersistedSnapshot'] = (snapshot) =>
+    inner.getPersistedSnapshot({ ...snapshot, context: { n: snapshot.context.n } });
+  const { ask } = await deploy(Object.assign(Object.create(inner), { getPersistedSnapshot }));
+  expect(await ask('add')).toBe(2);
+});
+
+test('a pending delay without a target moves', async () => {
+  const { ask, warnings } = await deploy(counter({ after: { 600000: {} } }));
+  expect([await ask('add'), warnings]).toEqual([2, []]);
+});
+
+test('an added delay and invocation are reported, and do not start', async () => {
+  const added = { after: { 100: { actions: add } }, invoke: { id: 'feed', src: counter() } };
+  const { sim, ask, warnings } = await deploy(counter(), counter(added));
+  await sim.advance(1_000);
+  expect(await ask('add')).toBe(2);
+  expect(warnings).toEqual([
+    expect.stringMatching(/NOT_STARTED.*without the delay 100 of lot, the invocation feed of lot/),
+  ]);
+});
+
+test('a request that erases a machine is reported', async () => {
+  const { ask, warnings } = await deploy(
+    counter({ on: { bad: { actions: assign(() => fail('no card')) } } }),
+  );
+  expect([await ask('bad'), await ask('add')]).toEqual(['ACTOR_ENDED, yes', 1]);
+  expect(warnings).toEqual([
+    'CHARTMESH_STATE_LOST: the state of "k0" is lost: its machine threw: no card',
+  ]);
+});
+
+test('actorHandler shares a constant context, as XState does', async () => {
+  const settings = { isOpen: true };
+  const on = { get: { actions: reply(({ context }) => context) } };
+  const { join, askAll } = await rooms(moving(() => counter({ context: { settings }, on })));
+  await join('a');
+  await askAll('get');
+  settings.isOpen = false;
+  expect(await askAll('get')).toEqual(forAll({ settings: { isOpen: false } }));
+});
+
+test.for([
+  ['before', 50_000],
+  ['after', 61_000],
+] as const)('a cron fires once if it moves to a slow clock %s its time', async ([, atMs]) => {
+  let ticks = 0;
+  const machine = setup({ delays: { next: cron('* * * * *', 'UTC') } }).createMachine({
+    initial: 'working',
+    states: {
+      working: { on: { done: { target: 'waiting', actions: reply(() => true) } } },
+      waiting: { after: { next: { target: 'working', actions: () => ticks++ } } },
+    },
+  });
+  const { sim, join, start, serve, stop, ask } = await rooms(moving(() => machine));
+  await join('a');
+  await start('b');
+  sim.clock.jumpWall(61_000 - (sim.clock.wallNow() % 60_000));
+  sim.jumpWall('b', -10_000);
+  await sim.settle(ask('k0', 'done'));
+  await sim.advance(atMs - 1_000);
+  await sim.settle(serve('b').node.started);
+  await stop('a');
+  await sim.advance(62_000 - atMs);
+  expect(await sim.settle(ask('k0', 'done'))).toBe(true);
+  await sim.advance(30_000);
+  expect(ticks).toBe(1);
+});
+
+test('a joining node waits for a former owner that stalls', async () => {
+  const { sim, start, serve, stall, askAll } = await twoNodes();
+  await start('c');
+  await sim.advance(100);
+  stall('a', 7_000);
+  serve('c');
+  await sim.advance(3_000);
+  expect(await askAll('add', 2)).toEqual(forAll(2));
+});
+
+test.for([
+  { handOver: true, config: {}, stallMs: 3_000, takes: 3, isLost: false },
+  { handOver: true, config: {}, stallMs: 9_000, takes: 5, isLost: true },
+  { handOver: true, config: { leaveTimeoutMs: 2_000 }, stallMs: 9_000, takes: 2, isLost: true },
+  { handOver: false, config: {}, stallMs: 9_000, takes: 2, isLost: false },
+])(
+  'a stop beside a stalled node says goodbye after $takes s with handOver: $handOver',
+  async (given) => {
+    const { sim, stall, seconds, warnings } = await twoNodes(given.handOver, given.config);
+    stall('b', given.stallMs);
+    const stopped = sim.node('a').cluster.stop();
+    expect(await seconds(() => sim.until(() => sim.node('a').status !== 'running'))).toBe(
+      given.takes,
+    );
+    await sim.settle(stopped);
+    expect(warnings.join().includes('STATE_LOST')).toBe(given.isLost);
+  },
+);
+
+test('a reset link starts no second machine', async () => {
+  const { sim, askAll, warnings } = await twoNodes();
+  sim.resetLinks('a', 'b');
+  for (let count = 2; count < 12; count += 1) expect(await askAll('add')).toEqual(forAll(count));
+  expect(warnings).toEqual([]);
+});
+
+test.for([
+  { handOver: true, timeoutMs: 5_000, takes: 2 },
+  { handOver: true, timeoutMs: 400, takes: 0 },
+  { handOver: false, timeoutMs: 5_000, takes: 0 },
+])(
+  'after a crash, requests with handOver: $handOver and $timeoutMs ms wait $takes s',
+  async (given) => {
+    const { sim, ask, seconds } = await twoNodes(given.handOver);
+    sim.kill('a');
+    await sim.advance(50);
+    const replies = Promise.all(
+      forAll('new').map((key, at) => ask(key + at, 'add', 0, given.timeoutMs)),
+    );
+    expect(await seconds(() => sim.settle(replies))).toBe(given.takes);
+    expect(await replies).toEqual(forAll(1));
+  },
+);

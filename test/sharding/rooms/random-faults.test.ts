@@ -1,0 +1,116 @@
+/** Nodes join, stop and stall, and links are reset, while rooms are asked, followed and listed. */
+import { expect, test } from 'vitest';
+import { createMachine, sendTo } from 'xstate';
+import { type Rooms, rooms } from '../../../src/sharding/index.ts';
+import { seededRandom } from '../../../src/testing/index.ts';
+import { inGate } from '../../support/gate.ts';
+import { KEYS } from '../rooms.ts';
+import { counter, follow, site } from './site.ts';
+
+const SEEDS = inGate(
+  Array.from({ length: 200 }, (_, at) => at + 1),
+  [1, 2, 3],
+);
+const NAMES = ['a', 'b', 'c', 'd'];
+
+// Each addition passes through the child, and its reference to the parent.
+const child = createMachine({
+  context: ({ input }) => Object(input),
+  on: {
+    pass: {
+      actions: sendTo(
+        ({ context }) => context.parent,
+        ({ event }) => ({ ...event, type: 'add' }),
+      ),
+    },
+  },
+});
+const machine = counter(
+  {
+    invoke: {
+      id: 'child',
+      src: 'child',
+      input: ({ self }: { self: object }) => ({ parent: self }),
+    },
+    on: { pass: { actions: sendTo('child', ({ event }) => event) } },
+  },
+  { child },
+);
+
+test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' }, async (seed) => {
+  const random = seededRandom(seed);
+  const pick = <T>(all: readonly T[]) => all[Math.floor(random.float() * all.length)] as T;
+  const network = { latencyMs: { min: 0.1, max: pick([1, 10, 40]) } };
+  const { sim, lots, warnings, create, context, start, join, stop } = await site(
+    { machine },
+    { seed, network },
+  );
+  const serving = new Map<string, Rooms>([
+    ['a', lots],
+    ['b', await join('b')],
+  ]);
+  for (const key of KEYS) await create({}, key);
+  const all = KEYS.map((key) => ({
+    key,
+    seen: follow(lots.get(key)),
+    replies: [] as unknown[],
+    inDoubt: 0,
+  }));
+  const wrong: string[] = [];
+  const calls: Promise<unknown>[] = [];
+  let isResetting = false;
+  function call() {
+    const [room, caller] = [pick(all), pick([lots, ...serving.values()])];
+    const failed = (error: Error & { delivered: string; reason: string }) => {
+      if (error.delivered === 'maybe') room.inDoubt += 1;
+      // A reset fails the calls on its link.
+      if (!isResetting || error.reason !== 'timeout') wrong.push(error.message);
+    };
+    const called =
+      random.float() < 0.1
+        ? lots.list().then(({ length }) => length === 12 || wrong.push(`${length} listed`))
+        : (isResetting ? caller : lots)
+            .get(room.key)
+            .ask({ type: 'pass' })
+            .then((n) => room.replies.push(n));
+    calls.push(called.catch(failed));
+    timer = sim.clock.setTimeout(call, pick([1, 20, 300]));
+  }
+  let timer = sim.clock.setTimeout(call, 0);
+  /** Stalls a node a few messages into the change that follows. */
+  function stallSoon(names: readonly string[]) {
+    const [name, delayMs] = [pick(names), random.float() * 4 * network.latencyMs.max];
+    sim.clock.setTimeout(() => sim.node(name).status === 'running' && sim.freeze(name), delayMs);
+    sim.clock.setTimeout(() => sim.thaw(), delayMs + pick([1, 500, 3_000]));
+  }
+
+  for (let round = 0; round < 8; round += 1) {
+    const [name, names] = [pick(NAMES), [...serving.keys()]];
+    isResetting = serving.has(name) && (serving.size === 2 || random.float() < 0.3);
+    if (isResetting) sim.resetLinks(name, pick(['gate', ...names.filter((each) => each !== name)]));
+    else if (serving.delete(name)) {
+      stallSoon(names);
+      await stop(name);
+    } else {
+      await start(name);
+      stallSoon([...names, name]);
+      serving.set(name, rooms(sim.node(name).cluster, { name: 'lots', machine }));
+    }
+    await sim.advance(4_000);
+  }
+  sim.clock.clearTimeout(timer);
+  await sim.settle(Promise.all(calls));
+  await sim.advance(3_000);
+
+  expect([...warnings.filter((text) => text.includes('STATE_LOST')), ...wrong].slice(0, 3)).toEqual(
+    [],
+  );
+  for (const { key, seen, replies, inDoubt } of all) {
+    const { n } = await context(key);
+    expect(new Set(replies).size).toBe(replies.length);
+    expect(n).toBeGreaterThanOrEqual(replies.length);
+    expect(n).toBeLessThanOrEqual(replies.length + inDoubt);
+    expect(seen).toEqual([...new Set(seen)].sort((a, b) => Number(a) - Number(b)));
+    expect(seen.at(-1)).toBe(n);
+  }
+});

@@ -123,4 +123,14 @@ describe('testEntities', () => {
     respond('late');
     expect(await job.result()).toEqual({ outcome: 'done', value });
   });
+
+  test('result() waits for a retry that hangs after a late success', async () => {
+    const responses: (() => void)[] = [];
+    const { job, skip } = await created(({ attempt }) =>
+      attempt < 3 ? new Promise<void>((resolve) => responses.push(resolve)) : attempt,
+    );
+    await skip(70_000);
+    responses[0]?.();
+    expect(await job.result()).toEqual({ outcome: 'done', value: 3 });
+  });
 });

@@ -14,8 +14,7 @@ describePostgres('the result of a database client', () => {
 
   test('is stored, unless its query has not run', async () => {
     const pool = lab.pool(await lab.database());
-    // The server may stop before the pool has closed its connection.
-    pool.on('error', () => {});
+    lab.atEnd(() => pool.end());
     await pool.query('create table audit (n int)');
     const kysely = new Kysely<{ audit: { n: number } }>({ dialect: new PostgresDialect({ pool }) });
     const query = kysely.insertInto('audit').values({ n: 3 });

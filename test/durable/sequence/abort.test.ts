@@ -1,9 +1,11 @@
 /** `cancel` with `abort`. */
-import { expect, onTestFinished, test } from 'vitest';
+import * as v from 'valibot';
+import { assertType, expect, onTestFinished, test } from 'vitest';
 import { createActor } from 'xstate';
-import { defineKind } from '../../../src/durable/index.ts';
+import { defineKind, type EntitiesOf } from '../../../src/durable/index.ts';
 import { type StepOptions, sequence } from '../../../src/machine.ts';
 import { type Scenario, testEntities } from '../../../src/testing/index.ts';
+import type { Schemas } from '../../../src/web/rules.ts';
 import { outcomeOn } from '../../testing/explore/engines.ts';
 import { KindSite } from '../entities/kind-site.ts';
 
@@ -124,3 +126,10 @@ test.for([false, true])(
     expect(quick.verdict.invariant).toBe(atMostOnce ? undefined : 'honest');
   },
 );
+
+test('a web client can have `cancel` with no data, with `abort`, or with fields of its own', () => {
+  type Rule = Schemas<EntitiesOf<ReturnType<typeof uploads>['kind']>>['cancel'];
+  assertType<Rule>(null);
+  assertType<Rule>(v.object({ abort: v.boolean() }));
+  assertType<Rule>(v.object({ reason: v.string() }));
+});

@@ -11,8 +11,14 @@ test('an unknown event waits until the lease of a joining peer is read, for at m
   const leases = new LeaseTable(OWNERSHIP_TIMING);
   const peers = new Peers({ send() {}, probe: async () => true }, new Set());
   const own = { list: '', knows: (type: string) => type === 'pay' };
-  const events = new NewEvents('orders', 1, own, { clock, leases, peers, waiting() {} });
-  const held = () => ['pay', 'hold'].filter((type) => events.holds(type, undefined));
+  const events = new NewEvents('orders', 1, own, {
+    clock,
+    leases,
+    peers,
+    waiting() {},
+    awaitsAttempt: () => false,
+  });
+  const held = () => ['pay', 'hold'].filter((type) => events.holds(type, undefined, 0));
 
   events.expect('b');
   expect(held()).toEqual(['hold']);

@@ -76,6 +76,24 @@ test.for<[string, object[], object]>([
     { amount: 7_000_000, lines },
   ],
   [
+    'one conversion, if `inputs` comes two versions later',
+    [ofInput(inCents), {}, { inputs: { pay: inCents } }],
+    { amount: 700, lines },
+  ],
+  [
+    'one conversion, if `inputs` follows another `context`',
+    [ofInput(inCents), ofInput((old) => old), { inputs: { pay: inCents } }],
+    { amount: 700, lines },
+  ],
+  [
+    'one conversion, if a later migration has both and catches up',
+    [
+      ofInput(inCents),
+      { ...ofInput(inCents), inputs: { pay: (old: Refund) => inCents(inCents(old)) } },
+    ],
+    { amount: 70_000, lines },
+  ],
+  [
     'a change beside that of an earlier `inputs`',
     [{ inputs: { pay: (old: Refund) => ({ ...old, lines: [] }) } }, ofInput(inCents)],
     { amount: 700, lines: [] },

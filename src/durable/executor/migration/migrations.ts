@@ -176,7 +176,11 @@ export function migratedChild(
   return { src, snapshot, stages: inner };
 }
 
-function rewritten(from: number, change: ((old: never) => unknown) | undefined, old: unknown) {
+export function rewritten(
+  from: number,
+  change: ((old: never) => unknown) | undefined,
+  old: unknown,
+) {
   if (change === undefined) return old;
   const next = guarded(from, old, () => change(old as never));
   if (next instanceof Promise) {

@@ -9,7 +9,7 @@ import { copyOf } from '../../../xstate/initial-context.ts';
 import type { StoredActor } from '../../record/entity-record.ts';
 import { type Data, type Part, passedResultsOf } from '../../sequence/parts.ts';
 import type { Incompatibility } from './incompatibilities.ts';
-import { convertsContext, own, renamed, type Stage } from './migrations.ts';
+import { convertsContext, own, renamed, rewritten, type Stage } from './migrations.ts';
 
 export class SequenceData {
   readonly #parts: readonly Part[];
@@ -18,7 +18,7 @@ export class SequenceData {
   readonly #versions: (Data | null)[] = [];
   /** Whether a migration has left the input of the waiting part to this class. */
   #lacksInputs = false;
-  /** Whether a change was left to the `inputs` of the following migration. */
+  /** Whether a change was left to the `inputs` of a later migration. */
   #isPostponed = false;
   /** The first path that a migration changes, and at which the step's input had another value. */
   #conflict: string | null = null;
@@ -41,22 +41,37 @@ export class SequenceData {
     const [before, after] = this.#versions.slice(stageIndex);
     const isStep = this.#parts.some((part) => part.name === name && part.type === 'step');
     if (!isStep || !before || !after) return input;
-    if (!this.#convertsOnlyInput(name, stageIndex + 1))
+    if (!this.#isConvertedLater(name, input, stageIndex))
       return this.#merge(before, after, input, 'input');
     this.#isPostponed = true;
     return input;
   }
 
   /**
-   * A migration function has no `inputs`, so a program of 0.5.0 may convert the step's input in the
-   * next migration. That input must not be converted twice.
+   * A program of 0.5.0 may convert the step's input in a later migration than the context, and that
+   * input must not be converted twice. The next `inputs` for the step is taken to do so if its
+   * migration has no `context`, or if it gives the migrated data by itself.
    */
-  #convertsOnlyInput(name: string, stageIndex: number): boolean {
-    const [stage, ...later] = this.#stages.slice(stageIndex);
-    if (!stage || convertsContext(stage)) return false;
-    return Object.entries(stage.names.inputs ?? {}).some(
-      ([each, convert]) => convert && renamed('actors', each, later) === name,
-    );
+  #isConvertedLater(name: string, input: unknown, stageIndex: number): boolean {
+    for (const [index, stage] of this.#stages.entries()) {
+      if (index <= stageIndex) continue;
+      const later = this.#stages.slice(index + 1);
+      const convert = Object.entries(stage.names.inputs ?? {}).find(
+        ([each, convert]) => convert && renamed('actors', each, later) === name,
+      )?.[1];
+      if (!convert) continue;
+      if (!convertsContext(stage)) return true;
+      try {
+        return isDeepStrictEqual(
+          rewritten(stage.from, convert, copyOf(input)),
+          this.#versions[index + 1],
+        );
+      } catch {
+        // The function expects the converted input.
+        return false;
+      }
+    }
+    return false;
   }
 
   /** Preserves what an attempt has changed in its input, such as the marks on sent items. */

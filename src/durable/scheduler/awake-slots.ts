@@ -54,7 +54,7 @@ export class AwakeSlots {
     for (const idle of this.#idle) {
       if (this.#awake.size < this.#max) break;
       this.#idle.delete(idle);
-      idle.trySleep();
+      idle.trySleep(true);
     }
     if (this.#awake.size >= this.#max) {
       if (!this.areWanted) this.#alarm.set(REPORT_AFTER_MS);

@@ -54,6 +54,11 @@ test.for<[string, Script, string]>([
     { seconds: [100], options: { concurrency: 1 } },
     'output 1 at 100',
   ],
+  [
+    'a slot of maxAwake is kept while it is not needed',
+    { seconds: [70], maxAwake: 1 },
+    'output 1 at 70',
+  ],
   ['only the running retry counts', { seconds: [90, 30] }, 'call 2 at 80, output 2 at 110'],
   ['the retry may be slow too', { seconds: [90, 100] }, 'call 2 at 80, output 2 at 180'],
   [
@@ -158,10 +163,17 @@ test('a late output is ignored once an operator has resolved the step', async ()
   expect([log, site.troubles]).toEqual([['call 1 at 0', 'output 9 at 65'], []]);
 });
 
-test('an entity frees its slot of maxAwake when its late call fails', async () => {
-  const { site, kind, log } = await started({ seconds: [-65], maxAwake: 1 });
-  await site.sim.advance(60_000);
-  await site.create(kind, 'k');
-  expect(log).toEqual(['call 1 at 0', 'call 1 at 65']);
-  await site.sim.advance(90_000);
-});
+test.for([
+  [56_600, 'call 1 at 60'],
+  [63_600, 'call 1 at 65'],
+] as const)(
+  'a late call gives its slot of maxAwake to a job created after %i ms',
+  async ([ms, call]) => {
+    const { site, kind, log } = await started({ seconds: [HUNG], maxAwake: 1 });
+    await site.sim.advance(ms);
+    await site.create(kind, 'k');
+    expect(log).toEqual(['call 1 at 0', call]);
+    await site.sim.advance(90_000);
+    expect(log.filter((line) => line.startsWith('output 2'))).toHaveLength(2);
+  },
+);

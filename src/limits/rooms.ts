@@ -13,6 +13,8 @@ export const ROOMS = {
   maxSweepMs: 60_000,
   /** How long a key without a room is kept for a subscription that has not arrived yet. */
   vacantMs: 10_000,
+  /** How long calls wait for a stalled node to take over their shard: the default timeout. */
+  ownerWaitMs: 10_000,
   /** The encoded rooms of one result of `list`. */
   maxListBytes: 67_108_864,
   /** The rooms that subscriptions look up at once. The other pending requests are for calls. */

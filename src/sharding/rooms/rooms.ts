@@ -8,7 +8,8 @@ import { withMatches } from '../../actors/refs/matches.ts';
 import { stream } from '../../actors/refs/observe.ts';
 import { InvalidShardingOptionError } from '../../errors/sharding.ts';
 import { preview } from '../../errors.ts';
-import { type MeshCluster, meshTransport } from '../carriers/mesh.ts';
+import { ROOMS } from '../../limits/rooms.ts';
+import { type MeshCluster, MeshTransport } from '../carriers/mesh.ts';
 import { checkedKey } from './call-arguments.ts';
 import { Followers } from './followers.ts';
 import { RoomClient } from './room-client.ts';
@@ -63,17 +64,14 @@ export function rooms<TMachine extends AnyStateMachine = AnyStateMachine>(
 export function rooms(cluster: MeshCluster, given: RoomKind): object {
   const internals = ActorsOwner.internals(cluster?.actors);
   if (!internals) throw new InvalidShardingOptionError('a cluster is required', cluster);
-  const { actors } = internals;
+  const { actors, clock } = internals;
   const kind = checkedKind(given);
   const { name, machine } = kind;
   const followers = register(actors, name);
   // An ask that awaits a later reply must not block other rooms. Each caller bounds the number and
   // the duration of its own requests.
-  const transport = meshTransport(cluster, {
-    name: `rooms:${name}`,
-    maxConcurrentHandlers: Number.POSITIVE_INFINITY,
-    handlerTimeoutMs: Number.POSITIVE_INFINITY,
-  });
+  const options = { clock, maxConcurrentHandlers: Infinity, handlerTimeoutMs: Infinity };
+  const transport = new MeshTransport(internals, `rooms:${name}`, options, ROOMS.ownerWaitMs);
   const client = new RoomClient(internals, name, transport);
 
   async function serve(node: ActorNode): Promise<void> {

@@ -9,7 +9,7 @@ import { counter, follow, site } from './site.ts';
 
 const SEEDS = inGate(
   Array.from({ length: 200 }, (_, at) => at + 1),
-  [1, 2, 3],
+  [1, 4, 18],
 );
 const NAMES = ['a', 'b', 'c', 'd'];
 
@@ -97,6 +97,12 @@ test.each(SEEDS)('seed %i loses no room, child or subscriber', { tags: 'slow' },
       serving.set(name, rooms(sim.node(name).cluster, { name: 'lots', machine }));
     }
     await sim.advance(4_000);
+    // A link that is reset again within 15 s is redialled with a backoff, which is a partition.
+    if (isResetting) {
+      sim.clock.clearTimeout(timer);
+      await sim.advance(13_000);
+      call();
+    }
   }
   sim.clock.clearTimeout(timer);
   await sim.settle(Promise.all(calls));

@@ -36,6 +36,8 @@ interface Move {
 }
 
 export class Rerouting {
+  /** How long requests wait for the next owner of a shard that has been released. */
+  ownerWaitMs: number = MOVES.holdMs;
   readonly #host: ReroutingHost;
   readonly #moves = new Map<number, Move>();
   readonly #returned: HeldFrames;
@@ -150,7 +152,8 @@ export class Rerouting {
       move.awaits === 'route'
         ? !isRetry && (route || !expectsOwner(shard))
         : move.awaits === 'release' && isBack;
-    const deadline = since + (isRetry ? RETRY_MS : MOVES.holdMs);
+    const waitMs = move.awaits === 'release' ? MOVES.holdMs : this.ownerWaitMs;
+    const deadline = since + (isRetry ? RETRY_MS : waitMs);
     if (!isReady && clock.now() < deadline) return deadline;
     if (isRetry) route.retries += 1;
     const isRefused = Boolean(isRetry && route.retries > MAX_RETRIES);

@@ -1,4 +1,5 @@
 // A node with rooms of 2 kB, each with a pending delay. Its parent sends the orders.
+import { EventEmitter, once } from 'node:events';
 import { assign, createMachine } from 'xstate';
 import { reply } from '../../dist/index.js';
 import {
@@ -7,14 +8,19 @@ import {
   meshTransport,
   message,
   Node,
-  shardFromString,
+  rooms,
 } from '../../dist/sharding/index.js';
 import { createTestCluster } from '../../dist/testing/index.js';
 
-const room = createMachine({
+const CALLERS = 64;
+const PATIENT = { timeoutMs: 60_000 };
+
+const machine = createMachine({
   context: ({ input }) => ({
     count: 0,
-    lines: Array.from({ length: 20 }, (_, at) => `${input.key} ${at}`.padEnd(100, '.')),
+    lines: Array.from({ length: 20 }, (_, at) =>
+      Buffer.alloc(100, `${input.key} ${at}`).toString(),
+    ),
   }),
   after: { 3600000: {} },
   on: {
@@ -27,36 +33,84 @@ const room = createMachine({
   },
 });
 const cluster = createTestCluster();
-const transport = meshTransport(cluster);
-const client = new Client({ transport, numShards: 256 });
-let node;
+const followed = new EventEmitter();
+let kinds = [];
+let say;
+let [behind, wanted] = [0, 1];
 
-const orders = {
-  async start({ nodeName, seeds, leaveTimeoutMs }) {
-    await cluster.start({ nodeName, seeds, leaveTimeoutMs, host: '127.0.0.1', port: 0 });
-    const handler = actorHandler(() => room, { handOver: true, cacheSize: 100_000 });
-    node = new Node({ transport, numShards: 256, handler });
+const roomAt = (at) => kinds[at % kinds.length].get(`room-${at}`);
+
+const ways = {
+  async rooms({ kindCount, serves }) {
+    const served = serves && { machine, input: (key) => ({ key }) };
+    kinds = Array.from({ length: kindCount }, (_, at) =>
+      rooms(cluster, { name: `kind-${at}`, ...served }),
+    );
+    say = (at) => roomAt(at).ask({ type: 'say' }, PATIENT);
+    await orders.touchShards();
+  },
+
+  async actorHandler({ serves }) {
+    const transport = meshTransport(cluster);
+    const client = new Client({ transport, numShards: 256 });
+    const type = message('say');
+    say = (at) => client.key(`room-${at}`).request(type, {}, PATIENT);
+    if (!serves) return;
+    const handler = actorHandler(() => machine, { handOver: true, cacheSize: 100_000 });
+    const node = new Node({ transport, numShards: 256, handler });
     void node.run();
     await node.started;
+  },
+};
+
+const orders = {
+  async start({ nodeName, seeds, leaveTimeoutMs, way = 'rooms', kindCount = 1, serves = true }) {
+    const limits = { maxObservers: 100_000 };
+    await cluster.start({ nodeName, seeds, leaveTimeoutMs, limits, host: '127.0.0.1', port: 0 });
+    await ways[way]({ kindCount, serves });
     return cluster.getLocalNodeId();
   },
 
-  /** The first keys that belong to this node. */
-  keys: ({ count }) =>
-    Array.from({ length: 4 * count }, (_, at) => `room-${at}`)
-      .filter((key) => node.shards.includes(shardFromString(key, 256)))
-      .slice(0, count),
+  /** Asks the first `count` rooms in turn. Returns how many replies differ from `expected`. */
+  async say({ count, asks = count, expected }) {
+    let [next, wrong] = [0, 0];
+    const call = async () => {
+      while (next < asks) if ((await say(next++ % count)) !== expected) wrong += 1;
+    };
+    await Promise.all(Array.from({ length: CALLERS }, call));
+    return wrong;
+  },
 
-  async say({ keys }) {
-    const counts = [];
-    for (const key of keys) counts.push(await client.key(key).request(message('say'), {}));
-    return counts;
+  /** Resolves once each subscriber has its first state. A lost room ends the process. */
+  async follow({ count }) {
+    behind = count;
+    for (let at = 0; at < count; at += 1) {
+      roomAt(at).snapshots$.subscribe(({ context }) => {
+        if (context.count === wanted && --behind === 0) followed.emit('all');
+      });
+    }
+    await once(followed, 'all');
+  },
+
+  /** Asks each room again, and waits until its subscriber has seen that. */
+  async sayAgain({ count }) {
+    [behind, wanted] = [count, wanted + 1];
+    const [wrong] = await Promise.all([
+      orders.say({ count, expected: wanted }),
+      once(followed, 'all'),
+    ]);
+    return wrong;
   },
 
   async touchShards() {
-    await Promise.all(
-      node.shards.map((shard) => client.shard(shard).getNodeInfo({ timeoutMs: 60_000 })),
-    );
+    await Promise.all(kinds.map((kind) => kind.list({ limit: 1 }, PATIENT)));
+  },
+
+  cpuUs: () => process.cpuUsage().user + process.cpuUsage().system,
+
+  heapBytes() {
+    globalThis.gc();
+    return process.memoryUsage().heapUsed;
   },
 
   stop: () => cluster.stop(),

@@ -1,6 +1,5 @@
-// Measures keyed requests to automatically assigned shards beside release 0.4.0, and how long a
-// stop takes to hand its rooms to another process: 1,000 with the default `leaveTimeoutMs`, and
-// 10,000.
+// Measures rooms: the CPU time of an ask beside a request to `actorHandler`, the heap of a room, and
+// a stop that hands observed rooms to another process. Also compares keyed requests with 0.4.0.
 //   node bench/rooms/run.mjs [--rounds 5] [--ms 1000] [--unpinned]
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
@@ -22,8 +21,8 @@ function judge(isMet, text) {
   if (!isMet) process.exitCode = 1;
 }
 
-async function startNode(nodeName, seeds, leaveTimeoutMs) {
-  const child = fork(file('node.mjs'));
+async function startNode(nodeName, seeds, options) {
+  const child = fork(file('node.mjs'), { execArgv: ['--expose-gc'] });
   const answer = async () =>
     (await once(child, 'message', { signal: AbortSignal.timeout(120_000) }))[0].value;
   const order = (message) => {
@@ -31,23 +30,57 @@ async function startNode(nodeName, seeds, leaveTimeoutMs) {
     return answer();
   };
   await answer();
-  return { child, order, id: await order({ type: 'start', nodeName, seeds, leaveTimeoutMs }) };
+  return { child, order, id: await order({ type: 'start', nodeName, seeds, ...options }) };
 }
 
-/** `servedMs` ends when the next owner has answered for every shard. */
-async function handOver(count) {
-  const next = await startNode('next', []);
-  const former = await startNode('former', [next.id], count > 1_000 ? 30_000 : undefined);
-  const keys = await former.order({ type: 'keys', count });
-  await former.order({ type: 'say', keys });
-  const began = performance.now();
-  await former.order({ type: 'stop' });
-  const stopMs = performance.now() - began;
-  await next.order({ type: 'touchShards' });
-  const servedMs = performance.now() - began;
-  const counts = await next.order({ type: 'say', keys });
-  for (const { child } of [next, former]) child.disconnect();
-  return { stopMs, servedMs, lost: count - counts.filter((each) => each === 2).length };
+/** The CPU time of these processes during `work`, in microseconds. */
+async function cpuUsOf(nodes, work) {
+  const read = async () =>
+    (await Promise.all(nodes.map(({ order }) => order({ type: 'cpuUs' })))).reduce((a, b) => a + b);
+  const before = await read();
+  await work();
+  return (await read()) - before;
+}
+
+/** A server with 1,000 warm rooms, and a caller in another process. */
+async function startPair(way) {
+  const server = await startNode('server', [], { way });
+  const caller = await startNode('caller', [server.id], { way, serves: false });
+  const asks = 30 * ms;
+  const say = () => caller.order({ type: 'say', count: 1_000, asks });
+  await say();
+  return {
+    askUs: async () => (await cpuUsOf([server, caller], say)) / asks,
+    async heapBytes() {
+      const before = await server.order({ type: 'heapBytes' });
+      await caller.order({ type: 'say', count: 6_000 });
+      return ((await server.order({ type: 'heapBytes' })) - before) / 5_000;
+    },
+    nodes: [server, caller],
+  };
+}
+
+/**
+ * Stops one of two nodes, each with about `count` rooms, all of which a third process follows. The
+ * CPU time is that of all three, until each subscriber has seen one more event.
+ */
+async function handOver(count, kindCount) {
+  const leaveTimeoutMs = count > 1_000 ? 60_000 : undefined;
+  const next = await startNode('next', [], { kindCount });
+  const former = await startNode('former', [next.id], { kindCount, leaveTimeoutMs });
+  const caller = await startNode('caller', [next.id, former.id], { kindCount, serves: false });
+  for (const type of ['say', 'follow']) await caller.order({ type, count: 2 * count });
+  const run = {};
+  run.cpuUs = await cpuUsOf([next, former, caller], async () => {
+    const began = performance.now();
+    await former.order({ type: 'stop' });
+    run.stopMs = performance.now() - began;
+    await next.order({ type: 'touchShards' });
+    run.servedMs = performance.now() - began;
+    run.lost = await caller.order({ type: 'sayAgain', count: 2 * count });
+  });
+  for (const { child } of [caller, next, former]) child.disconnect();
+  return run;
 }
 
 console.log(machine());
@@ -69,18 +102,37 @@ if (released.length > 0) {
   }
 }
 
+const [ofRooms, ofHandler] = [await startPair('rooms'), await startPair('actorHandler')];
+const ratios = [];
+for (let round = 0; round < rounds; round += 1) {
+  ratios.push((await ofRooms.askUs()) / (await ofHandler.askUs()));
+}
+judge(
+  median(ratios) <= 1.1,
+  `an ask: ${median(ratios).toFixed(2)} of the CPU time of actorHandler, goal 1.1`,
+);
+const heaps = [await ofRooms.heapBytes(), await ofHandler.heapBytes()].map(Math.round);
+console.log(`heap with 2 kB of context: ${heaps[0]} bytes a room, ${heaps[1]} with actorHandler`);
+for (const { child } of [...ofRooms.nodes, ...ofHandler.nodes]) child.disconnect();
+
 const perRoomUs = [];
-for (const count of [1_000, 10_000]) {
+for (const [count, kindCount] of [
+  [1_000, 1],
+  [10_000, 1],
+  [1_000, 20],
+]) {
   const runs = [];
-  for (let round = 0; round < rounds; round += 1) runs.push(await handOver(count));
-  const [stopMs, servedMs] = ['stopMs', 'servedMs'].map((field) =>
+  for (let round = 0; round < rounds; round += 1) runs.push(await handOver(count, kindCount));
+  const [stopMs, servedMs, cpuUs] = ['stopMs', 'servedMs', 'cpuUs'].map((field) =>
     Math.round(median(runs.map((run) => run[field]))),
   );
   const lost = runs.reduce((sum, run) => sum + run.lost, 0);
-  perRoomUs.push(Math.round((servedMs / count) * 1_000));
+  perRoomUs.push(Math.round(cpuUs / count));
   judge(
     lost === 0,
-    `${short(count)} rooms: stopped after ${stopMs} ms, served after ${servedMs} ms, ${lost} lost in all rounds`,
+    `${short(count)} observed rooms, kinds: ${kindCount}: stopped after ${stopMs} ms, served after ${servedMs} ms, ${lost} lost in all rounds`,
   );
 }
-judge(perRoomUs[1] <= perRoomUs[0], `time for each room: ${perRoomUs.join(' us, then ')} us`);
+const [few, many, ofKinds] = perRoomUs;
+judge(many <= few, `CPU time for each room: ${few} us of 1,000, and ${many} us of 10,000`);
+console.log(`20 kinds: ${(ofKinds / few).toFixed(2)} of the CPU time of one kind`);

@@ -44,7 +44,7 @@ for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => void stopAl
 try {
   await Promise.all([...httpPorts.keys()].map(restart));
   for (const [index, user] of ['ann', 'bob', 'cy'].entries()) {
-    console.log(`open http://127.0.0.1:${httpPorts[index]}/?room=lobby&user=${user}`);
+    console.log(`open http://127.0.0.1:${httpPorts[index]}/?room=general&user=${user}`);
   }
   console.log('type deploy, or press Ctrl+C');
   for await (const line of createInterface(process.stdin)) {

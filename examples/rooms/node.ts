@@ -1,6 +1,6 @@
 import { Cluster } from 'chartmesh';
-import { actorHandler, Client, meshTransport, Node } from 'chartmesh/sharding';
-import { room } from './room.ts';
+import { rooms } from 'chartmesh/sharding';
+import { machine } from './room.ts';
 import { scheduler } from './scheduler.ts';
 
 const { NODE_NAME = 'rooms', NODE_PORT, SEEDS, CLUSTER_SECRET } = process.env;
@@ -16,11 +16,5 @@ await Cluster.start({
 Cluster.actors.behaviors.register('scheduler', scheduler);
 await Cluster.actors.singleton('scheduler', { minNodes: 2, handOver: true });
 
-// Start the Node last: it takes over live rooms, which a later error at startup would lose.
-const transport = meshTransport(Cluster);
-const handler = actorHandler(() => room, { handOver: true, cacheSize: 10_000, idleMs: 3_600_000 });
-const node = new Node({ transport, numShards: 256, handler });
-node.run().catch(console.error);
-await node.started;
-
-export const rooms = new Client({ transport, numShards: 256 });
+// Call this last: it takes over live rooms, which a later error at startup would lose.
+export const chats = rooms(Cluster, { name: 'chats', machine });

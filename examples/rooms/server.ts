@@ -4,19 +4,17 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from 'chartmesh';
-import { message } from 'chartmesh/sharding';
+import { from, switchMap } from 'rxjs';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { type Broadcast, gateways } from './broadcast.ts';
-import { rooms } from './node.ts';
+import { chats } from './node.ts';
 import { joinPresence, type Visitor, visitors$ } from './presence.ts';
-import type { Line } from './room.ts';
 
-const say = message<{ line: Line }, number>('say');
-const look = message<object, object>('look');
 const NAME = /^[\w-]{1,40}$/;
 const MAX_BUFFERED_BYTES = 1_048_576;
 /** After this close code, each line without an answer is known not to have reached its room. */
 const SERVICE_RESTART = 1012;
+const ROOM_LOST = 1011;
 
 const sockets = new Map<WebSocket, Visitor>();
 const requests = new Set<Promise<void>>();
@@ -31,7 +29,7 @@ function answer(socket: WebSocket, type: string, request: Promise<object>): void
   const answered = request
     .then(
       (data) => ({ type, ...data }),
-      ({ code, delivered }) => ({ type: 'failed', code, delivered }),
+      ({ reason, delivered }) => ({ type: 'failed', reason, delivered }),
     )
     .then((data) => {
       requests.delete(answered);
@@ -56,9 +54,19 @@ visitors$.subscribe((visitors) => {
   }
 });
 
+async function lobby(): Promise<string> {
+  const found = await chats.list({ in: 'chatting' });
+  return JSON.stringify(found.map(({ key, context }) => ({ key, count: context.count })));
+}
+
 const page = readFileSync(new URL('index.html', import.meta.url));
-const server = createServer((_, response) => {
-  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page);
+const server = createServer(({ url }, response) => {
+  if (url === '/lobby') {
+    lobby().then(
+      (json) => response.writeHead(200, { 'content-type': 'application/json' }).end(json),
+      () => response.writeHead(503).end(),
+    );
+  } else response.writeHead(200, { 'content-type': 'text/html; charset=utf-8' }).end(page);
 });
 new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { url = '' }) => {
   socket.on('error', () => socket.terminate());
@@ -68,10 +76,16 @@ new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { u
     return socket.close(1008, 'a name has 1 to 40 letters, digits or hyphens');
   sockets.set(socket, { room, user });
   publishVisitors();
-  answer(socket, 'welcome', rooms.key(room).request(look, {}));
+  const subscription = from(chats.create(room, { name: room }))
+    .pipe(switchMap((chat) => chat.snapshots$))
+    .subscribe({
+      next: ({ value, context }) => send(socket, { type: 'state', value, ...context }),
+      // The page reconnects, and so creates a lost room again.
+      error: () => socket.close(ROOM_LOST),
+    });
   socket.on('message', (text) => {
     if (isStopping) return;
-    const said = rooms.key(room).request(say, { line: { user, text: String(text) } });
+    const said = chats.get(room).ask({ type: 'say', line: { user, text: String(text) } });
     answer(
       socket,
       'said',
@@ -79,6 +93,7 @@ new WebSocketServer({ server, maxPayload: 2_000 }).on('connection', (socket, { u
     );
   });
   socket.on('close', () => {
+    subscription.unsubscribe();
     sockets.delete(socket);
     publishVisitors();
   });
@@ -97,5 +112,7 @@ async function stop(): Promise<void> {
 }
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, stop);
 
+// A list waits for this node's share of the rooms, so the next node may then stop.
+await lobby();
 await once(server.listen(Number(process.env.HTTP_PORT), '127.0.0.1'), 'listening');
 console.log('ready');

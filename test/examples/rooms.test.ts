@@ -19,6 +19,15 @@ test('the guide shows the files of the example', () => {
   }
 });
 
+test('its test in a simulation passes', PATIENT, async () => {
+  const args = ['--import', 'tsx', 'examples/rooms/room.test.ts'];
+  const child = spawn(process.execPath, args, { cwd: ROOT, stdio: 'pipe' });
+  let output = '';
+  child.stdout?.on('data', (text) => (output += text));
+  await once(child, 'close');
+  expect(output).toContain('pass 1');
+});
+
 /** A client that moves to the next port when its socket closes. A speaker sends line after line. */
 function visit(ports: readonly number[], path: string, first: number, isSpeaking: boolean) {
   const visitor = {
@@ -32,6 +41,7 @@ function visit(ports: readonly number[], path: string, first: number, isSpeaking
   };
   function connect(turn: number) {
     const socket = new WebSocket(`ws://127.0.0.1:${ports[turn % 3]}/${path}`);
+    let states = 0;
     socket.on('error', () => {});
     socket.on('close', () => visitor.isOver || connect(turn + 1));
     socket.on('message', (data) => {
@@ -40,9 +50,9 @@ function visit(ports: readonly number[], path: string, first: number, isSpeaking
       if (type === 'said') visitor.said.push(message.number);
       if (type === 'failed') visitor.failed.push(message);
       if (type === 'round') visitor.rounds.push(message.round);
-      if (type === 'line') visitor.lastLine = message.number;
+      if (type === 'state') visitor.lastLine = message.count;
       if (type === 'present') visitor.users = message.users;
-      if (visitor.isSpeaking && (type === 'welcome' || type === 'said'))
+      if (visitor.isSpeaking && ((type === 'state' && ++states === 1) || type === 'said'))
         setTimeout(() => socket.send('hello'), 50);
     });
   }
@@ -96,5 +106,7 @@ test('a deploy under load leaves every room and the scheduler exact', {
   expect(listener.rounds).toEqual([...new Set(listener.rounds)].sort((a, b) => a - b));
   await expect.poll(() => listener.lastLine - Number(speakers[0]?.said.length)).toBe(0);
   await expect.poll(() => listener.users).toEqual(['ann', 'bob']);
+  const lobby = await (await fetch(`http://127.0.0.1:${ports[0]}/lobby`)).json();
+  expect(lobby).toContainEqual({ key: 'room-0', count: listener.lastLine });
   expect(output).not.toContain('CHARTMESH_STATE_LOST');
 });

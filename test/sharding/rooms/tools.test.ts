@@ -1,0 +1,52 @@
+/** Rooms on real sockets, as guests, commands and the inspector see them. */
+// @module-tag slow
+import { firstValueFrom } from 'rxjs';
+import { expect, onTestFinished, test } from 'vitest';
+import type { InspectionEvent } from 'xstate';
+import { createGuest } from '../../../src/index.ts';
+import { rooms } from '../../../src/sharding/index.ts';
+import { callProgram } from '../../support/call-program.ts';
+import { LocalNode } from '../../support/local-node.ts';
+import { counter, follow } from './site.ts';
+
+test('the inspector, ls and show find a room by its kind and key', async () => {
+  const shown: unknown[] = [];
+  const inspect = ({ actorRef }: InspectionEvent) => void shown.push(Reflect.get(actorRef, 'id'));
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a', inspect });
+  const lots = rooms(cluster, { name: 'lots', machine: counter() });
+  for (const key of ['vase', 'bowl']) await lots.create(key, { n: 41 });
+  await lots.forget('bowl');
+  const run = async (...args: string[]) => (await callProgram([...args, '--seed', id])).stdout;
+
+  expect(shown).toContain('lots/vase');
+  expect(await run('ls')).toMatch(/keyed:lots +open +1/);
+  expect(await run('ls', 'actors', 'lots')).toMatch(/lots\/vase +open/);
+  expect(await run('show', 'lots/vase')).toMatch(/open.*41/s);
+});
+
+test('a guest calls rooms by name, and follows them through a deploy', async () => {
+  const kind = { name: 'lots', machine: counter() };
+  const a = await LocalNode.start({ nodeName: 'a', leaveTimeoutMs: 30_000 });
+  const b = await LocalNode.start({ nodeName: 'b', seeds: [a.id] });
+  await rooms(a.cluster, kind).list();
+  const guest = await createGuest({ seeds: [b.id] });
+  onTestFinished(() => guest.stop());
+  const lots = rooms(guest, { name: 'lots' });
+  const vase = await lots.create('vase', {});
+  const seen = follow(vase);
+  await firstValueFrom(vase.snapshots$);
+  await rooms(b.cluster, kind).list();
+  await a.cluster.stop();
+  expect(await vase.ask({ type: 'add' })).toBe(1);
+  await expect.poll(() => seen).toEqual([0, 1]);
+  expect(await lots.list()).toMatchObject([{ key: 'vase' }]);
+});
+
+test('a handle serves its kind again after a restart of its node', async () => {
+  const { cluster } = await LocalNode.start({ nodeName: 'a' });
+  const vase = rooms(cluster, { name: 'lots', machine: counter(), input: () => ({}) }).get('vase');
+  await vase.ask({ type: 'add' });
+  await cluster.stop();
+  const started = cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0 });
+  expect(await Promise.all([vase.ask({ type: 'add' }), started])).toEqual([1, undefined]);
+});

@@ -40,7 +40,7 @@ export function parallelStepLines(view: InstanceView): readonly string[] {
 export function keptOutputText({ id, attempt, isOutdated }: KeptOutputView): string {
   const use = isOutdated
     ? 'but under another version, so a retry discards its output and may call it again, unless you choose to use the output.'
-    : 'and its output is kept. Once the fix runs on every node, a retry uses it without a second call. An earlier retry may call the step again, unless it has `atMostOnce`.';
+    : 'and its output is kept. Once the fix runs on every node, a retry uses it without a second call. An earlier retry, or one under a new `version`, may call the step again, unless it has `atMostOnce`.';
   return `Attempt ${attempt} of ${namedSteps([id])} has succeeded, ${use}`;
 }
 

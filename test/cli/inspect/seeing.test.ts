@@ -142,7 +142,7 @@ test('`show` reports an old version, which does not fail `ls --strict`', {
     .poll(() => cli('ls', '--strict'))
     .toMatchObject({
       code: 0,
-      stderr: expect.stringContaining('orders: 2 of old versions'),
+      stderr: expect.stringContaining('orders: 2 of old versions\nRun `chartmesh migrate MODULE`'),
     });
 });
 

@@ -32,6 +32,7 @@ test.for(['bills/b', 'bills --halted --yes'])('`retry %s` reports a second call'
 
 test.for([
   ['retry bills --halted', 'Once the fix runs on every node'],
+  ['retry bills --halted', 'or one under a new `version`, may call the step again'],
   ['retry bills --halted', 'may call the step again, unless it has `atMostOnce`.'],
   ['resolve bills/b charge --error no', "This replaces its kept output 'receipt-1'."],
   ['repair bills/b {"input":{"zip":1}}', 'This repair discards its kept output'],

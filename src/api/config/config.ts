@@ -320,6 +320,7 @@ export interface ClusterConfig {
    * - `STORE_FAILED_*` and `STORE_RECOVERED`: the start and the end of an outage.
    * - `STORE_REWOUND`: a store that has lost commits.
    * - `LIMIT_PAUSED` and `LIMIT_PAUSED_LONG`: a `retryAfterMs` that has paused a limit.
+   * - `ACTOR_FAILED`: a singleton or a spawned actor that has ended with an error.
    * - `NODE_DOWN`: a lost node.
    *
    * A logger replaces the default log, and is called as `(event, text)`, also for every failed

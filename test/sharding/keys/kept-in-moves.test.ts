@@ -1,16 +1,17 @@
 /** What `handOver` keeps or reports beyond a plain state, and what stays as it is without it. */
 // @module-tag slow
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   type AnyActorRef,
   type AnyStateMachine,
   assign,
+  createActor,
   createMachine,
   fromCallback,
   raise,
   setup,
 } from 'xstate';
-import { cron, reply } from '../../../src/machine.ts';
+import { cron, reply, startEntity } from '../../../src/machine.ts';
 import { add, counter, fail } from '../rooms/site.ts';
 import { forAll, moving, room, rooms } from '../rooms.ts';
 
@@ -194,3 +195,51 @@ test.for([
     expect(await replies).toEqual(forAll(1));
   },
 );
+
+test('a move may take longer than 30 s while states keep arriving', async () => {
+  const large = counter({ context: { n: 0, text: 'x'.repeat(100_000) } });
+  const { sim, join, start, serve, askAll, warnings } = await rooms(moving(() => large));
+  await join('a');
+  await askAll('add');
+  await start('b');
+  sim.slowReceiver('b', 15_000);
+  serve('b');
+  await sim.advance(90_000);
+  expect([await askAll('add'), warnings]).toEqual([forAll(2), []]);
+});
+
+test('a singleton outlasts a stall of its next node, which reports added work and a failure', async () => {
+  const lines: string[] = [];
+  const ports = () => ({ print: (line: string) => void lines.push(line) });
+  const { sim, start, stop, warnings } = await rooms(moving(), { ports });
+  async function offer(name: string, machine: AnyStateMachine) {
+    await start(name);
+    const { actors } = sim.node(name).cluster;
+    actors.behaviors.register('clerk', machine);
+    const clerk = await sim.settle(actors.singleton('clerk', { handOver: true }));
+    return (type: string) => sim.settle(clerk.ask({ type }).catch(({ reason }) => reason));
+  }
+  await (await offer('a', counter()))('add');
+  const ask = await offer(
+    'b',
+    counter({ after: { 100: {} }, on: { bad: { actions: () => fail('no table') } } }),
+  );
+  sim.freeze('b');
+  sim.clock.setTimeout(() => sim.thaw(), 3_000);
+  await stop('a');
+  expect([await ask('add'), await ask('bad')]).toEqual([2, 'failed']);
+  expect(warnings).toEqual([expect.stringContaining('"clerk" has arrived without the delay 100')]);
+  expect(lines).toEqual([expect.stringMatching(/ACTOR_FAILED.*clerk.*no table/)]);
+});
+
+test('startEntity warns once in the actors of a node, and not in plain XState', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  const count = () => warn.mock.calls.filter(([text]) => String(text).includes('"parcels"')).length;
+  const machine = counter({ entry: startEntity('parcels', () => ({})) });
+  createActor(machine).start();
+  expect(count()).toBe(0);
+  const { askAll } = await deploy(machine);
+  await askAll('add');
+  expect(count()).toBe(1);
+});

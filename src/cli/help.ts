@@ -5,7 +5,7 @@ export const HELP = `Inspects and manages a running cluster.
   chartmesh members              the nodes, with their metadata; also \`ls nodes\`
   chartmesh page                 all of this in a browser: charts, states, problems
   chartmesh ls                   how many actors and entities are in which state
-  chartmesh ls actors [KIND]     machines of \`spawn\`, with state, age and node
+  chartmesh ls actors [KIND]     rooms and machines of \`spawn\`, with state, age and node
   chartmesh ls entities [KIND]   the same for entities, asleep or awake
   chartmesh ls dead-letters      dead letters with their ids; add a KIND or an ENTITY to filter
   chartmesh ls letters           the same as ls dead-letters

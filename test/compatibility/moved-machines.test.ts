@@ -33,7 +33,7 @@ async function serve(build: Build, nodeName: string, seeds: string[] = []) {
   return member;
 }
 
-async function replace(former: Member, build: Build, nodeName: string) {
+async function replace(former: Awaited<ReturnType<typeof serve>>, build: Build, nodeName: string) {
   const next = await serve(build, nodeName, [former.id]);
   await former.run(({ cluster }) => cluster.stop());
   return next;

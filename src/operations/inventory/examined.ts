@@ -1,6 +1,6 @@
 /** A node's own report of its release, clock and recent troubles. */
 import { fieldsOf } from '../../fields.ts';
-import type { HungPermits, Trouble } from '../../inspect/diagnosis.ts';
+import type { HungPermits, LostStates, Trouble } from '../../inspect/diagnosis.ts';
 import type { Clock } from '../../ports.ts';
 
 export interface Examined {
@@ -13,6 +13,7 @@ export interface Examined {
   readonly troubles: readonly Trouble[];
   readonly storeLinks: readonly string[];
   readonly hungPermits?: readonly HungPermits[];
+  readonly lostStates?: LostStates;
 }
 
 /** `ask` sends the request `diagnose`. Null for an answer that cannot be read. */
@@ -24,7 +25,7 @@ export async function examine(
   const askedAt = clock.wallNow();
   const answer = await ask();
   const errorMs = (clock.wallNow() - askedAt) / 2;
-  const { release, troubles, wallMs, hungPermits } = fieldsOf(answer);
+  const { release, troubles, wallMs, hungPermits, lostStates } = fieldsOf(answer);
   if (typeof release !== 'string' || typeof wallMs !== 'number') return null;
   return {
     id,
@@ -34,6 +35,7 @@ export async function examine(
     troubles: Array.isArray(troubles) ? troubles.filter(isTrouble) : [],
     storeLinks: storeLinksIn(answer),
     hungPermits: Array.isArray(hungPermits) ? hungPermits.filter(isHungPermits) : [],
+    ...(isLostStates(lostStates) && { lostStates }),
   };
 }
 
@@ -47,6 +49,11 @@ function isHungPermits(value: unknown): value is HungPermits {
   const { limit, step, entity, count } = fieldsOf(value);
   const names = [limit === null ? '' : limit, step, entity];
   return names.every((name) => typeof name === 'string') && typeof count === 'number';
+}
+
+function isLostStates(value: unknown): value is LostStates {
+  const { count, latest } = fieldsOf(value);
+  return typeof count === 'number' && typeof latest === 'string';
 }
 
 function isTrouble(value: unknown): value is Trouble {

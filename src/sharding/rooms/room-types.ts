@@ -1,6 +1,12 @@
 /** The public types of rooms. Each is a subset of its counterpart for entities. */
 import type { Observable } from 'rxjs';
-import type { AnyStateMachine, EventFromLogic, InputFrom, StateValueFrom } from 'xstate';
+import type {
+  AnyEventObject,
+  AnyStateMachine,
+  EventFromLogic,
+  InputFrom,
+  StateValueFrom,
+} from 'xstate';
 import type { AskOptions } from '../../actors/association/association.ts';
 import type { StateOf } from '../../actors/refs/behavior-types.ts';
 import type { Answer, Question } from '../../actors/refs/messages.ts';
@@ -45,6 +51,9 @@ type RoomState<TMachine extends AnyStateMachine> = Omit<StateOf<TMachine>, 'matc
   matches(state: StateValueFrom<TMachine>): boolean;
 };
 
+/** A handle without the type of its machine takes any event. @inline */
+type RoomQuestion<TEvent> = unknown extends TEvent ? AnyEventObject : Question<TEvent>;
+
 /** The handle of one room, on whichever node it runs. A call times out after 10 s by default. */
 export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly kind: string;
@@ -55,13 +64,13 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
    *
    * If a guard, an `assign` or a `reply` throws, the ask fails as `threw`, and the room is as it
    * was. If that happens in a child to which the room has passed an event, and no `onError` handles
-   * it, only the child's transition is undone, and `delivered` is `yes`. Any other action runs after
-   * its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
+   * it, only the child's transition is undone, and `delivered` is `yes`. Any other action runs
+   * after its transition: if it throws, the node warns with `CHARTMESH_ROOM_THREW`.
    *
    * @throws EntityError, NotSerializableError, InvalidEntityOptionError
    */
   ask<TType extends EventFromLogic<TMachine>['type']>(
-    event: { readonly type: TType } & Question<EventFromLogic<TMachine>>,
+    event: { readonly type: TType } & RoomQuestion<EventFromLogic<TMachine>>,
     options?: AskOptions,
   ): Promise<Answer<EventFromLogic<TMachine>, { readonly type: TType }>>;
   /**
@@ -72,8 +81,8 @@ export interface RoomRef<TMachine extends AnyStateMachine = AnyStateMachine> {
   snapshot(options?: AskOptions): Promise<RoomState<TMachine> | undefined>;
   /**
    * Emits the state once the room exists, and then the latest state after each change. It follows
-   * the room through moves, and may skip states, but never repeats one or goes back. All subscribers
-   * in a process share the objects, so do not modify them.
+   * the room through moves, and may skip states, but never repeats one or goes back. All
+   * subscribers in a process share the objects, so do not modify them.
    *
    * It completes in a final state, after `forget`, and when this node stops. It fails with an
    * `EntityError`: `not_found` if the room is lost, is across a partition, or is deleted while the

@@ -30,12 +30,13 @@ const byCluster = new WeakMap<
  * `entities`. Call this once for each name, before or after `start`; it lasts through restarts.
  *
  * When a node joins or stops, rooms move as with `handOver` of `actorHandler`, and calls wait in
- * their order. A room is lost if its node crashes, if its state cannot move or does not fit the next
- * node's machine, or if one of its delays or invocations ends in an unhandled error. Except after a
- * crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can create the
- * same key, and afterwards the key's owner keeps its own room.
+ * their order. A room is lost if its node crashes, if its state cannot move or does not fit the
+ * next node's machine, or if one of its delays or invocations ends in an unhandled error. Except
+ * after a crash, the node then warns with `CHARTMESH_STATE_LOST`. In a partition, each side can
+ * create the same key, and afterwards the key's owner keeps its own room.
  *
- * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as `lots/vase`.
+ * The inspector, `chartmesh ls`, `show` and the console name a room by kind and key, as
+ * `lots/vase`.
  *
  * @example
  * ```ts

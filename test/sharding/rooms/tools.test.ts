@@ -2,12 +2,12 @@
 // @module-tag slow
 import { firstValueFrom } from 'rxjs';
 import { expect, onTestFinished, test } from 'vitest';
-import type { InspectionEvent } from 'xstate';
+import { assign, type InspectionEvent } from 'xstate';
 import { createGuest } from '../../../src/index.ts';
 import { rooms } from '../../../src/sharding/index.ts';
 import { callProgram } from '../../support/call-program.ts';
 import { LocalNode } from '../../support/local-node.ts';
-import { counter, follow } from './site.ts';
+import { counter, fail, follow } from './site.ts';
 
 test('the inspector, ls and show find a room by its kind and key', async () => {
   const shown: unknown[] = [];
@@ -49,4 +49,17 @@ test('a handle serves its kind again after a restart of its node', async () => {
   await cluster.stop();
   const started = cluster.start({ nodeName: 'a', host: '127.0.0.1', port: 0 });
   expect(await Promise.all([vase.ask({ type: 'add' }), started])).toEqual([1, undefined]);
+});
+
+test('doctor counts lost states, and still exits with 0', async () => {
+  const { cluster, id } = await LocalNode.start({ nodeName: 'a' });
+  const machine = counter({ after: { 1: { actions: assign(() => fail('no price')) } } });
+  const lots = rooms(cluster, { name: 'lots', machine });
+  for (const key of ['vase', 'bowl']) await lots.create(key, {});
+  await expect
+    .poll(() => callProgram(['doctor', '--strict', '--seed', id]))
+    .toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/lost since its start: 2\n.*lots\/bowl.*no price/),
+    });
 });

@@ -60,7 +60,7 @@ groups:
         labels: { severity: info }
         annotations:
           summary: '{{ $value | printf "%.0f" }} {{ $labels.entity }} have an old version'
-          description: "Run `chartmesh migrate` before you remove their migration."
+          description: "Run `chartmesh migrate MODULE` before you remove their migration."
 
       # The nodes of the other kinds in the same store report these.
       - alert: ChartmeshEntitiesUnserved

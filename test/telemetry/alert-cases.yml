@@ -119,7 +119,7 @@ tests:
           - exp_labels: { job: shop, entity: orders, severity: info }
             exp_annotations:
               summary: 1000000 orders have an old version
-              description: "Run `chartmesh migrate` before you remove their migration."
+              description: "Run `chartmesh migrate MODULE` before you remove their migration."
   - interval: 1m
     input_series:
       - series: 'chartmesh_entity_unserved{job="shop", instance="a", entity="orders"}'

@@ -171,7 +171,7 @@ function problemOf(finding: Exclude<MachineFinding, Stopped>): Problem {
     }
     case 'old_versions': {
       const title = `${instances(finding.count, machine)} of an older version`;
-      const detail = 'Run chartmesh migrate before you remove their migration';
+      const detail = 'Run chartmesh migrate MODULE before you remove their migration';
       return { kind: 'note', title, detail, since: null, place: { machine, outdated: '1' } };
     }
   }

@@ -36,7 +36,7 @@ export function warnOfChangedInput(host: EffectHost, step: string, path: string)
     host,
     step,
     'input',
-    `The step '${step}' changes ${path} in place, so a retry may get the changed input`,
+    `The step '${step}' changes ${path} in place, so a retry and later steps may get the changed value`,
     'Change a copy, as from structuredClone(), or save the progress with `report`.',
   );
 }

@@ -1,5 +1,6 @@
 /** What `handOver` keeps or reports beyond a plain state, and what stays as it is without it. */
 // @module-tag slow
+
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   type AnyActorRef,
@@ -12,8 +13,9 @@ import {
   setup,
 } from 'xstate';
 import { cron, reply, startEntity } from '../../../src/machine.ts';
+import { message } from '../../../src/sharding/index.ts';
 import { add, counter, fail } from '../rooms/site.ts';
-import { forAll, moving, room, rooms } from '../rooms.ts';
+import { forAll, KEYS, moving, room, rooms } from '../rooms.ts';
 
 async function deploy(first: AnyStateMachine, next = first) {
   const site = await rooms(moving(({ name }) => (name === 'a' ? first : next)));
@@ -143,12 +145,14 @@ test.for([
 });
 
 test('a joining node waits for a former owner that stalls', async () => {
-  const { sim, start, serve, stall, askAll } = await twoNodes();
-  await start('c');
+  // Of two nodes that announce a shard, the one with the lower id gets its requests.
+  const { sim, start, serve, stop, stall, askAll } = await twoNodes();
+  await stop('a');
+  await start('a');
   await sim.advance(100);
-  stall('a', 7_000);
-  serve('c');
-  await sim.advance(3_000);
+  stall('b', 9_000);
+  serve('a');
+  await sim.advance(5_000);
   expect(await askAll('add', 2)).toEqual(forAll(2));
 });
 
@@ -172,9 +176,12 @@ test.for([
 );
 
 test('a reset link starts no second machine', async () => {
-  const { sim, askAll, warnings } = await twoNodes();
+  const { sim, clientOn, warnings } = await twoNodes();
   sim.resetLinks('a', 'b');
-  for (let count = 2; count < 12; count += 1) expect(await askAll('add')).toEqual(forAll(count));
+  await sim.advance(1);
+  const client = clientOn('b');
+  const replies = KEYS.map((key) => client.key(key).request(message('add'), {}));
+  expect(await sim.settle(Promise.all(replies))).toEqual(forAll(2));
   expect(warnings).toEqual([]);
 });
 

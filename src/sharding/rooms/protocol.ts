@@ -51,15 +51,14 @@ export const RESULTS = {
 export type RequestType = keyof typeof RESULTS;
 export type Result<TType extends RequestType> = v.InferOutput<(typeof RESULTS)[TType]>;
 
-const FAILURE = v.object({
+export const FAILURE = v.object({
   reason: v.custom<EntityErrorReason>(isEntityErrorReason),
   delivered: v.picklist(['no', 'yes', 'maybe']),
   cause: v.optional(v.unknown()),
 });
 export type Failure = v.InferOutput<typeof FAILURE>;
 
-export const OUTCOME = v.union([v.custom<[result: unknown]>(Array.isArray), FAILURE]);
-export type Outcome = v.InferOutput<typeof OUTCOME>;
+export type Outcome = [result: unknown] | Failure;
 
 export function failure(
   reason: EntityErrorReason,

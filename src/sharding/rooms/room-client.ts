@@ -13,9 +13,9 @@ import type { MeshTransport } from '../carriers/mesh.ts';
 import { Client } from '../client/client.ts';
 import { checkAskOptions } from './call-arguments.ts';
 import {
+  FAILURE,
   type Failure,
   failure,
-  OUTCOME,
   RESULTS,
   type RequestType,
   type Result,
@@ -74,10 +74,13 @@ export class RoomClient {
     } catch (error) {
       throw this.#error(to, type, failureOf(error));
     }
-    const outcome = codec.read(OUTCOME, reply);
-    if (outcome && !Array.isArray(outcome)) throw this.#error(to, type, outcome);
-    const result = outcome && v.safeParse(RESULTS[type], outcome[0]);
-    if (result?.success) return result.output;
+    const outcome = codec.decode(reply);
+    if (Array.isArray(outcome)) {
+      // A machine may reply with any value.
+      if (type === 'ask') return outcome[0];
+      const result = v.safeParse(RESULTS[type], outcome[0]);
+      if (result.success) return result.output;
+    } else if (v.is(FAILURE, outcome)) throw this.#error(to, type, outcome);
     throw this.#error(to, type, failure('unreadable', undefined, 'maybe'));
   }
 

@@ -113,12 +113,14 @@ export class RoomMachine implements Guard, ActorHost {
     for (const replyTo of this.#kept ?? []) replyTo.fail('stopped', 'yes', cause);
   }
 
-  ask(given: EventObject, context: HandlerContext): Outcome | Promise<Outcome> {
+  ask(
+    event: EventObject & { replyTo?: unknown },
+    context: HandlerContext,
+  ): Outcome | Promise<Outcome> {
     this.#lastAsk += 1;
     const { node } = this.#owner.host;
     const ask = new RoomAsk(node.self.id, this.#lastAsk, Math.ceil(context.remainingMs()));
     const { replyTo } = ask;
-    const event = { replyTo, ...given };
     event.replyTo = replyTo;
     const before: unknown = this.#actor.getSnapshot();
     this.#asking = ask;

@@ -1,4 +1,5 @@
 /** Serves one node's share of a kind of rooms, until that run of the node ends. */
+
 import type { AnyStateMachine, EventObject } from 'xstate';
 import type { ActorNode } from '../../actors/actor-node.ts';
 import { type Pause, pauseBefore } from '../../actors/association/planned.ts';
@@ -6,6 +7,7 @@ import type { SavedState } from '../../actors/moving/state-codec.ts';
 import { isEvent } from '../../actors/running/actor-facts.ts';
 import { check } from '../../actors/running/standard-schema.ts';
 import { NotSerializableError } from '../../errors/actors.ts';
+import { fieldsOf } from '../../fields.ts';
 import { ROOMS } from '../../limits/rooms.ts';
 import { isInternalEvent } from '../../xstate/logic.ts';
 import { LOSSES } from '../carriers/mesh/move-reports.ts';
@@ -18,7 +20,7 @@ import { adopters } from '../transport/moving-parts.ts';
 import type { Adopter, ShardSubscription } from '../transport/shard-subscription.ts';
 import type { HandlerContext, ServerHandler } from '../transport/transport.ts';
 import { localPage } from './local-page.ts';
-import { failure, type Outcome, REQUEST } from './protocol.ts';
+import { failure, type Outcome } from './protocol.ts';
 import { Room, type RoomHost } from './room.ts';
 import { RoomCodec } from './room-codec.ts';
 import type { RoomKind } from './room-types.ts';
@@ -88,9 +90,9 @@ export class RoomServer implements RoomHost, Adopter {
   #answer(envelope: Envelope, context: HandlerContext): Answer {
     const subscription = context instanceof Call ? context.subscription : null;
     if (!subscription?.carrier) return failure('not_served');
-    const request = this.codec.read(REQUEST, envelope.data);
-    if (request === null) return failure('unreadable');
-    const value = request[0];
+    const request = this.codec.decode(envelope.data);
+    if (!Array.isArray(request)) return failure('unreadable');
+    const value: unknown = request[0];
     if (envelope.type === 'list') return localPage(this, subscription.carrier, value);
     const key = keyOf(envelope);
     const room = this.rooms.get(key);
@@ -134,7 +136,8 @@ export class RoomServer implements RoomHost, Adopter {
     if (!isOwnEvent(given)) return failure('not_an_event', NOT_AN_EVENT);
     const checked = schema && check(schema, given);
     if (checked?.ok === false) return failure('invalid', checked.problem);
-    const event = checked ? checked.value : given;
+    // The event gets its `replyTo` in place, and a schema may return a frozen or shared object.
+    const event = checked ? { ...fieldsOf(checked.value) } : given;
     if (!isOwnEvent(event)) return failure('not_an_event', NOT_AN_EVENT);
     const present = this.rooms.get(key);
     if (present?.exists) return present.ask(event, context);

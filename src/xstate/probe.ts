@@ -45,7 +45,7 @@ import {
 } from './logic.ts';
 import { coreOf, isMachine, replaces } from './machines.ts';
 import { liveFieldsOf, persistedAlone } from './snapshots.ts';
-import { relay, withRelay } from './systems.ts';
+import { relay, resetSystemIds, withRelay } from './systems.ts';
 
 const INSTALLED = {
   cancel,
@@ -163,8 +163,10 @@ const PARTS: Readonly<Record<string, (xstate: XState) => boolean>> = {
     });
     actor.send({ type: 'go' });
     const isReplaced = actor.system.get('child')?.id === 'renamed' && hasSystemId(actor);
+    resetSystemIds(actor.system, []);
+    const isReset = actor.system.get('child') === undefined;
     actor.stop();
-    return isReplaced && seen.has('@xstate.microstep') && seen.has('@xstate.event');
+    return isReplaced && isReset && seen.has('@xstate.microstep') && seen.has('@xstate.event');
   },
 
   'events between actors': (xstate) => {

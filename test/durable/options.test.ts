@@ -37,6 +37,7 @@ test.each([
   ],
   [{ name: 'x', machin: machine }, 'unknown option "machin"; did you mean "machine"?'],
   [{ name: 'x', machine }, 'machine and store belong together: pass both, or neither to only ask'],
+  [{ name: 'x', machine }, 'call entities(cluster, defineKind({ name, machine }))'],
   [{ name: 'x', machine: { initial: 'a' }, store }, 'machine must be a machine of XState'],
   [
     { name: 'x', machine, store: 'orders.db' },

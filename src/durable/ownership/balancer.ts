@@ -1,6 +1,7 @@
 import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId, ShardClaim, StoreSession } from '../store/entity-store.ts';
+import { servedIn } from '../store/served.ts';
 import { Alarm } from '../support/timers.ts';
 import type { HandOver } from './hand-over.ts';
 import type { LeaseTable } from './lease-table.ts';
@@ -145,7 +146,7 @@ export class Balancer {
       if (!candidates.includes(leaseId)) continue;
       // A node that has stopped the kind announces version 0. While the kind is moved to another
       // store, it would retry its refused claims without end.
-      const served = leases.get(leaseId)?.serves.find((each) => each.kind === kind);
+      const served = servedIn(leases.get(leaseId)?.serves ?? [], kind);
       if (served?.version === 0) continue;
       for (const shard of shards.ofKind(kind)) {
         if (shard.freeSinceMs === null) continue;
@@ -206,6 +207,12 @@ export class Balancer {
     // node will have.
     if (!this.#isLeaving && all.some((shard) => shard.leaseId === null)) return;
     const candidates = candidatesFor(kind, leases.staying, true);
+    // A node is no candidate once another has a higher `version` of the kind.
+    const mustMove = this.#isLeaving || !candidates.includes(leaseId);
+    // A node with no more than its share has nothing to hand over.
+    const own = all.filter((shard) => shard.leaseId === leaseId);
+    const isWithinShare = !mustMove && own.length * candidates.length <= all.length;
+    if (isWithinShare && own.every(({ state }) => state === 'owned')) return;
     // Count a shard that is being handed over as already belonging to the node that receives it.
     // Otherwise that node would be given more than its share.
     const owners = all.map((shard) => handOver.successorOf(shard) ?? shard.leaseId);
@@ -214,8 +221,6 @@ export class Balancer {
     // also accepts this process's own leases (one per store object), which are all about to end.
     const isAvailable = (to: LeaseId) =>
       this.#isLeaving ? peers.nodeOf(to) !== null : peers.isReachable(to);
-    // A node is no candidate once another has a higher `version` of the kind.
-    const mustMove = this.#isLeaving || !candidates.includes(leaseId);
     for (const [index, shard] of all.entries()) {
       if (shard.state !== 'owned' && shard.state !== 'preparing') continue;
       const to = targets[index] ?? null;

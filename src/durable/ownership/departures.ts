@@ -1,6 +1,8 @@
 /** Tracks the shards that this node is handing over, and groups them into batches. */
+import { DURABLE } from '../../limits/durable.ts';
 import type { Clock } from '../../ports.ts';
 import type { LeaseId } from '../store/entity-store.ts';
+import { ByKind } from '../support/by-kind.ts';
 import type { LeaseTable } from './lease-table.ts';
 import type { ShardHost } from './shard-host.ts';
 import type { Shard, ShardTable } from './shard-table.ts';
@@ -43,6 +45,8 @@ export interface Departure {
    * that no node receives the shard, so it becomes free when this node's lease ends.
    */
   stage: 'waiting' | 'moving' | 'released';
+  /** Whether the shard has stopped starting attempts of steps. */
+  isDraining: boolean;
   /**
    * When the grace period began: the time in which the running promise actors of the shard's
    * entities may finish before the shard moves.
@@ -60,7 +64,7 @@ export interface DeparturesNeeds {
 
 export class Departures {
   readonly #needs: DeparturesNeeds;
-  readonly #departures = new Map<string, Departure>();
+  #departures = new ByKind<number, Departure>();
   /**
    * For each kind: how long a hand-over waits for the entities' running promises. It is always set
    * before this node owns shards of the kind.
@@ -77,25 +81,34 @@ export class Departures {
   }
 
   get({ kind, shard }: Pick<Shard, 'kind' | 'shard'>): Departure | undefined {
-    return this.#departures.get(idOf(kind, shard));
+    return this.#departures.get(kind, shard);
   }
 
   /**
    * Registers the hand-over of a shard. If this node has lost and regained the shard, an obsolete
    * hand-over may still be registered, and is replaced.
    */
-  add({ kind, shard, epoch }: Shard, to: LeaseId | null): void {
-    const sinceMs = this.#needs.clock.now();
-    const times = { sinceMs, gracePeriodMs: this.#gracePeriodOf(kind) };
-    this.#departures.set(idOf(kind, shard), { kind, shard, epoch, to, stage: 'waiting', ...times });
+  add({ kind, shard, epoch }: Shard, to: LeaseId | null): Departure {
+    const departure: Departure = {
+      kind,
+      shard,
+      epoch,
+      to,
+      stage: 'waiting',
+      isDraining: false,
+      sinceMs: this.#needs.clock.now(),
+      gracePeriodMs: this.#gracePeriodOf(kind),
+    };
+    this.#departures.set(kind, shard, departure);
+    return departure;
   }
 
   forget({ kind, shard }: Departure): void {
-    this.#departures.delete(idOf(kind, shard));
+    this.#departures.delete(kind, shard);
   }
 
   clear(): void {
-    this.#departures.clear();
+    this.#departures = new ByKind();
   }
 
   /**
@@ -127,8 +140,14 @@ export class Departures {
   }
 
   get waiting(): readonly Departure[] {
-    const all = [...this.#departures.values()];
+    const all = this.#departures.values();
     return all.filter((each) => this.isUnderWay(each) && each.stage === 'waiting');
+  }
+
+  get hasWaiting(): boolean {
+    return this.#departures
+      .values()
+      .some((each) => each.stage === 'waiting' && this.isUnderWay(each));
   }
 
   /**
@@ -136,20 +155,46 @@ export class Departures {
    * example because all have running work. All shards of a batch go to the same node, because one
    * statement transfers them.
    */
-  nextBatch(): readonly Departure[] {
-    const { waiting } = this;
+  nextBatch(waiting: readonly Departure[]): readonly Departure[] {
     const going = waiting.filter(({ to }) => to !== null);
     if (going.length === 0) return this.#mayRelease(waiting) ? waiting : [];
-    const first = this.#firstOf(going);
+    const ordered = this.#loadedFirst(going);
+    const first = this.#firstOf(ordered);
     if (first === undefined) return [];
-    const size = this.#isWarmingUp(first.to) ? 1 : this.#batchSize(going.length, first);
-    const batch = [first];
+    return this.isWarmingUp(first.to) ? [first] : this.#batchFor(first.to, ordered);
+  }
+
+  /**
+   * Each kind contributes as many shards as if it were alone. At most `shardsAtOnce` shards are
+   * moving at a time, so that no statement exceeds its timeout.
+   */
+  #batchFor(to: LeaseId | null, going: readonly Departure[]): readonly Departure[] {
+    const counts = new Map<string, number>();
+    for (const { kind } of going) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+    const remaining = new Map<string, number>();
+    const maxSize = DURABLE.shardsAtOnce - this.#moving;
+    const batch: Departure[] = [];
     for (const departure of going) {
-      if (batch.length >= size) break;
-      const isNext = departure !== first && departure.to === first.to;
-      if (isNext && this.#isReady(departure)) batch.push(departure);
+      if (batch.length >= maxSize) break;
+      const { kind } = departure;
+      const left = remaining.get(kind);
+      if (departure.to !== to || left === 0 || !this.#isReady(departure)) continue;
+      remaining.set(kind, (left ?? this.#batchSize(counts.get(kind) ?? 0, departure)) - 1);
+      batch.push(departure);
     }
     return batch;
+  }
+
+  /**
+   * Shards with loaded entities move first, because their steps wait for the move. Such a shard also
+   * warms up a new receiver, whereas an idle one would run no code there.
+   */
+  #loadedFirst(going: readonly Departure[]): readonly Departure[] {
+    const { host } = this.#needs;
+    const loaded: Departure[] = [];
+    const idle: Departure[] = [];
+    for (const each of going) (host.isAwake(each.kind, each.shard) ? loaded : idle).push(each);
+    return loaded.concat(idle);
   }
 
   /**
@@ -159,26 +204,21 @@ export class Departures {
    * - None of the `waiting` shards has running work that a hand-over must wait for (`#isReady`).
    */
   #mayRelease(waiting: readonly Departure[]): boolean {
-    for (const { stage } of this.#departures.values()) if (stage === 'moving') return false;
-    return waiting.every((each) => this.#isReady(each));
+    return this.#moving === 0 && waiting.every((each) => this.#isReady(each));
   }
 
-  /**
-   * Picks the first shard of a batch, preferring one that has entities in memory. The preference
-   * helps a receiver that has just joined: it gets a single shard at first, so that V8 can compile
-   * its code under light load. An idle shard would run no code, and so would not warm it up.
-   */
+  get #moving(): number {
+    return this.#departures.values().filter(({ stage }) => stage === 'moving').length;
+  }
+
+  /** The first shard that can move. A receiver that is warming up gets none if it has one. */
   #firstOf(going: readonly Departure[]): Departure | undefined {
-    const { host, shards } = this.#needs;
-    let owners: ReadonlySet<LeaseId | null> | null = null;
-    const isOwner = (to: LeaseId | null) => {
-      owners ??= new Set(shards.all().map(({ leaseId: life }) => life));
-      return owners.has(to);
-    };
-    const isEligible = (each: Departure) =>
-      !(this.#isWarmingUp(each.to) && isOwner(each.to)) && this.#isReady(each);
-    const isAwake = ({ kind, shard }: Departure) => host.isAwake(kind, shard);
-    return going.find((each) => isAwake(each) && isEligible(each)) ?? going.find(isEligible);
+    const all = this.#needs.shards.all();
+    const receivers = [...new Set(going.map(({ to }) => to))];
+    const full = receivers.filter(
+      (to) => this.isWarmingUp(to) && all.some(({ leaseId }) => leaseId === to),
+    );
+    return going.find((each) => !full.includes(each.to) && this.#isReady(each));
   }
 
   /**
@@ -186,7 +226,7 @@ export class Departures {
    * V8 compiles its code, so it gets only one shard for now. Always false if this node is leaving,
    * since it cannot wait.
    */
-  #isWarmingUp(to: LeaseId | null): boolean {
+  isWarmingUp(to: LeaseId | null): boolean {
     const { clock, leases } = this.#needs;
     const isLeaving = this.#leavingGracePeriodMs !== null;
     return !isLeaving && to !== null && leases.isNew(to, clock.now());
@@ -216,8 +256,4 @@ export class Departures {
     const batches = Math.max(1, Math.floor((until - now) / BATCH_INTERVAL_MS));
     return Math.max(MIN_BATCH_SIZE, Math.ceil(count / batches));
   }
-}
-
-function idOf(kind: string, shard: number): string {
-  return `${shard} ${kind}`;
 }

@@ -66,13 +66,11 @@ export class HandOver {
    * says that this node should no longer run the kind at all.
    */
   send(shard: Shard, to: LeaseId | null, mustMove: boolean): void {
-    this.#needs.host.drain?.(shard.kind, shard.shard, mustMove);
     const known = this.#departures.get(shard);
-    if (known?.epoch === shard.epoch) {
-      known.to = to;
-      return;
-    }
-    this.#departures.add(shard, to);
+    const departure = known?.epoch === shard.epoch ? known : this.#departures.add(shard, to);
+    departure.to = to;
+    this.#drain(departure, mustMove);
+    if (departure === known) return;
     this.#needs.shards.send(shard.kind, shard.shard, 'surplus');
     this.#nextBatch.setWithin(0);
   }
@@ -124,14 +122,26 @@ export class HandOver {
    * slow, several batches are therefore under way at once.
    */
   #startBatch(): void {
-    const batch = this.#departures.nextBatch();
+    const { waiting } = this.#departures;
+    for (const each of waiting) if (!each.isDraining) this.#drain(each, false);
+    const batch = this.#departures.nextBatch(waiting);
     if (batch.length > 0)
       void this.#transferBatch(batch).then((isDone) => this.#batchFinished(isDone));
-    if (this.#departures.waiting.length > 0) this.#nextBatch.set(BATCH_INTERVAL_MS);
+    if (this.#departures.hasWaiting) this.#nextBatch.set(BATCH_INTERVAL_MS);
+  }
+
+  /**
+   * Stops new attempts in a shard, so that it becomes free to move. While the receiver warms up, the
+   * shard cannot move, so its steps keep starting here unless this node must give up the kind.
+   */
+  #drain(departure: Departure, mustMove: boolean): void {
+    if (!mustMove && this.#departures.isWarmingUp(departure.to)) return;
+    departure.isDraining = true;
+    this.#needs.host.drain?.(departure.kind, departure.shard, mustMove);
   }
 
   #batchFinished(isDone: boolean): void {
-    if (this.#departures.waiting.length === 0) return this.#needs.events.finished();
+    if (!this.#departures.hasWaiting) return this.#needs.events.finished();
     if (isDone) this.#startBatch();
     else this.#nextBatch.set(this.#needs.timing.retryMs);
   }

@@ -1,4 +1,5 @@
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
+import { servedIn } from '../store/served.ts';
 import { hasFixedLease, leaseMsOf } from './lease.ts';
 import { OWNERSHIP_TIMING, type OwnershipTiming } from './timing.ts';
 
@@ -155,9 +156,10 @@ function isSame(known: Watched | undefined, row: LeaseRow): boolean {
 
 /** True if both lists have the same kinds with the same versions, retentions, feeds and events. */
 export function servesSameKinds(some: LeaseRow['serves'], others: LeaseRow['serves']): boolean {
+  if (some === others) return true;
   if (some.length !== others.length) return false;
   return some.every(({ kind, version, forgetAfterMs, keepHistoryMs, feeds, events, yields }) => {
-    const other = others.find((each) => each.kind === kind);
+    const other = servedIn(others, kind);
     const hasSameFeeds = other?.feeds?.join('/') === feeds?.join('/');
     const keepsSame =
       other?.forgetAfterMs === forgetAfterMs && other?.keepHistoryMs === keepHistoryMs;

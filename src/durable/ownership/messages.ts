@@ -4,6 +4,11 @@ import type { LeaseId, ShardClaim } from '../store/entity-store.ts';
 
 const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
+const isNatural = (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0;
+/** Checks a claim in place. A schema would copy each of the thousands that a message can have. */
+const isClaim = (each: unknown) =>
+  Array.isArray(each) && typeof each[0] === 'string' && isNatural(each[1]) && isNatural(each[2]);
+
 const MESSAGE = v.variant('type', [
   /**
    * Announces the sender's lease id (`life`), which is null while the sender is joining. The
@@ -23,7 +28,7 @@ const MESSAGE = v.variant('type', [
   v.object({
     type: v.literal('owner'),
     life: natural,
-    shards: v.array(v.tuple([v.string(), natural, natural])),
+    shards: v.custom<[string, number, number][]>((all) => Array.isArray(all) && all.every(isClaim)),
   }),
   /** The holder of the lease `life` is handing its shards over, and accepts no new ones. */
   v.object({ type: v.literal('leaving'), life: natural }),

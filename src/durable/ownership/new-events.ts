@@ -4,7 +4,7 @@
  */
 import type { Clock } from '../../ports.ts';
 import type { LeaseId } from '../store/entity-store.ts';
-import type { Served } from '../store/served.ts';
+import { type Served, servedIn } from '../store/served.ts';
 import { hashOfType, type MachineEvents, onlyIn } from './event-lists.ts';
 import type { LeaseTable } from './lease-table.ts';
 import type { Peers } from './peers.ts';
@@ -132,7 +132,7 @@ export class NewEvents {
     const { leases } = this.#needs;
     const own = this.#own.list;
     const others = leases.rows.flatMap((row) => {
-      const served = row.serves.find(({ kind }) => kind === this.#kind);
+      const served = servedIn(row.serves, this.#kind);
       const { events = '', startedAt = 0, yields, version = 0 } = served ?? {};
       const lead = served?.events === undefined ? -1 : versionOf(version) - this.#version;
       return row.life === leases.own ? [] : { ...row, events, startedAt, yields, lead };

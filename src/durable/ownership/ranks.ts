@@ -12,7 +12,7 @@
  */
 
 import type { LeaseId, LeaseRow } from '../store/entity-store.ts';
-import type { Served } from '../store/served.ts';
+import { type Served, servedIn } from '../store/served.ts';
 
 const FACTOR = 2 ** 60;
 
@@ -61,7 +61,7 @@ export function candidatesFor(
   isMarked = false,
 ): readonly LeaseId[] {
   const serving = leases.flatMap(({ life, serves }) => {
-    const served = serves.find((each) => each.kind === kind);
+    const served = servedIn(serves, kind);
     return served ? [{ life, served, rank: served.version }] : [];
   });
   const isUpgraded = isMarked || serving.some(({ rank }) => rank >= FACTOR);

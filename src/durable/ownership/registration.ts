@@ -1,6 +1,6 @@
 import type { Clock, Random } from '../../ports.ts';
 import { type LeaseId, randomId, type StoreSession } from '../store/entity-store.ts';
-import type { Served } from '../store/served.ts';
+import { type Served, servedIn } from '../store/served.ts';
 import { pause } from '../support/timers.ts';
 import { type LeaseTable, servesSameKinds } from './lease-table.ts';
 import type { NewEvents } from './new-events.ts';
@@ -65,9 +65,9 @@ export class Registration {
    */
   get #serves(): readonly Served[] {
     const { leaseMs } = this.#needs.timing;
-    const served = this.#needs.leases.rows.flatMap(({ serves }) => serves);
+    const { rows } = this.#needs.leases;
     return [...this.#kinds].map(([kind, { version, ...options }]) => {
-      const hasOld = served.some((each) => each.kind === kind && isOld(each.version));
+      const hasOld = rows.some(({ serves }) => isOld(servedIn(serves, kind)?.version ?? 0));
       const rank = rankOf(version, hasOld && this.#upgraded.has(kind));
       const events = this.#needs.newEvents.get(kind)?.announced;
       return { kind, version: rank, leaseMs, knowsMoves: true, ...options, ...events };

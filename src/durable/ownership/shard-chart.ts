@@ -15,6 +15,7 @@
  * computes once. An actor for each shard would cost memory and time, and decide nothing more.
  */
 import { setup, transition } from 'xstate';
+import { ByKind } from '../support/by-kind.ts';
 
 export type ShardEvent =
   /** The shard is free, and this node claims it. */
@@ -93,17 +94,16 @@ export interface ShardMove {
   readonly effects: readonly ShardEffect[];
 }
 
-const moves = new Map<string, ShardMove>();
+const moves = new ByKind<ShardEvent, ShardMove>();
 
 /** Returns the next state and the effects for a shard that gets `event` in `state`. */
 export function moveShard(state: ShardState, event: ShardEvent): ShardMove {
-  const pair = `${state} ${event}`;
-  const known = moves.get(pair);
+  const known = moves.get(state, event);
   if (known) return known;
   const from = shardMachine.resolveState({ value: state });
   const [to, actions] = transition(shardMachine, from, { type: event });
   const effects = EFFECTS.filter((effect) => actions.some(({ type }) => type === effect));
   const move = { state: to.value, effects };
-  moves.set(pair, move);
+  moves.set(state, event, move);
   return move;
 }

@@ -1,6 +1,6 @@
 /** What the leases say about the retention of a kind. */
 import type { LeaseRow } from '../store/entity-store.ts';
-import type { Served } from '../store/served.ts';
+import { type Served, servedIn } from '../store/served.ts';
 import { longer } from './schedule.ts';
 
 /** The options of a kind that concern its retention. */
@@ -38,8 +38,8 @@ export function announcedFor(
 ): Announced {
   // A node that has stopped serving a kind lists it with version 0.
   const all = leases
-    .flatMap(({ serves }) => serves)
-    .filter((each) => each.kind === kind.name && each.version !== 0);
+    .flatMap(({ serves }) => servedIn(serves, kind.name) ?? [])
+    .filter((each) => each.version !== 0);
   const forEntities = all.map((each) => each.forgetAfterMs).filter((ms) => ms !== undefined);
   const forHistory = [kind, ...all].flatMap(({ keepHistoryMs }) => keepHistoryMs ?? []);
   return {
@@ -59,8 +59,8 @@ export function announcedByOlder(
   leases: readonly Pick<LeaseRow, 'serves'>[],
 ): readonly number[] {
   return leases
-    .flatMap(({ serves }) => serves)
-    .filter((each) => each.kind === kind && each.version !== 0 && isOlder(each))
+    .flatMap(({ serves }) => servedIn(serves, kind) ?? [])
+    .filter((each) => each.version !== 0 && isOlder(each))
     .flatMap(({ forgetAfterMs }) => (forgetAfterMs === null ? Infinity : (forgetAfterMs ?? [])));
 }
 
@@ -74,7 +74,7 @@ export function olderLeasesOf(
   leases: readonly Pick<LeaseRow, 'life' | 'beat' | 'serves'>[],
 ): readonly string[] {
   return leases.flatMap(({ life, beat, serves }) => {
-    const served = serves.find((each) => each.kind === kind);
+    const served = servedIn(serves, kind);
     return served && isOlder(served) ? `${life}:${served.version === 0 ? 0 : beat}` : [];
   });
 }

@@ -128,7 +128,8 @@ export class Routes {
     for (const [kind, routes] of this.#routes) {
       const claims = new Map<string, ShardClaim[]>();
       for (const [shard, { epoch, node }] of routes) {
-        claims.set(node, [...(claims.get(node) ?? []), { kind, shard, epoch }]);
+        if (!claims.has(node)) claims.set(node, []);
+        claims.get(node)?.push({ kind, shard, epoch });
       }
       yield* claims;
     }

@@ -5,7 +5,7 @@
 import type { Clock, Timer } from '../../ports.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
 import { Alarm } from '../support/timers.ts';
-import { ByShard, idOf } from './by-shard.ts';
+import { ByShard } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 
 /**
@@ -31,15 +31,15 @@ export class Alarms {
   readonly #clock: Clock;
   readonly #waking: Pick<Waking, 'add' | 'room'>;
   readonly #timers = new ByShard<Timer>();
-  readonly #shards = new Map<string, ShardName>();
+  readonly #shards = new Map<number, ShardName>();
   /** The shards for which the store has yet to be asked which entities are due. */
-  readonly #unread = new Map<string, ShardName>();
+  readonly #unread = new Map<number, ShardName>();
   /**
    * The shards that have not been polled since this node acquired them. Only the first poll of a
    * shard wakes its entities with the status `unreadable`. The previous owner could not read their
    * records, but this node may run a version of the machine that can.
    */
-  readonly #fresh = new Set<string>();
+  readonly #fresh = new Set<number>();
   readonly #nextPoll: Alarm;
   #isReading = false;
   #isStopped = false;
@@ -55,27 +55,22 @@ export class Alarms {
     this.#nextPoll = new Alarm(clock, () => this.poll());
   }
 
-  get shards(): readonly ShardName[] {
-    return [...this.#shards.values()];
-  }
-
   /**
    * Starts watching a shard for due entities: after this node has acquired it, or after its
    * hand-over was cancelled.
    */
   add(kind: string, shard: number): void {
-    const id = idOf(kind, shard);
-    this.#shards.set(id, { kind, shard });
-    this.#unread.set(id, { kind, shard });
-    this.#fresh.add(id);
+    const name = { kind, shard };
+    this.#shards.set(shard, name);
+    this.#unread.set(shard, name);
+    this.#fresh.add(shard);
     this.#readSoon();
   }
 
   remove(kind: string, shard: number): void {
-    const id = idOf(kind, shard);
-    this.#shards.delete(id);
-    this.#unread.delete(id);
-    this.#fresh.delete(id);
+    this.#shards.delete(shard);
+    this.#unread.delete(shard);
+    this.#fresh.delete(shard);
     for (const timer of this.#timers.take(kind, shard)) this.#clock.clearTimeout(timer);
   }
 
@@ -83,7 +78,7 @@ export class Alarms {
   set(kind: string, shard: number, key: string, due: number): void {
     const waitMs = Math.max(0, due - this.#clock.wallNow());
     // Set no timer for a due time beyond `HORIZON_MS`. A later poll finds that entity again.
-    if (waitMs > HORIZON_MS || !this.#shards.has(idOf(kind, shard))) return;
+    if (waitMs > HORIZON_MS || !this.#shards.has(shard)) return;
     this.#clock.clearTimeout(this.#timers.delete(kind, shard, key) ?? null);
     const fire = () => {
       this.#timers.delete(kind, shard, key);
@@ -135,7 +130,7 @@ export class Alarms {
    * already due, and sets timers for the others. Returns Infinity if it has read them all. If it
    * stops early at `MAX_TIMERS`, it returns the delay in ms until the next poll.
    */
-  async #read(shards: ReadonlyMap<string, ShardName>): Promise<number> {
+  async #read(shards: ReadonlyMap<number, ShardName>): Promise<number> {
     const before = this.#clock.wallNow() + HORIZON_MS;
     let last: DueEntity | undefined;
     let timers = 0;
@@ -144,7 +139,7 @@ export class Alarms {
       const found = await this.#store.due([...shards.values()], before, PAGE, last);
       const now = this.#clock.wallNow();
       for (const { kind, key, shard, due, isUnreadable } of this.#isStopped ? [] : found) {
-        if (isUnreadable && !this.#fresh.has(idOf(kind, shard))) continue;
+        if (isUnreadable && !this.#fresh.has(shard)) continue;
         if (due <= now) this.#wake(key);
         else this.set(kind, shard, key, due);
         if (due > now) timers += 1;

@@ -44,7 +44,3 @@ export class ByShard<T> {
     this.#shards = new ByKind();
   }
 }
-
-export function idOf(kind: string, shard: number): string {
-  return `${shard} ${kind}`;
-}

@@ -40,6 +40,7 @@ import { missingLimitSession } from '../store/limit-session.ts';
 import { measured } from '../store/measured.ts';
 import { hasMoveMarks } from '../store/move-marks.ts';
 import { CachedResult } from '../support/cached-result.ts';
+import { oncePerTurn } from '../support/timers.ts';
 import { LargeStates } from './large-states.ts';
 import { MoveGuard } from './move-guard.ts';
 
@@ -92,6 +93,8 @@ export class StoreParts {
   readonly callers = { lastAt: Number.NEGATIVE_INFINITY, pending: 0 };
   readonly #nodeRun: NodeRun;
   readonly #host: ServerHost;
+  /** Reroutes waiting requests, once for all shards that change their owner in a turn. */
+  readonly #routed: () => void;
 
   constructor(home: EntityStore, opened: StoreSession, nodeRun: NodeRun, host: ServerHost) {
     const { name, simulation } = home;
@@ -117,6 +120,7 @@ export class StoreParts {
     this.store = store;
     this.#nodeRun = nodeRun;
     this.#host = host;
+    this.#routed = oncePerTurn(clock, host.routed);
     this.form = form;
     const maxBytes = Math.floor(limits.maxMessageBytes / 2);
     this.postRelay = new Relay({ store, clock, random, mesh, maxBytes, ownership, troubled });
@@ -207,8 +211,10 @@ export class StoreParts {
       stalled: (stall, leaseMs) => host.blocks.stalled(stall, leaseMs),
       registered: () => void this.moves?.recheck(() => this.table.kinds, host.taken),
     });
+    // The lag covers the feeds of all kinds, so their concurrent calls share a statement.
+    const feedLag = new CachedResult(clock, () => store.feedLag(), { mostMs: 0 });
     this.forQueries = {
-      store,
+      store: { ...store, feedLag: () => feedLag.get() },
       form,
       envelopes,
       clock,
@@ -253,6 +259,6 @@ export class StoreParts {
     const { node, epoch } = this.ownership.ownerOf(kind, shard);
     if (node === null) return;
     this.#host.mesh.routes.learn(kind, shard, node, epoch);
-    this.#host.routed();
+    this.#routed();
   }
 }

@@ -42,3 +42,15 @@ export interface Served {
   /** Set by releases that obey the marks of `chartmesh move`, which 0.2.0 does not. */
   readonly knowsMoves?: true;
 }
+
+const indexes = new WeakMap<readonly Served[], ReadonlyMap<string, Served>>();
+
+/** The entry of a kind in a lease's list. Each list is indexed once, so it must not change. */
+export function servedIn(serves: readonly Served[], kind: string): Served | undefined {
+  let index = indexes.get(serves);
+  if (index === undefined) {
+    index = new Map(serves.map((each) => [each.kind, each]));
+    indexes.set(serves, index);
+  }
+  return index.get(kind);
+}

@@ -15,7 +15,13 @@ export class ByKind<Key, Value> {
     return this.#kinds.get(kind)?.delete(key) ?? false;
   }
 
+  of(kind: string): Value[] {
+    return [...(this.#kinds.get(kind)?.values() ?? [])];
+  }
+
   values(): Value[] {
-    return [...this.#kinds.values()].flatMap((values) => [...values.values()]);
+    const all: Value[] = [];
+    for (const values of this.#kinds.values()) for (const each of values.values()) all.push(each);
+    return all;
   }
 }

@@ -153,8 +153,12 @@ class Statements implements Omit<StoreSession, 'list'> {
    * `#runSlow` runs them one at a time, so that they occupy at most one connection.
    */
   #slow: Promise<unknown> = Promise.resolve();
+  /** The last queued statement for statistics. See `#inTurn`. */
+  #counting: Promise<unknown> = Promise.resolve();
   /** Polls also run one at a time, so that slow ones cannot occupy all shared connections. */
   #polling: Promise<unknown> = Promise.resolve();
+  /** The lists of kinds in the leases of the last renewal, by their digests. */
+  #lists: ReadonlyMap<string, readonly Served[]> = new Map();
   #closing: Promise<void> | null = null;
 
   constructor(
@@ -249,14 +253,17 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async renew(life: LeaseId): Promise<Renewal> {
-    const rows = await this.#leases.run(sql.RENEW, [this.#cluster, `${life}`]);
+    const known = this.#lists;
+    const values = [this.#cluster, `${life}`, textArray([...known.keys()])];
+    const rows = await this.#leases.run(sql.RENEW, values);
     const isMine = rows[0]?.[4] === 't';
-    const lives = rows.map(([id = null, name, beat = null, serves]) => ({
-      life: Number(id),
-      name: name ?? '',
-      beat: Number(beat),
-      serves: parseServed(serves ?? '[]'),
-    }));
+    const lists = new Map<string, readonly Served[]>();
+    const lives = rows.map(([id = null, name, beat = null, json, , digest]) => {
+      const serves = known.get(digest ?? '') ?? parseServed(json ?? '[]');
+      lists.set(digest ?? '', serves);
+      return { life: Number(id), name: name ?? '', beat: Number(beat), serves };
+    });
+    this.#lists = lists;
     // `isMine` is false if this node's lease (`life`) has ended. In that case, remove it from the
     // list of active leases. The list comes from the statement's snapshot, which may be older than
     // the moment at which another node ended the lease.
@@ -428,7 +435,7 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   async count(kind: string, skipsForgotten = false): Promise<KindTotals> {
-    const finals = whollyFinal(await this.finalStates(kind));
+    const finals = whollyFinal(await this.#inTurn(() => this.finalStates(kind)));
     const values = [kind, textArray(finals), `${FINAL_ROWS}`, `${skipsForgotten}`];
     const rows = await this.#runStatistics(sql.COUNT, values);
     const states = rows.flatMap(([state, count = null, since = null]) => {
@@ -569,7 +576,17 @@ class Statements implements Omit<StoreSession, 'list'> {
   }
 
   readonly #runStatistics: Run = (text, values) =>
-    this.#runSlow(text, [this.#cluster, ...values], DURABLE.slowStatementMs);
+    this.#inTurn(() => this.#runSlow(text, [this.#cluster, ...values], DURABLE.slowStatementMs));
+
+  /**
+   * Lets statistics enter the queue of slow statements one at a time. Metrics count all kinds at
+   * once, and an application's `list` would otherwise wait for all of those statements.
+   */
+  #inTurn<T>(statement: () => Promise<T>): Promise<T> {
+    const next = this.#counting.then(statement);
+    this.#counting = next.catch(() => {});
+    return next;
+  }
 
   #runSlow(text: string, values: readonly Parameter[], limitMs?: number): Promise<readonly Row[]> {
     const next = this.#slow.then(() => this.#others.run(text, values, limitMs));

@@ -10,7 +10,7 @@
  */
 import { DURABLE } from '../../../limits/durable.ts';
 import { LISTING } from '../../../limits.ts';
-import { isUnmoved, marksSql } from '../move-marks.ts';
+import { marksSql } from '../move-marks.ts';
 
 const { maxBatch, maxCleaned, maxInboxBytes } = DURABLE;
 
@@ -54,6 +54,9 @@ export const NODES = `
 select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as age
 from chartmesh_node where cluster = $1 order by age limit ${LISTING.maxNodes}`;
 
+/** The kinds with a mark of `chartmesh move`. As an array, it is read once and not for each row. */
+const MOVED_KINDS = `array(select kind from (${marksSql('$1', 'null')}) m)`;
+
 /** Those of the kinds $2 that lack their last shard $3. A kind gets all its shards at once. */
 export const KINDS_WITHOUT_SHARDS = `
 select k from unnest($2::text[]) k
@@ -67,7 +70,7 @@ const createShards = (kinds: string, count: string) => `
 insert into chartmesh_shard (cluster, kind, shard)
 select $1, k.kind, shard from unnest(${kinds}::text[]) k (kind),
   generate_series(0, ${count}::integer - 1) shard
-where ${isUnmoved('$1', 'k.kind')}
+where k.kind <> all (${MOVED_KINDS})
 order by k.kind, shard on conflict do nothing`;
 
 export const CREATE_SHARDS = createShards('$2', '$3');
@@ -81,13 +84,16 @@ with shards as (${createShards('$5', '$6')}
 insert into chartmesh_life as l (cluster, life, name, serves) values ($1, $2::bigint, $3, $4::jsonb)
 on conflict (cluster, life) do update set serves = excluded.serves where not l.gone`;
 
+/** A list of kinds is left out if the caller already has it: $3 are the digests of those lists. */
 export const RENEW = `
 with mine as (
   update chartmesh_life set beat = beat + 1 where cluster = $1 and life = $2::bigint and not gone
   returning life
 )
-select life, name, beat, serves, exists (select from mine)
-from chartmesh_life where cluster = $1 and not gone`;
+select life, name, beat, case when digest <> all ($3::text[]) then serves end,
+  exists (select from mine), digest
+from chartmesh_life, left(encode(sha256(convert_to(serves::text, 'UTF8')), 'base64'), 16) digest
+where cluster = $1 and not gone`;
 
 export const END = `
 with ended as (
@@ -120,7 +126,7 @@ from unnest($3::text[], $4::bigint[], $5::bigint[]) w (kind, shard, epoch)
 where exists (select from chartmesh_life where cluster = $1 and life = $2::bigint and not gone)
   and w.epoch = (
     select epoch from chartmesh_shard where cluster = $1 and kind = w.kind and shard = w.shard)
-  and ${isUnmoved('$1', 'w.kind')}
+  and w.kind <> all (${MOVED_KINDS})
 order by 2, 3
 on conflict (cluster, kind, shard) do update
   set life = excluded.life, epoch = excluded.epoch, marked = excluded.marked

@@ -29,9 +29,9 @@ select uid, id, since, founded, links, yields, seen, abs(${NOW} - seen) as ageMs
 from chartmesh_node where cluster = :cluster order by ageMs limit :limit`;
 
 /** New shards of a kind that was moved would look like lost commits. */
-export const ADD_SHARD = `
+export const ADD_SHARDS = `
 insert or ignore into chartmesh_shard (cluster, kind, shard)
-select :cluster, :kind, :shard where ${isUnmoved(':cluster', ':kind')}`;
+select :cluster, :kind, value from json_each(:shards) where ${isUnmoved(':cluster', ':kind')}`;
 
 export const REMOVE_ENDED = `
 delete from chartmesh_life as l where cluster = :cluster and gone and life <> :life
@@ -54,9 +54,9 @@ where cluster = :cluster and life = :life and beat = coalesce(:beat, beat)`;
 export const IS_LEASE_ACTIVE = `select 1 where ${isLeaseActive(':life')}`;
 
 export const SHARDS = `
-select kind, shard, epoch, life, not ${isLeaseActive('s.life')} as free,
+select kind, json_group_array(shard) as numbers, epoch, life, not ${isLeaseActive('s.life')} as free,
   marked is not null as marked
-from chartmesh_shard s where cluster = :cluster`;
+from chartmesh_shard s where cluster = :cluster group by kind, epoch, life, s.marked is null`;
 
 /**
  * Hands a shard over to a lease, without checking who owns it. The epoch (the fencing token) makes
@@ -65,7 +65,8 @@ from chartmesh_shard s where cluster = :cluster`;
  */
 export const GIVE = `
 update chartmesh_shard as s set life = :life, epoch = epoch + 1, marked = epoch + 1
-where cluster = :cluster and kind = :kind and shard = :shard and epoch = :epoch
+where cluster = :cluster and kind = :kind and epoch = :epoch
+  and shard in (select value from json_each(:shards))
   and ${isLeaseActive(':life')} and ${isUnmoved(':cluster', ':kind')}`;
 
 export const CLAIM = `${GIVE} and not ${isLeaseActive('s.life')}`;
@@ -118,6 +119,12 @@ select key, due from chartmesh_entity
 where cluster = :cluster and kind = :kind and shard = :shard and due is not null
   and (due, key) > (:due, :key) and (due, key) < (:lastDue, :lastKey)
 order by due, key limit :limit`;
+
+/** Those of the `:shards` that have an entity which is due before `:before`. */
+export const DUE_SHARDS = `
+select s.value as shard from json_each(:shards) s where exists (
+  select 1 from chartmesh_entity
+  where cluster = :cluster and kind = :kind and shard = s.value and due is not null and due < :before)`;
 
 export const STATUS = `
 select coalesce(status, case when halted is not null then 'halted' end) as status

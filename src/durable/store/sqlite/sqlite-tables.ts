@@ -61,7 +61,8 @@ import { countStuck, troubleOf, versionsOf } from './statistics.ts';
 
 type NodeColumns = Omit<ListedNode, 'yields'> & { readonly yields: number };
 type LeaseColumns = Omit<LeaseRow, 'serves'> & { readonly serves: string };
-type ShardColumns = Omit<ShardRow, 'isFree' | 'isMarked'> & {
+type ShardColumns = Omit<ShardRow, 'shard' | 'isFree' | 'isMarked'> & {
+  readonly numbers: string;
   readonly free: number;
   readonly marked: number;
 };
@@ -114,10 +115,8 @@ export class SqliteTables implements Tables {
 
   join(life: LeaseId, name: string, serves: readonly Served[], shards: number): void {
     this.#statements.run(sql.REMOVE_ENDED, { life });
-    for (const { kind } of serves) {
-      for (let shard = 0; shard < shards; shard += 1)
-        this.#statements.run(sql.ADD_SHARD, { kind, shard });
-    }
+    const all = JSON.stringify(Array.from({ length: shards }, (_, shard) => shard));
+    for (const { kind } of serves) this.#statements.run(sql.ADD_SHARDS, { kind, shards: all });
     this.#statements.run(sql.ADD_LEASE, { life, name, serves: JSON.stringify(serves) });
   }
 
@@ -134,11 +133,12 @@ export class SqliteTables implements Tables {
 
   shards(): readonly ShardRow[] {
     const rows = this.#statements.all<ShardColumns>(sql.SHARDS);
-    return rows.map(({ free, marked, ...row }) => ({
-      ...row,
-      isFree: free === 1,
-      isMarked: marked === 1,
-    }));
+    const all: ShardRow[] = [];
+    for (const { kind, numbers, epoch, life, free, marked } of rows) {
+      for (const shard of JSON.parse(numbers))
+        all.push({ kind, shard, epoch, life, isFree: free === 1, isMarked: marked === 1 });
+    }
+    return all.sort((a, b) => compareStrings(a.kind, b.kind) || a.shard - b.shard);
   }
 
   moveMarks(): ReadonlyMap<string, MoveMark> {
@@ -267,7 +267,12 @@ export class SqliteTables implements Tables {
     after?: DueEntity,
   ): readonly DueEntity[] {
     let page: readonly Due[] = [];
-    for (const { kind, shard } of shards) {
+    const withWork = runsOf(shards, (a, b) => a.kind === b.kind).flatMap(([{ kind }, numbers]) =>
+      this.#statements
+        .all<{ shard: number }>(sql.DUE_SHARDS, { kind, before, shards: JSON.stringify(numbers) })
+        .map(({ shard }) => ({ kind, shard })),
+    );
+    for (const { kind, shard } of withWork) {
       // Once the page is full, query the remaining shards only for rows that sort before the page's
       // last row.
       const last = page[limit - 1];
@@ -472,13 +477,24 @@ export class SqliteTables implements Tables {
     life: LeaseId,
     shards: readonly ShardClaim[],
   ): readonly ShardClaim[] {
-    return shards
-      .filter(
-        ({ kind, shard, epoch }) =>
-          this.#statements.run(statement, { life, kind, shard, epoch }) > 0,
-      )
-      .map(({ kind, shard, epoch }) => ({ kind, shard, epoch: epoch + 1 }));
+    const runs = runsOf(shards, (a, b) => a.kind === b.kind && a.epoch === b.epoch);
+    return runs.flatMap(([{ kind, epoch }, numbers]) => {
+      const values = { life, kind, epoch, shards: JSON.stringify(numbers) };
+      const rows = this.#statements.all<{ shard: number }>(`${statement} returning shard`, values);
+      return rows.map(({ shard }) => ({ kind, shard, epoch: epoch + 1 }));
+    });
   }
+}
+
+/** Groups neighbours that can share a statement: the first of them, and the numbers of all. */
+function runsOf<T extends ShardName>(shards: readonly T[], isAlike: (a: T, b: T) => boolean) {
+  const runs: [first: T, numbers: number[]][] = [];
+  for (const each of shards) {
+    const last = runs.at(-1);
+    if (last && isAlike(last[0], each)) last[1].push(each.shard);
+    else runs.push([each, [each.shard]]);
+  }
+  return runs;
 }
 
 /**

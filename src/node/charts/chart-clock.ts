@@ -24,7 +24,8 @@ export function chartClock(clock: Clock, fired = { date: 0 }): ChartClock {
   return {
     setTimeout: (fire, delayMs, date = clock.wallNow() + delayMs) =>
       clock.setTimeout(() => {
-        fired.date = Math.max(now(), Math.round(date));
+        // A computed delay may be NaN. It fires at once, and has no deadline.
+        if (Number.isFinite(date)) fired.date = Math.max(now(), Math.round(date));
         fire();
       }, delayMs),
     clearTimeout: (timer: unknown) => clock.clearTimeout(timer),

@@ -56,18 +56,19 @@ export class RoomClient {
     for (const send of [...this.#waiting]) send();
   }
 
-  /** Rejects with an `EntityError`, unless an argument is invalid. */
+  /** Rejects with an `EntityError`, unless an argument is invalid. `encoded` replaces `value`. */
   async request<TType extends RequestType>(
     to: Target,
     type: TType,
     value: unknown,
     options?: AskOptions,
+    encoded?: Uint8Array,
   ): Promise<Result<TType>> {
     if (options !== undefined) checkAskOptions(options);
     const { codec } = this;
     if (!codec || this.#starting || !this.actors.openLife)
-      return this.#hold(to, type, value, options);
-    const data = codec.writeRequest(value);
+      return this.#hold(to, type, value, options, encoded);
+    const data = encoded ?? codec.writeRequest(value);
     let reply: Uint8Array;
     try {
       reply = await this.#send(to, type, data, options);
@@ -97,7 +98,10 @@ export class RoomClient {
     type: TType,
     value: unknown,
     options: AskOptions = {},
+    encoded?: Uint8Array,
   ): Promise<Result<TType>> {
+    // The caller may modify the value while the request waits.
+    const data = encoded ?? (this.#starting ? this.codec?.writeRequest(value) : undefined);
     const { timeoutMs = DURABLE.askMs, signal } = options;
     const { clock } = this;
     const deadline = clock.now() + timeoutMs;
@@ -114,12 +118,8 @@ export class RoomClient {
       };
       const send = () => {
         end();
-        resolve(
-          this.request(to, type, value, {
-            ...options,
-            timeoutMs: Math.max(1, deadline - clock.now()),
-          }),
-        );
+        const rest = { ...options, timeoutMs: Math.max(1, deadline - clock.now()) };
+        resolve(this.request(to, type, value, rest, data));
       };
       const timer = clock.setTimeout(
         () => fail('timeout', 'this node is still starting'),

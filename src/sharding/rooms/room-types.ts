@@ -32,7 +32,8 @@ export interface RoomKind<TMachine extends AnyStateMachine = AnyStateMachine> {
   readonly machine?: TMachine | undefined;
   /**
    * Computes the machine's input from the key. With this option, the first event that the new
-   * machine accepts creates the room, also after the loss of an earlier one.
+   * machine accepts creates the room, also after the loss of an earlier one. If that event throws,
+   * no room remains, but the entry actions and invocations of the initial state have started.
    */
   readonly input?: ((key: string) => InputFrom<NoInfer<TMachine>>) | undefined;
   /** Validates the event of each `ask`, without `replyTo`. The machine gets the schema's output. */

@@ -207,6 +207,24 @@ test('calls wait for the start in their order, and a stop leaves no timer', asyn
   expect(sim.leftovers()).toEqual([]);
 });
 
+test('a call that waits for the start sends its value as it was at the call', async () => {
+  const { sim } = await site({ machine });
+  const lots = rooms(sim.node('a').cluster, { name: 'own', machine });
+  const input = { n: 1 };
+  const created = lots.create('vase', input);
+  input.n = 2;
+  const lot = await sim.settle(created);
+  expect((await sim.settle(lot.snapshot()))?.context).toEqual({ n: 1 });
+});
+
+test('a room moves after a delay that was computed as NaN', async () => {
+  const delays = { due: () => Number.NaN };
+  const late = counter({ after: { due: { actions: assign({ n: 7 }) } } }).provide({ delays });
+  const { deploy, context, warnings } = await followed({ machine: late });
+  await deploy();
+  expect([await context(), warnings]).toEqual([{ n: 7 }, []]);
+});
+
 test('a subscription to a kind that nobody serves fails after a minute', async () => {
   const { sim, lots } = await site({});
   const seen = follow(lots.get('vase'));

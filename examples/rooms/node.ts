@@ -11,6 +11,7 @@ await Cluster.start({
   port: Number(NODE_PORT),
   seeds: SEEDS,
   clusterSecret: CLUSTER_SECRET,
+  // Add `stopOnSignals: true`, unless you call `Cluster.stop()` on SIGTERM as server.ts does.
 });
 
 Cluster.actors.behaviors.register('scheduler', scheduler);

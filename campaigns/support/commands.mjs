@@ -62,6 +62,7 @@ export const COMMANDS = {
     move: 'bench/move/run.mjs',
     peers: 'bench/peers/run.mjs',
     profile: 'bench/messaging/profile.mjs',
+    queues: 'bench/queues/run.mjs',
     'round-trips': 'bench/round-trips/run.mjs',
     rooms: 'bench/rooms/run.mjs',
     sharding: 'bench/sharding/run.mjs',

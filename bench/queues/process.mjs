@@ -1,0 +1,66 @@
+// A worker or the producer of one measurement. It answers the calls of `measure.mjs`.
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+import { SYSTEMS } from './systems.mjs';
+
+const BATCH = 1_000;
+
+/** All processes of a machine share this clock. */
+const now = () => Number(process.hrtime.bigint()) / 1e6;
+const runs = [];
+let options;
+let producer;
+let release;
+let released;
+let statements = 0;
+
+// Only chartmesh uses this copy of pg.
+const { query } = pg.Client.prototype;
+pg.Client.prototype.query = function (...args) {
+  statements += 1;
+  return query.apply(this, args);
+};
+
+async function work({ id }) {
+  if (released) await released;
+  const startedAt = now();
+  await (options.jobMs > 0 ? sleep(options.jobMs) : nextTurn());
+  runs.push([id, startedAt, now()]);
+}
+
+const CALLS = {
+  async start(given) {
+    options = { ...given, ...(given.importer && (await import(given.importer))) };
+    if (options.isHeld) {
+      released = new Promise((resolve) => {
+        release = resolve;
+      });
+    }
+    producer = await SYSTEMS[options.system][options.role](options, work);
+  },
+  async add() {
+    for (let first = 0; first < options.jobs; first += BATCH) {
+      const ids = Array.from(
+        { length: Math.min(BATCH, options.jobs - first) },
+        (_, at) => first + at,
+      );
+      await producer.add(ids.map((id) => ({ id, to: `user-${id}@example.com`, topic: 'news' })));
+    }
+  },
+  usage() {
+    const { userCPUTime, systemCPUTime, maxRSS } = process.resourceUsage();
+    return { cpuMs: (userCPUTime + systemCPUTime) / 1_000, rssMiB: maxRSS / 1_024, statements };
+  },
+  liveHeap() {
+    globalThis.gc();
+    return process.memoryUsage().heapUsed;
+  },
+  release: () => release?.(),
+  isReady: () => producer.isReady?.() ?? true,
+  isDrained: () => producer.isDrained(),
+  finished: () => runs.length,
+  runs: () => runs,
+};
+
+process.on('message', async ({ call, value }) => process.send({ value: await CALLS[call](value) }));
+process.on('disconnect', () => process.exit());

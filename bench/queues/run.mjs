@@ -1,0 +1,130 @@
+// Measures a backlog of jobs beside BullMQ, pg-boss and Graphile Worker, and beside 0.5.0. It needs
+// Linux, PostgreSQL and, for BullMQ on Redis, the program redis-server.
+//   node bench/queues/run.mjs [--rounds 3] [--only drain] [--jobs 2000,20000] [--workers 1,3] [--alone]
+import { spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { flag, readOptions, text, whole } from '../../campaigns/support/options.mjs';
+import { judged, showGoals } from '../durable/goals.mjs';
+import { machine } from '../support/machine.mjs';
+import { Packages } from '../support/packages.mjs';
+import { ofRelease } from '../support/release.mjs';
+import { median } from '../support/rounds.mjs';
+import { measure } from './measure.mjs';
+
+const PACKAGES = ['bullmq@6.9.0', 'ioredis@6.2.0', 'pg-boss@12.40.0', 'graphile-worker@0.17.3'];
+const OWN = {
+  name: 'chartmesh',
+  system: 'chartmesh',
+  dist: new URL('../../dist/', import.meta.url).href,
+};
+const ON_REDIS = 'BullMQ on Redis';
+const RIVALS = [
+  { name: 'BullMQ on PostgreSQL', system: 'bullmq' },
+  { name: ON_REDIS, system: 'bullmq', isOnRedis: true },
+  { name: 'pg-boss', system: 'pgBoss' },
+  { name: 'Graphile Worker', system: 'graphile' },
+];
+const PARTS = { drain, use, posted, heap };
+
+const values = readOptions({
+  rounds: whole(3, { max: 100 }),
+  jobs: text('2000,20000', 'a list of numbers', (list) => /^[1-9]\d+(,[1-9]\d+)*$/.test(list)),
+  workers: text('1,3', 'a list of numbers from 1 to 9', (list) => /^[1-9](,[1-9])*$/.test(list)),
+  only: text(undefined, Object.keys(PARTS).join(', '), (part) => Object.hasOwn(PARTS, part)),
+  /** Leaves out the rivals. */
+  alone: flag,
+});
+
+const goals = [];
+for (const part of values.only ? [values.only] : Object.keys(PARTS))
+  goals.push(...(await PARTS[part]()));
+console.log(JSON.stringify(machine()));
+showGoals(goals);
+
+function rivals() {
+  if (values.alone) return [];
+  const packages = new Packages(fileURLToPath(new URL('../../.tmp/queue-rivals', import.meta.url)));
+  const problem = packages.has(...PACKAGES) ? null : packages.install(...PACKAGES);
+  const hasRedis = spawnSync('redis-server', ['--version']).status === 0;
+  return RIVALS.flatMap((rival) => {
+    const obstacle = problem ?? (rival.isOnRedis && !hasRedis && 'redis-server is not installed');
+    if (obstacle) console.log(`${rival.name}: skipped: ${obstacle}`);
+    return obstacle ? [] : { ...rival, importer: packages.importer() };
+  });
+}
+
+function release() {
+  const found = ofRelease([{ ...OWN, name: '0.5.0' }], 'e189fb79');
+  return found.map((each) => ({ ...each, dist: new URL('.', each.parts).href }));
+}
+
+/** Runs the systems in turns. Prints and returns the medians of these figures, by system. */
+async function compare(title, systems, options, figures) {
+  const results = systems.map(() => []);
+  for (let round = 0; round < values.rounds; round += 1) {
+    for (const [index, system] of systems.entries())
+      results[index].push(await measure({ ...system, ...options }));
+  }
+  const mediansOf = (rounds) =>
+    Object.fromEntries(
+      figures.map((name) => [
+        name,
+        Number(median(rounds.map((each) => each[name])).toPrecision(3)),
+      ]),
+    );
+  const rows = Object.fromEntries(
+    systems.map(({ name }, index) => [name, mediansOf(results[index])]),
+  );
+  console.log(title);
+  console.table(rows);
+  return rows;
+}
+
+function ratioGoals(says, rows, figure, base, bounds) {
+  if (!rows[base]) return [];
+  return [
+    judged(`${says} / ${base}`, { measured: rows.chartmesh[figure] / rows[base][figure] }, bounds),
+  ];
+}
+
+async function drain() {
+  const systems = [OWN, ...rivals()];
+  for (const jobs of values.jobs.split(',').map(Number)) {
+    for (const workers of values.workers.split(',').map(Number)) {
+      const title = `${jobs} empty jobs, workers: ${workers}`;
+      await compare(title, systems, { jobs, workers }, ['perSecond', 'cpuMs', 'rssMiB']);
+    }
+  }
+  return [];
+}
+
+async function use() {
+  const options = { jobs: 1_000, jobMs: 20, delayMs: 2, isHeld: true };
+  const rows = await compare('jobs of 20 ms, 2 ms from the server', [OWN, ...rivals()], options, [
+    'use',
+  ]);
+  return ratioGoals('use of a limit of ten', rows, 'use', ON_REDIS, { atLeast: 0.9 });
+}
+
+async function posted() {
+  const figures = ['perSecond', 'statements', 'cpuMs', 'rssMiB'];
+  const rows = await compare(
+    '10,000 posted jobs',
+    [OWN, ...release()],
+    { jobs: 10_000, isPosted: true },
+    figures,
+  );
+  return [
+    ...ratioGoals('statements of a posted job', rows, 'statements', '0.5.0', { atMost: 0.4 }),
+    ...ratioGoals('its CPU time in worker and server', rows, 'cpuMs', '0.5.0', { atMost: 0.75 }),
+    ...ratioGoals('peak RSS of the worker', rows, 'rssMiB', '0.5.0', { atMost: 0.75 }),
+  ];
+}
+
+async function heap() {
+  const options = { jobs: 20_000, isHeld: true, weighsHeap: true };
+  const rows = await compare('20,000 waiting jobs', [OWN], options, ['heapKb']);
+  return [
+    judged('kB of heap for a waiting job', { measured: rows.chartmesh.heapKb }, { atMost: 5 }),
+  ];
+}

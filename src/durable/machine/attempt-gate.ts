@@ -95,10 +95,6 @@ export class AttemptGate {
     this.#boundHold();
   }
 
-  isWaiting(resume: () => void): boolean {
-    return this.#waiting.has(resume);
-  }
-
   stopWaiting(resume: () => void): void {
     this.#waiting.delete(resume);
   }

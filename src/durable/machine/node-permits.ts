@@ -1,7 +1,7 @@
 /** Provides the semaphore (`Permits`) from which a step in an entity gets its permit to run. */
 import type { AttemptRules } from './attempts.ts';
 import { LocalPermits, type PermitClock } from './local-permits.ts';
-import type { Permits, Ticket } from './permits.ts';
+import type { Permits } from './permits.ts';
 
 export interface PermitSource {
   /**
@@ -9,17 +9,6 @@ export interface PermitSource {
    * length of its queue. A limit that the step has chosen is listed for `kind`.
    */
   of(step: AttemptRules, name: string, clock: PermitClock, kind?: string): Permits;
-  /**
-   * Returns the ticket (the place in the queue for permits) that a step kept while its entity was
-   * unloaded from memory. A second call returns undefined. `path` identifies the step within its
-   * entity.
-   */
-  claim?(path: string): Ticket | undefined;
-  /**
-   * Reports how long an attempt waited for its permit. Called when the attempt starts, for steps
-   * with `limit` or `concurrency`.
-   */
-  waited?(step: string, waitedMs: number): void;
 }
 
 /**

@@ -4,8 +4,8 @@
  */
 import type { Clock, Timer } from '../../ports.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
+import { ByShard } from '../support/by-shard.ts';
 import { Alarm } from '../support/timers.ts';
-import { ByShard } from './by-shard.ts';
 import type { Waking } from './waking.ts';
 
 /**

@@ -16,12 +16,12 @@ import {
   stopChild,
 } from 'xstate';
 import { LEGACY_POLICIES } from '../../../src/durable/compat/policies.ts';
+import { Admissions } from '../../../src/durable/executor/logic/admission.ts';
 import type { Effect, EffectHost } from '../../../src/durable/executor/logic/effects.ts';
 import { HaltWatch } from '../../../src/durable/executor/logic/halt-watch.ts';
 import { createRoot } from '../../../src/durable/executor/logic/hosts.ts';
 import { prepareMachine } from '../../../src/durable/executor/logic/prepare-machine.ts';
 import { Tracing } from '../../../src/durable/executor/tracing.ts';
-import { AttemptGate } from '../../../src/durable/machine/attempt-gate.ts';
 import { NodePermits } from '../../../src/durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../src/durable/machine/running-attempts.ts';
 import { RecordCodec } from '../../../src/durable/record/record-codec.ts';
@@ -36,6 +36,7 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
   const warnings: string[] = [];
   const note = (call: string) => () => String(calls.push(call));
   const clock = new VirtualClock();
+  const permits = new NodePermits();
   const host: EffectHost = {
     id: 'things/a',
     isRestoring: false,
@@ -47,8 +48,9 @@ function hosted(machine: AnyActorLogic, watchesContext = false) {
     transitions: null,
     wasHalted: false,
     clock,
-    permitSource: new NodePermits(),
-    gate: new AttemptGate(clock),
+    admissions: new Admissions(clock, {
+      permitsOf: (rules, step) => permits.of(rules, step, clock),
+    }),
     attempts: new RunningAttempts(clock),
     codec: new RecordCodec({ toParts: () => null, fromParts: () => undefined }),
     openAttempts: [],

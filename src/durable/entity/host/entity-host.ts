@@ -7,7 +7,6 @@ import type { NodeId } from '../../../membership/node-id.ts';
 import type { Counters, Random } from '../../../ports.ts';
 import type { MachineObserver } from '../../executor/logic/effects.ts';
 import type { RecordForm } from '../../executor/record-form.ts';
-import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { EnvelopeCodec } from '../../record/envelope.ts';
 import type { LeaseId, SentRow, SimulationHooks, StoreSession } from '../../store/entity-store.ts';
@@ -41,7 +40,6 @@ export interface EntityHost extends ExpiryHost {
   readonly form: RecordForm;
   readonly envelopes: EnvelopeCodec;
   readonly crashIsolation: CrashIsolation;
-  readonly permitSource: PermitSource;
   readonly attempts: RunningAttempts;
   readonly idle: IdleCache;
   readonly refusals: Refusals;

@@ -6,11 +6,10 @@ import type { Clock, Work } from '../../../ports.ts';
 import type { Delayed } from '../../../xstate/actions.ts';
 import type { Inspection } from '../../../xstate/inspection.ts';
 import type { Policies } from '../../compat/policies.ts';
-import type { AttemptGate } from '../../machine/attempt-gate.ts';
-import type { PermitSource } from '../../machine/node-permits.ts';
 import type { RunningAttempts } from '../../machine/running-attempts.ts';
 import type { ActorPath, StoredActor, StoredEffect } from '../../record/entity-record.ts';
 import type { RecordCodec } from '../../record/record-codec.ts';
+import type { Admissions } from './admission.ts';
 import type { HaltWatch, OpenAttempt } from './halt-watch.ts';
 
 /**
@@ -93,8 +92,7 @@ export interface EffectHost {
   readonly wasHalted: boolean;
   readonly halts: HaltWatch;
   readonly clock: Clock;
-  readonly permitSource: PermitSource;
-  readonly gate: AttemptGate;
+  readonly admissions: Admissions;
   readonly attempts: RunningAttempts;
   /**
    * Encodes and decodes values such as a step's progress reports. It cannot handle references to

@@ -6,7 +6,7 @@ import type { EntityHost } from '../../../durable/entity/host/entity-host.ts';
 import { IdleCache } from '../../../durable/entity/host/idle-cache.ts';
 import type { EntityKind } from '../../../durable/entity/kind/kind.ts';
 import { Refusals } from '../../../durable/entity/requests/refusal-cache.ts';
-import { AttemptGate } from '../../../durable/machine/attempt-gate.ts';
+import { Admissions } from '../../../durable/executor/logic/admission.ts';
 import type { PermitSource } from '../../../durable/machine/node-permits.ts';
 import { RunningAttempts } from '../../../durable/machine/running-attempts.ts';
 import { EnvelopeCodec } from '../../../durable/record/envelope.ts';
@@ -58,7 +58,6 @@ export function loneEntity(
     form,
     envelopes,
     crashIsolation: new CrashIsolation(),
-    permitSource,
     attempts: new RunningAttempts(clock),
     idle: NO_CACHE,
     refusals: new Refusals(),
@@ -72,14 +71,15 @@ export function loneEntity(
     attemptFailed: ignore,
     dead: ignore,
   };
-  const gate = new AttemptGate(clock);
+  const admissions = new Admissions(clock, {
+    permitsOf: (rules, step) => permitSource.of(rules, step, clock, kind.name),
+  });
   return new Entity({ kind, key, shard: 0, leaseId: 1, epoch: 1, since: START_MS }, host, {
-    gateOf: () => gate,
+    admissionsOf: () => admissions,
     admit: () => null,
     // An entity that is unloaded as soon as possible consists of nothing but its disk.
     rested: () => true,
     gone: unloaded,
-    claim: () => undefined,
     changed: ignore,
   });
 }

@@ -10,7 +10,7 @@ import type { Clock, Timer } from '../../ports.ts';
 import type { QueuedSteps } from '../executor/queued-work.ts';
 import type { PermitSource } from '../machine/node-permits.ts';
 import { Ticket, type TicketHolder } from '../machine/permits.ts';
-import { ByShard } from './by-shard.ts';
+import { ByShard } from '../support/by-shard.ts';
 import type { StoredQueue } from './stored-queue.ts';
 
 export interface SleeperHost {

@@ -12,7 +12,6 @@ import type { Clock } from '../../ports.ts';
 import { DUE_BAND, isQueuedDue } from '../record/due-times.ts';
 import type { DueEntity, ShardName, StoreSession } from '../store/entity-store.ts';
 import { backoffMs, pause } from '../support/timers.ts';
-import type { Waking } from './waking.ts';
 
 /** The maximum number of entities that one statement of a scan returns. */
 const PAGE = 5_000;
@@ -28,7 +27,8 @@ const ROUND_PAUSE_MS = 25;
 export interface ScanHost {
   readonly store: Pick<StoreSession, 'due'>;
   readonly clock: Clock;
-  readonly waking: Pick<Waking, 'add' | 'room'>;
+  /** The kind's queue of entities to load. */
+  readonly waking: { add(key: string, hasRows: boolean): boolean; room(): Promise<void> };
   /**
    * Whether the scan must wake this entity, which is stored as waiting for a concurrency permit.
    * True if the entity is not loaded, and none of its steps is in this node's queues for permits.

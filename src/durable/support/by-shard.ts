@@ -1,4 +1,4 @@
-import { ByKind } from '../support/by-kind.ts';
+import { ByKind } from './by-kind.ts';
 
 /** A map keyed by an entity's kind, shard and key, so that a whole shard can be removed at once. */
 export class ByShard<T> {

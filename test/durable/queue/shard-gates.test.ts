@@ -1,6 +1,6 @@
 /** The gates of a stopping kind stay closed, whatever happens to its shards meanwhile. */
 import { expect, onTestFinished, test } from 'vitest';
-import { ShardGates } from '../../../src/durable/scheduler/shard-gates.ts';
+import { ShardGates } from '../../../src/durable/queue/shard-gates.ts';
 import { createSimulation } from '../../../src/testing/index.ts';
 
 function createGates(): ShardGates {

@@ -1,0 +1,156 @@
+/**
+ * Owns the waiting steps of this node's shards: the gate of each shard, the tickets of unloaded
+ * entities, and the scans that rebuild those tickets from the store.
+ */
+import type { EntityAssignment, EntityHost } from '../entity/host/entity-host.ts';
+import { shardOf } from '../entity/kind/shard-of.ts';
+import { StoredEntity } from '../entity/storage/stored-entity.ts';
+import { Admissions } from '../executor/logic/admission.ts';
+import type { QueuedSteps } from '../executor/queued-work.ts';
+import type { AttemptGate } from '../machine/attempt-gate.ts';
+import type { PermitSource } from '../machine/node-permits.ts';
+import { BacklogScan, type ScanHost } from './backlog-scan.ts';
+import { ShardGates } from './shard-gates.ts';
+import { type Sleeper, Sleepers } from './sleepers.ts';
+import { storedQueueOf } from './stored-queue.ts';
+
+export interface QueueHost extends EntityHost {
+  readonly permitSource: PermitSource;
+}
+
+/** What the queue needs of the `EntityTable`. */
+export interface QueueOwner {
+  assignmentOf(kind: string, key: string): EntityAssignment | null;
+  isLoaded(kind: string, shard: number, key: string): boolean;
+  /** Returns false if this node does not serve the entity. */
+  wake(kind: string, key: string): boolean;
+  /** Returns false if too many entities wait to be woken. */
+  wakeDue(kind: string, key: string): boolean;
+  /** Polls the shard's due entities, which starts a scan if some of them wait for permits. */
+  poll(kind: string, shard: number): void;
+}
+
+export class StepQueue {
+  readonly #host: QueueHost;
+  readonly #owner: QueueOwner;
+  readonly #gates: ShardGates;
+  readonly #sleepers: Sleepers;
+  readonly #scans = new Map<string, BacklogScan>();
+
+  constructor(host: QueueHost, owner: QueueOwner) {
+    this.#host = host;
+    this.#owner = owner;
+    this.#gates = new ShardGates(host.clock, (kind, shard) => this.rebuild(kind, shard));
+    this.#sleepers = new Sleepers({
+      clock: host.clock,
+      permitSource: host.permitSource,
+      wake: (kind, key) => {
+        if (!owner.wake(kind, key)) this.#sleepers.remove(kind, shardOf(key), key);
+      },
+      wakeDue: owner.wakeDue,
+    });
+  }
+
+  /** Returns the kind's filter for polls of due entities, which queues the waiting ones. */
+  createScan(kind: string, store: ScanHost['store'], waking: ScanHost['waking']): BacklogScan {
+    const scan = new BacklogScan({
+      store,
+      clock: this.#host.clock,
+      waking,
+      isUnknown: ({ shard, key }) =>
+        !this.#sleepers.get(kind, shard, key) && !this.#owner.isLoaded(kind, shard, key),
+      read: ({ key }) => this.#read(kind, key),
+    });
+    this.#scans.set(kind, scan);
+    return scan;
+  }
+
+  startKind(kind: string): void {
+    this.#gates.start(kind);
+  }
+
+  stopKind(kind: string, shards: readonly number[]): void {
+    this.#gates.stop(kind);
+    for (const shard of shards) this.#sleepers.dequeue(kind, shard);
+  }
+
+  admissionsOf({ kind: { name }, shard, key }: EntityAssignment): Admissions {
+    const { clock, permitSource, counters } = this.#host;
+    const queues: Admissions['queues'] = {
+      permitsOf: (rules, step) => permitSource.of(rules, step, clock, name),
+      claim: (path) => this.#sleepers.get(name, shard, key)?.claim(path),
+      waited: (step, waitedMs) => counters.probe?.stepWaited(name, step, waitedMs),
+    };
+    return new Admissions(clock, queues, this.#gates.of(name, shard));
+  }
+
+  gateOf(kind: string, shard: number): AttemptGate {
+    return this.#gates.of(kind, shard);
+  }
+
+  sleeperOf({ kind, shard, key }: EntityAssignment): Sleeper | undefined {
+    return this.#sleepers.get(kind.name, shard, key);
+  }
+
+  /** Replaces the tickets that are kept for an entity. Null releases them. */
+  keep({ kind, shard, key }: EntityAssignment, queued: QueuedSteps | null): void {
+    if (queued) this.#sleepers.add(kind.name, shard, key, queued);
+    else this.#sleepers.remove(kind.name, shard, key);
+    if (queued?.isHeld) this.#gates.holdSleepers(kind.name, shard);
+  }
+
+  drain(kind: string, shard: number, mustMove: boolean): void {
+    const gate = this.#gates.of(kind, shard);
+    // Each rebalance repeats this call. Steps that the gate has let back in keep their places.
+    const isRepeated = gate.isDraining && !mustMove;
+    gate.drain(mustMove);
+    if (!isRepeated && this.#sleepers.dequeue(kind, shard)) this.#gates.holdSleepers(kind, shard);
+  }
+
+  close(kind: string, shard: number): void {
+    this.#gates.of(kind, shard).close();
+    this.#sleepers.removeShard(kind, shard);
+  }
+
+  reopen(kind: string, shard: number): void {
+    this.#gates.reopen(kind, shard);
+  }
+
+  /** The tickets go first, or the permits that `dropEntities` frees would wake their entities. */
+  lose(kind: string, shard: number, dropEntities: () => void): void {
+    this.#sleepers.removeShard(kind, shard);
+    dropEntities();
+    this.#gates.remove(kind, shard);
+  }
+
+  /** Tickets may have been lost while the shard was not served, so a scan rebuilds them. */
+  rebuild(kind: string, shard: number): void {
+    this.#sleepers.removeShard(kind, shard);
+    this.#scans.get(kind)?.gained(shard);
+    this.#owner.poll(kind, shard);
+  }
+
+  stop(): void {
+    this.#sleepers.stop();
+    for (const scan of this.#scans.values()) scan.stop();
+  }
+
+  /** See `ScanHost.read`. */
+  async #read(name: string, key: string): Promise<() => boolean> {
+    const assignment = this.#owner.assignmentOf(name, key);
+    if (assignment === null) return () => false;
+    const { kind, shard, epoch } = assignment;
+    const record = new StoredEntity(assignment, this.#host, () => {});
+    // After a failed read the entity is loaded, which retries and reports the failure.
+    await record.read().catch(() => {});
+    return () => {
+      const present = this.#owner.assignmentOf(name, key);
+      if (present?.kind !== kind || present.epoch !== epoch) return false;
+      const queue = storedQueueOf(record, kind, this.#host.form);
+      const gate = this.#gates.of(name, shard);
+      if (!queue?.steps.every(({ rules }) => gate.admits(rules.timeoutMs))) return false;
+      this.#sleepers.addStored(name, shard, key, queue);
+      return true;
+    };
+  }
+}
